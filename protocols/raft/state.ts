@@ -133,6 +133,8 @@ export interface RaftState {
   taking: BackgroundSnapshot | undefined;
   /** After a failed snapshot, the applied index at which to try again. */
   nextSnapshotIndex: number;
+  /** A snapshot keeps no entries up to this index for lagging followers. */
+  obsoleteIndex?: number;
   /** The snapshot being received from the leader. */
   incoming: IncomingSnapshot | undefined;
 

@@ -8,8 +8,11 @@ export const SAVED_STATE = '$state';
 /** The `version` of the saved state. It is stored only if it is above 1. */
 export const SAVED_VERSION = '$version';
 
-export function versionOf({ version }: AnyActorDefinition): number {
-  return version !== undefined && Number.isSafeInteger(version) ? version : 1;
+export function versionOf({ version = 1, migrate }: AnyActorDefinition): number {
+  if (Number.isSafeInteger(version) && version >= 1) return version;
+  // A definition that was written before `migrate` existed may use the field for something else.
+  if (migrate === undefined) return 1;
+  throw new AssertionFailure(`an actor's version must be an integer of at least 1, got ${JSON.stringify(version)}`);
 }
 
 /** Rebuilds the state that an actor saved, in the shape of its current definition. */

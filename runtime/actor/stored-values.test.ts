@@ -27,6 +27,7 @@ describe.each(Object.keys(WRITES))('storage.%s', (name) => {
     [[new Map([[1, 2]])], '[0]: an instance of Map would lose its contents'],
     [JSON.parse('{"__proto__":1}'), '"__proto__" cannot be stored as a field name'],
     [{ '\ud800': 1 }, 'cannot be stored as a field name'],
+    [[Float64Array.of(1.5)], '[0]: a Float64Array cannot be stored'],
     [{ text: '\ud800' }, '.text: a string with a lone surrogate'],
   ])('refuses %o, which would not come back', (value, message) => {
     for (const isolation of ['copy', 'freeze']) {

@@ -40,7 +40,9 @@ export function isInstance(value: unknown): boolean {
 export function assertStorable(value: unknown, path: string): void {
   const why = whyLost(value);
   if (why !== undefined) throw new TypeError(`${path}: ${why}; store plain data instead`);
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return;
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return;
+  if (ArrayBuffer.isView(value))
+    throw new TypeError(`${path}: a ${builtInTagOf(value)} cannot be stored; store an array or a Uint8Array instead`);
   for (const [name, field] of Object.entries(value)) {
     if (!isFieldName(name)) throw new TypeError(`${path}: ${JSON.stringify(name)} cannot be stored as a field name`);
     assertStorable(field, Array.isArray(value) ? `${path}[${name}]` : `${path}.${name}`);

@@ -61,7 +61,10 @@ class ImageWriter {
   #contentsOf(value: object): Plain {
     // `slice` would not copy a Buffer.
     if (value instanceof Uint8Array) return new Uint8Array(value);
-    if (Array.isArray(value)) return value.map((item, index) => this.#at(index, item));
+    if (Array.isArray(value)) {
+      if (Object.keys(value).length > value.length) this.#warn('this array comes back without its named fields');
+      return value.map((item, index) => this.#at(index, item));
+    }
     if (value instanceof Map)
       return { $map: Array.from(value, ([key, item]) => [this.#at(key, key), this.#at(key, item)]) };
     if (value instanceof Set) return { $set: Array.from(value, (item, index) => this.#at(index, item)) };

@@ -37,8 +37,14 @@ export interface CoordinatorClient {
    * side of a partition may have a leader.
    */
   lead<T>(election: string, work: (held: Held) => T | PromiseLike<T>, options?: HoldOptions): Promise<T>;
-  /** Yields each change under the prefix once, in order. It ends when the loop is left or the node stops. */
-  watch(prefix: string, options?: WatchOptions): AsyncIterableIterator<WatchEvent>;
+  /**
+   * Yields each change under the prefix once, in order. It ends when the loop is left or the node stops. The watch sees
+   * this client's later writes, and all writes that start after `started` has resolved.
+   */
+  watch(
+    prefix: string,
+    options?: WatchOptions,
+  ): AsyncIterableIterator<WatchEvent> & { readonly started: Promise<void> };
   /** Returns a key's entry, or undefined if the key does not exist. */
   get(key: string, options?: RequestOptions): Promise<KeyValue | undefined>;
   /** Returns the entries under a prefix, in key order. Watch from `revision + 1` to keep them up to date. */
@@ -110,7 +116,11 @@ class Client implements CoordinatorClient {
     if (fromRevision !== undefined && !(Number.isSafeInteger(fromRevision) && fromRevision > 0)) {
       throw new RequestError('invalid', `fromRevision must be a positive integer, got ${String(fromRevision)}`, false);
     }
-    return this.#events(prefix, fromRevision ?? this.#nextRevision(signal), signal);
+    const start = Promise.resolve(fromRevision ?? this.#nextRevision(signal));
+    const started = start.then(() => undefined);
+    // The loop reports a failure too, so nobody has to await this promise.
+    started.catch(() => undefined);
+    return Object.assign(this.#events(prefix, start, signal), { started });
   };
 
   readonly get: CoordinatorClient['get'] = async (key, options = {}) => {
@@ -177,7 +187,7 @@ class Client implements CoordinatorClient {
 
   async *#events(
     prefix: string,
-    fromRevision: number | Promise<number>,
+    fromRevision: Promise<number>,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<WatchEvent, void> {
     const node = this.#node;

@@ -55,6 +55,14 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
     await until(() => expect(heard).toContain('resigned'));
   });
 
+  test('a watch that has started sees the write of another node', async () => {
+    const events = b.watch('started/');
+    await events.started;
+    await a.put('started/key', 1, PATIENT);
+    expect(await take(events, 1)).toEqual(['put started/key 1']);
+    await events.return?.();
+  });
+
   test('reads, writes and watches keys', async () => {
     const events = b.watch('price/');
     await b.put('price/tea', { cents: 1 }, PATIENT);

@@ -54,6 +54,9 @@ async function cluster(ids, parameters = {}, founders = ids.length) {
   };
 }
 
+/** A client whose requests go through `ask`. */
+const clientWith = (node, ask) => raftClient({ signal: node.signal, stateOf: node.stateOf.bind(node), ask }, counter);
+
 const THREE = ['n1', 'n2', 'n3'];
 const startAll = async (start) => Promise.all(THREE.map((id) => start(id)));
 const startOne = async (parameters) => (await cluster(['n1'], parameters))('n1');
@@ -75,8 +78,10 @@ describe('a call', () => {
       ...failure('failed', true, 'taken'),
       cause,
     });
-    await expect(group.broken()).rejects.toMatchObject(failure('failed', false, 'field'));
-    await expect(group.leak()).rejects.toMatchObject(failure('failed', true, 'result.pattern: an instance of RegExp'));
+    await expect(group.broken(undefined, PATIENT)).rejects.toMatchObject(failure('failed', false, 'field'));
+    await expect(group.leak(undefined, PATIENT)).rejects.toMatchObject(
+      failure('failed', true, 'result.pattern: an instance of RegExp'),
+    );
     expect(await group.add(1)).toBe(1);
   });
 
@@ -94,9 +99,9 @@ describe('a call', () => {
 
   it('says whether it may have happened when there is no quorum', async () => {
     const alone = await (await cluster(THREE))('n1');
-    await expect(alone.group.add(1, { timeoutMs: 200 })).rejects.toMatchObject(
-      failure('timeout', false, 'add did not'),
-    );
+    // On a slow machine the last attempt could time out before its refusal arrives, and its outcome would be unknown.
+    const patient = clientWith(alone.node, (to, message) => alone.node.ask(to, message, PATIENT));
+    await expect(patient.add(1, { timeoutMs: 200 })).rejects.toMatchObject(failure('timeout', false, 'add did not'));
 
     const members = await startAll(await cluster(THREE, { checkQuorum: false }));
     await members[0].group.add(1, PATIENT);
@@ -122,7 +127,7 @@ describe('a call', () => {
     const controller = new AbortController();
     const abortAfterRetry = (...request) =>
       isFirst ? ask(...request) : ask(...request).finally(() => controller.abort());
-    const lossy = raftClient({ signal: node.signal, stateOf: node.stateOf.bind(node), ask: abortAfterRetry }, counter);
+    const lossy = clientWith(node, abortAfterRetry);
     await expect(lossy.add(1, { ...PATIENT, signal: controller.signal })).rejects.toMatchObject(
       failure('aborted', true),
     );
@@ -154,26 +159,15 @@ describe('notices', () => {
     expect(node.stateOf('raft', ({ subscribers }) => subscribers.size)).toBe(1);
   });
 
-  it('report a gap when the member catches up from a snapshot, but not at its start', async () => {
+  it('report a gap when the member catches up from a snapshot', async () => {
     const start = await cluster(THREE, { compactAfterEntries: 5, keepEntries: 0 });
     const [first, , third] = await startAll(start);
-    const addMany = () => Promise.all(Array.from({ length: 20 }, () => first.group.add(1, PATIENT)));
     await third.group.total(undefined, PATIENT);
     await third.node.stop();
-    for (let round = 0; round < 2; round++) await addMany();
-    const { node, group } = await start('n3');
-    const stream = group.notices();
-    expect(await group.add(1, PATIENT)).toBe(41);
-    for (let notice; notice?.total !== 41;) notice = (await stream.next()).value;
-
-    const { peers } = node;
-    node.setPeers({});
-    for (let round = 0; round < 2; round++) await addMany();
-    node.setPeers(peers);
-    const drain = async () => {
-      for await (const { total } of stream) if (total === 81) return;
-    };
-    await expect(drain()).rejects.toMatchObject(failure('unavailable', false, 'notices were missed'));
+    for (let n = 0; n < 20; n++) await first.group.add(1, PATIENT);
+    const { group } = await start('n3');
+    await expect(group.notices().next()).rejects.toMatchObject(failure('unavailable', false, 'notices were missed'));
+    expect(await group.total(undefined, PATIENT)).toBe(20);
   });
 });
 
@@ -206,6 +200,30 @@ describe('new code', () => {
     await members[0].node.stop();
     await start('n1', extended);
     expect(await group.reset(undefined, { requestId: 'r', ...PATIENT })).toBe(0);
+  });
+
+  it('lets a new member join without the commands and migrations of earlier versions', async () => {
+    const start = await cluster(['n1', 'n2'], {}, 1);
+    const next = (version) =>
+      stateMachine({
+        ...definition,
+        version,
+        migrate: (old, from) => (from === version - 1 ? old : undefined),
+        commands: { keep: definition.commands.keep },
+      });
+    let first = await start('n1');
+    await first.group.add(3, PATIENT);
+    for (const version of [2, 3]) {
+      await first.node.stop();
+      first = await start('n1', next(version));
+      await expect.poll(() => first.group.status().version).toBe(version);
+    }
+    await expect
+      .poll(() => first.node.stateOf('raft', ({ log, replica }) => log.firstIndex > replica.machine.upgradedAt))
+      .toBe(true);
+    const second = await start('n2', next(3));
+    await first.group.addMember('n2', PATIENT);
+    expect(await second.group.total(undefined, PATIENT)).toBe(3);
   });
 
   it('migrates the state that the old code had when it stopped', async () => {

@@ -37,20 +37,14 @@ export function streamNotices(node: RunningNode, actor: string, signal: AbortSig
 
 function subscribe(node: RunningNode, actor: string): Set<NoticeStream> {
   const streams = new Set<NoticeStream>();
-  // A member that has just started may catch up from a snapshot. That is no gap, because it has served nobody yet.
-  let isServing: boolean | undefined;
   let isSubscribed = false;
   const receive = (message: RaftAnswer): void => {
-    if (message.type === 'raft-status') isServing ??= message.leader !== '';
-    if (message.type !== 'raft-applied' && message.type !== 'raft-restored') return;
     if (message.type === 'raft-applied') {
       const notices = message.notices.flat() as readonly Encoded[];
       for (const stream of streams) stream.add(notices);
-    } else if (isSubscribed && isServing === true) {
-      for (const stream of streams) stream.end(missed('this member fell behind and caught up from a snapshot'));
-    }
+    } else if (message.type !== 'raft-restored') return;
     // The first of these messages only says where the subscription starts.
-    isServing ||= isSubscribed;
+    else if (isSubscribed) for (const stream of streams) stream.end(missed('this member caught up from a snapshot'));
     isSubscribed = true;
   };
   node.connect((_id, message) => receive(message as RaftAnswer)).ask(actor, { type: 'subscribe' });

@@ -38,9 +38,10 @@ export async function retry<T>(
         throw new RequestError(error.code, error.message, mayHaveHappened, { cause: error.cause ?? error });
       }
       // An attempt without time to get its reply would only make the outcome unknown.
-      const isLast = leftMs() < 2 * backoffMs;
-      await pause(isLast ? leftMs() : backoffMs, signal);
-      if (!isLast || signal?.aborted === true) continue;
+      const isLast = (): boolean => leftMs() < backoffMs;
+      await pause(Math.min(leftMs(), backoffMs), signal);
+      if (isLast()) await pause(leftMs(), signal);
+      if (!isLast() || signal?.aborted === true) continue;
       const message = `${what} did not succeed within ${timeoutMs} ms: ${error.message}`;
       throw new RequestError('timeout', message, mayHaveHappened, { cause: error });
     }
@@ -69,7 +70,7 @@ function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> 
       signal?.removeEventListener('abort', end);
       resolve();
     };
-    const timer = setTimeout(end, delayMs);
+    const timer = setTimeout(end, signal?.aborted === true ? 0 : delayMs);
     signal?.addEventListener('abort', end);
   });
 }

@@ -33,9 +33,9 @@ export function withoutBase({ head, image, parts, partsAt = 0 }: StoredSnapshot)
 
 /** The first log index to keep after a snapshot at `index`. */
 export function firstToKeep(turn: RaftTurn, index: number): number {
-  const { log, parameters, peers } = turn.state;
+  const { log, parameters, peers, obsoleteIndex = 0 } = turn.state;
   const bytesMax = peers.length === 0 ? BEHIND_BYTES_MAX_ALONE : BEHIND_BYTES_MAX;
-  const keptAfter = Math.max(index - parameters.keepEntries, lowestIndexWithin(log, bytesMax, index));
+  const keptAfter = Math.max(index - parameters.keepEntries, lowestIndexWithin(log, bytesMax, index), obsoleteIndex);
   return Math.max(log.firstIndex, Math.min(keptAfter, sendingFrom(turn)) + 1);
 }
 

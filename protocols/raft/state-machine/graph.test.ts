@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { anyValue } from '../../../runtime/schema/values.fixture.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
-import { fromGraph, toGraph } from './graph.js';
+import { fromGraph, graphInSlices, toGraph } from './graph.js';
 import { decode, encode } from './requests.js';
 
 const codec = new RecordCodec();
@@ -28,9 +28,24 @@ describe('a value of a stateMachine', () => {
     [Object.assign([], { 1_000_000_000: 'far' })],
     [Float64Array.of(1, 2, 3).subarray(1)],
     [BigUint64Array.of(2n ** 63n)],
+    [Array.of(Buffer.from('one'), Buffer.from('pool'))],
   ])('keeps its kind (%#)', (value) => {
     expect(isDeepStrictEqual(stored(value), value)).toBe(true);
     expect(isDeepStrictEqual(decode(encode({ value }, 'input')), { value })).toBe(true);
+  });
+
+  it('keeps the fields of an array, and whether an object is frozen or sealed', () => {
+    const state = stored({ match: /(?<n>\d+)/.exec('a12'), frozen: Object.freeze([1]), sealed: Object.seal({ a: 1 }) });
+    expect([state.match.groups.n, state.match.index, state.match[1]]).toEqual(['12', 1, '12']);
+    expect([state.frozen, state.sealed, state].map(Object.isFrozen)).toEqual([true, false, false]);
+    expect([state.sealed, state].map(Object.isSealed)).toEqual([true, false]);
+  });
+
+  it('is written in slices, also within one large collection', () => {
+    const state = new Map(Array.from({ length: 120_000 }, (_, n) => [n, n]));
+    const slices = [...graphInSlices(state, 'state')];
+    expect(slices).toHaveLength(3);
+    expect(isDeepStrictEqual(fromGraph(slices.flat()), state)).toBe(true);
   });
 
   it('keeps shared objects and cycles', () => {
@@ -53,6 +68,10 @@ describe('a value of a stateMachine', () => {
     [new (class Cart {})(), 'state.carts.ann[0]: an instance of Cart cannot be stored'],
     [new (class Counts extends Map {})(), 'an instance of Counts cannot'],
     [/x/, 'an instance of RegExp cannot'],
+    [{ [Symbol('id')]: 1 }, 'a symbol cannot'],
+    [Object.assign(new Map(), { total: 1 }), '[0].total: a field of a Map cannot'],
+    [Object.defineProperty({}, 'id', { value: 1 }), '[0].id: a hidden or read-only field cannot'],
+    [((bytes) => [bytes, bytes.subarray(1)])(new Uint8Array(2)), '[0][1]: a typed array that overlaps another cannot'],
     [Promise.resolve(), 'an instance of Promise cannot'],
     [{ total: () => 1 }, 'state.carts.ann[0].total: a function cannot'],
     [Object.defineProperty({}, 'total', { get: () => 1, enumerable: true }), '[0].total: a getter or setter cannot'],

@@ -6,7 +6,7 @@ import { describePath } from '../../../runtime/schema/state-image.js';
 /**
  * A value as a flat table of its objects, so that shared objects, cycles and any depth survive. The first item is the
  * value itself, and each other item is `[kind, ...contents]`. In the contents, `[n]` refers to item n, and a primitive
- * that is not plain data is `[type, text]`.
+ * that is not plain data is `[type, text]`. Items of the kinds in `LOCKS` come last, and refer to objects to lock.
  */
 export type Graph = readonly Plain[];
 
@@ -30,9 +30,28 @@ const HOST = globalThis as unknown as {
   readonly Buffer?: { from(bytes: Uint8Array): Uint8Array };
 };
 
+const LOCKS = Object.freeze({ Frozen: Object.freeze, Sealed: Object.seal, Fixed: Object.preventExtensions });
+type Lock = keyof typeof LOCKS;
+
+/** How many entries of objects and collections `graphInSlices` visits for one slice. That takes milliseconds. */
+const SLICE_ENTRIES = 50_000;
+
 /** Throws TypeError, with the path from `root`, if a part of the value would not come back as it is. */
 export function toGraph(value: unknown, root: string): Graph {
+  return ([] as Plain[]).concat(...graphInSlices(value, root));
+}
+
+/** Yields the items of `toGraph` a few at a time. The value must not change meanwhile. */
+export function graphInSlices(value: unknown, root: string): Generator<Graph, void> {
   return new GraphWriter(root).write(value);
+}
+
+type Entries = Iterable<readonly [key: unknown, value: unknown]>;
+
+/** An item without its entries, and the entries that are still to be added to it. */
+interface Opened {
+  readonly item: Plain[];
+  readonly entries: Entries;
 }
 
 class GraphWriter {
@@ -40,19 +59,34 @@ class GraphWriter {
   /** For each object, the index of the object in which it was first found, and its key there. */
   readonly #parents = [0];
   readonly #keys: unknown[] = [undefined];
+  /** The typed arrays of each memory block. */
+  readonly #views = new Map<ArrayBufferLike, ArrayBufferView[]>();
   /** The object that is being written, or 0 before the first. */
   #current = 0;
 
   constructor(private readonly root: string) {}
 
-  write(value: unknown): Graph {
-    const graph = [this.#refer(undefined, value)];
+  *write(value: unknown): Generator<Graph, void> {
+    let slice = [this.#refer(undefined, value)];
+    let visited = 0;
+    const locks: Plain[] = [];
     // The loop also visits the objects that it adds to the Map.
     for (const [object, index] of this.#indexes) {
       this.#current = index;
-      graph.push(this.#contentsOf(object));
+      const { item, entries } = this.#open(object);
+      const hasKeys = item[0] !== 'Array' && item[0] !== 'Set';
+      for (const [key, field] of entries) {
+        if (hasKeys) item.push(this.#refer(key, key));
+        item.push(this.#refer(key, field));
+        if (++visited % SLICE_ENTRIES !== 0) continue;
+        yield slice;
+        slice = [];
+      }
+      slice.push(item);
+      if (!Object.isExtensible(object)) locks.push([lockOf(object), [index]]);
     }
-    return graph;
+    this.#refuseOverlaps();
+    yield slice.concat(locks);
   }
 
   #refer(key: unknown, value: unknown): Plain {
@@ -67,43 +101,58 @@ class GraphWriter {
     return [index];
   }
 
-  #contentsOf(value: object): Plain {
+  #open(value: object): Opened {
     const prototype = Object.getPrototypeOf(value) as object | null;
     if (!isInstance(value) && !Array.isArray(value))
-      return this.#fields([prototype === null ? 'Bare' : 'Object'], value);
+      return { item: [prototype === null ? 'Bare' : 'Object'], entries: this.#fieldsOf(value, Reflect.ownKeys(value)) };
     // A subclass has another name, and would lose its methods.
-    const { name } = (value as { readonly constructor?: { readonly name?: string } }).constructor ?? {};
+    const { name } = (prototype as { readonly constructor?: { readonly name?: string } } | null)?.constructor ?? {};
     const kind = name === 'Buffer' && value instanceof Uint8Array ? name : builtInTagOf(value);
-    const contents = kind === name ? this.#builtIn(kind, value) : undefined;
-    return contents ?? this.#refuse(className(prototype ?? {}), []);
+    return (kind === name ? this.#openBuiltIn(kind, value) : undefined) ?? this.#refuse(className(prototype ?? {}), []);
   }
 
-  #builtIn(kind: string, value: object): Plain | undefined {
-    const contents: Plain[] = [kind];
+  #openBuiltIn(kind: string, value: object): Opened | undefined {
     if (Array.isArray(value)) {
-      for (let i = 0; i < value.length; i++) {
-        if (!(i in value)) return this.#fields(['Sparse', value.length], value);
-        contents.push(this.#refer(i, value[i]));
-      }
-    } else if (kind === 'Map') {
-      for (const [key, item] of value as Map<unknown, unknown>)
-        contents.push(this.#refer(key, key), this.#refer(key, item));
-    } else if (kind === 'Set') {
-      for (const item of value as Set<unknown>) contents.push(this.#refer(contents.length - 1, item));
-    } else if (kind === 'Date') contents.push(this.#refer(0, value.valueOf()));
-    else if (ArrayBuffer.isView(value) && kind !== 'DataView')
-      contents.push(new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice());
-    else return undefined;
-    return contents;
+      // Indexes come first among the names, so the last name shows whether there are holes or other fields.
+      const names = Object.keys(value);
+      const isDense = names.length === value.length && (names.at(-1) ?? '-1') === String(value.length - 1);
+      if (isDense) return { item: [kind], entries: value.entries() };
+      return { item: ['Sparse', value.length], entries: this.#fieldsOf(value, names) };
+    }
+    if (ArrayBuffer.isView(value) && kind !== 'DataView') {
+      const views = this.#views.get(value.buffer) ?? [];
+      views.push(value);
+      this.#views.set(value.buffer, views);
+      return { item: [kind, new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice()], entries: [] };
+    }
+    if (kind !== 'Map' && kind !== 'Set' && kind !== 'Date') return undefined;
+    const [field] = Reflect.ownKeys(value);
+    if (field !== undefined) this.#refuse(`a field of a ${kind}`, [field]);
+    if (kind === 'Date') return { item: [kind, this.#refer(0, value.valueOf())], entries: [] };
+    return { item: [kind], entries: (value as Map<unknown, unknown>).entries() };
   }
 
-  #fields(contents: Plain[], value: object): Plain {
-    for (const name of Object.keys(value)) {
+  *#fieldsOf(value: object, names: readonly (string | symbol)[]): Entries {
+    const isLocked = !Object.isExtensible(value);
+    for (const name of names) {
       const field = Object.getOwnPropertyDescriptor(value, name)!;
       if (!('value' in field)) this.#refuse('a getter or setter', [name]);
-      contents.push(this.#refer(name, name), this.#refer(name, field.value));
+      if (field.enumerable !== true || !(isLocked || (field.writable === true && field.configurable === true)))
+        this.#refuse('a hidden or read-only field', [name]);
+      yield [name, field.value];
     }
-    return contents;
+  }
+
+  /** Typed arrays come back with their own memory, so a write to one would no longer change the other. */
+  #refuseOverlaps(): void {
+    for (const views of this.#views.values()) {
+      const sorted = views.filter(({ byteLength }) => byteLength > 0).sort((a, b) => a.byteOffset - b.byteOffset);
+      const endOf = (view: ArrayBufferView | undefined): number => (view ? view.byteOffset + view.byteLength : 0);
+      const overlapping = sorted.find((view, place) => view.byteOffset < endOf(sorted[place - 1]));
+      if (overlapping === undefined) continue;
+      this.#current = this.#indexes.get(overlapping)!;
+      this.#refuse('a typed array that overlaps another', []);
+    }
   }
 
   #refuse(what: string, last: readonly unknown[]): never {
@@ -113,6 +162,11 @@ class GraphWriter {
     const remedy = 'use primitives, plain objects, arrays, Maps, Sets, Dates and typed arrays';
     throw new TypeError(`${describePath(this.root, keys.reverse())}: ${what} cannot be stored; ${remedy}`);
   }
+}
+
+function lockOf(object: object): Lock {
+  if (Object.isFrozen(object)) return 'Frozen';
+  return Object.isSealed(object) ? 'Sealed' : 'Fixed';
 }
 
 function textOf(primitive: unknown): string {
@@ -143,6 +197,9 @@ function primitiveOf(type: string, text: string): unknown {
 function emptyObjectOf(item: Item): object {
   const [kind, first] = item;
   switch (kind) {
+    case 'Frozen':
+    case 'Sealed':
+    case 'Fixed':
     case 'Object':
       return {};
     case 'Bare':
@@ -168,6 +225,7 @@ function fill(object: object, item: Item, resolve: (reference: Plain | undefined
   const [kind] = item;
   if (kind === 'Array') for (let i = 1; i < item.length; i++) (object as unknown[]).push(resolve(item[i]));
   else if (kind === 'Set') for (let i = 1; i < item.length; i++) (object as Set<unknown>).add(resolve(item[i]));
+  else if (Object.hasOwn(LOCKS, kind)) (LOCKS[kind as Lock] as (locked: unknown) => unknown)(resolve(item[1]));
   else if (kind === 'Map')
     for (let i = 1; i < item.length; i += 2)
       (object as Map<unknown, unknown>).set(resolve(item[i]), resolve(item[i + 1]));

@@ -1,5 +1,6 @@
 import type { Actor, AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import type { Context } from '../../../runtime/actor/context.js';
+import { warn } from '../../../runtime/actor/turn.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
@@ -20,7 +21,8 @@ import {
   needsUpgrade,
   replicaOfMember,
   unconfirmedPeers,
-  writeNextPart,
+  continueUpgrade,
+  type Encoders,
   type Upgrade,
 } from './upgrade.js';
 
@@ -34,8 +36,6 @@ type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 
 interface MemberState extends RaftState {
   readonly upgrade: Upgrade;
-  /** The `agreedAt` of the last upgrade after which this member took a snapshot. */
-  snapshotAfter: number;
 }
 
 const TIMER = 'upgrade';
@@ -45,11 +45,12 @@ const WRITING_POLL_MS = 5;
 /** Adds to a Raft actor what a `stateMachine` needs: upgrades, the admission of commands, and a clean stop. */
 export function extendMember(raft: RaftActor, machine: AnyStateMachine, definition: AnyDefinition): RaftActor {
   const own = signatureOf(definition);
+  const encoders: Encoders = new WeakMap();
   const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
   const extend = (state: RaftState): MemberState => {
     const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
     const upgrade: Upgrade = { first, confirmedMs: new Map(), writing: undefined, hasFailed: false };
-    return Object.assign(state, { upgrade, snapshotAfter: 0 });
+    return Object.assign(state, { upgrade });
   };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
     ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
@@ -68,7 +69,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
         else context.reply({ type: 'propose-failed', requestId: message.requestId, ...refusal });
       },
       'upgrade-due'(context, state) {
-        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), state, own);
+        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), own, encoders);
       },
       'confirm-definition'(context, _state, { signature }) {
         if (plainEqual(signature, own)) context.reply({ type: 'definition-confirmed' });
@@ -83,25 +84,39 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
   return member as AnyActorDefinition as RaftActor;
 }
 
-function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, state: MemberState, own: Signature): void {
+function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature, encoders: Encoders): void {
+  const state = turn.state as MemberState;
   const { upgrade } = state;
-  const replica = replicaOfMember(state);
   const isDue = isUpgradeDue(turn, upgrade, own);
-  if (isDue) writeNextPart(turn, upgrade, own);
+  if (isDue) continueUpgrade(turn, upgrade, own, encoders);
   else upgrade.writing = undefined;
   if (!isDue && needsUpgrade(state, own)) {
     for (const peer of state.peers)
       context.send(`${peer}/${state.actorPath}`, { type: 'confirm-definition', signature: own });
   }
-  if (replica.agreed !== null) upgrade.first = null;
-  // Once the entries before an upgrade are in a snapshot, later code need not be able to replay them.
-  const isCovered = Math.max(state.snapshotAfter, state.snapshot?.head.index ?? 0) >= replica.agreedAt;
-  const isIdle = state.taking === undefined && state.durableIndex >= state.applied;
-  if (!isCovered && isIdle && !isProvisional(replica, own.version)) {
-    state.snapshotAfter = replica.agreedAt;
-    takeSnapshot(turn);
-  }
+  const { agreed } = replicaOfMember(state);
+  if (agreed !== null) upgrade.first = null;
+  const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
+  if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
+    warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
+  compactAfterUpgrade(turn, own);
   context.setTimer(TIMER, isDue ? WRITING_POLL_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
+}
+
+/** Drops the entries before an upgrade, because later code, as on a new member, may be unable to replay them. */
+function compactAfterUpgrade(turn: RaftTurn, own: Signature): void {
+  const { state } = turn;
+  const replica = replicaOfMember(state);
+  const { upgradedAt } = replica;
+  if (upgradedAt <= Math.max(state.obsoleteIndex ?? 0, state.log.firstIndex - 1)) return;
+  const isBusy = state.taking !== undefined || state.durableIndex < state.applied;
+  // A follower that still needs those entries would have to get the state a second time.
+  const isNeeded = [...state.progress].some(
+    ([peer, { match }]) => match < upgradedAt && state.inContact.includes(peer),
+  );
+  if (isBusy || isNeeded || isProvisional(replica, own.version)) return;
+  state.obsoleteIndex = upgradedAt;
+  takeSnapshot(turn);
 }
 
 type Refusal = Pick<RaftMessageOf<'propose-failed'>, 'error' | 'detail'>;

@@ -10,8 +10,8 @@ import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome
 export interface MachineReplica {
   /** The definition that the group has agreed on, or null before its first leader has replicated the first state. */
   agreed: Signature | null;
-  /** The log index at which the group agreed. */
-  agreedAt: number;
+  /** The log index at which the group last replaced one definition with another, or 0. */
+  upgradedAt: number;
   /**
    * The user's state, always in the shape of this member's code. If that is newer than `agreed`, the state is
    * provisional: it was migrated from this member's last snapshot, is never stored, and is replaced at the next upgrade.
@@ -35,7 +35,7 @@ type Image = Omit<MachineReplica, 'data'> & { readonly graph: Graph };
 export function replicate(definition: AnyDefinition, version: number): StateMachine<MachineReplica> {
   const adopt = (graph: Graph, from: number): unknown => migrated(definition, fromGraph(graph), from, version);
   return {
-    init: () => ({ agreed: null, agreedAt: 0, data: null, parts: [] }),
+    init: () => ({ agreed: null, upgradedAt: 0, data: null, parts: [] }),
     apply(replica, command, index) {
       if (isCall(command) && replica.agreed !== null) return runCommand(definition, replica, command, index);
       const { upgrade, part, isLast, bytes } = (command ?? {}) as Partial<UpgradePart>;
@@ -44,8 +44,8 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
       if (part === 0) replica.parts = [];
       replica.parts.push(bytes);
       if (isLast === true) {
-        const graph = new RecordCodec().decodePlain(concatenated(replica.parts)) as Graph;
-        Object.assign(replica, { agreed: upgrade, agreedAt: index, data: adopt(graph, upgrade.version), parts: [] });
+        const data = adopt(graphOfParts(replica.parts), upgrade.version);
+        Object.assign(replica, { agreed: upgrade, upgradedAt: replica.agreed === null ? 0 : index, data, parts: [] });
       }
       return { result: null };
     },
@@ -61,6 +61,13 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
       return { ...rest, data: rest.agreed === null ? null : adopt(graph, rest.agreed.version) };
     },
   };
+}
+
+/** The parts, joined, are a list of encoded slices of a graph. */
+function graphOfParts(parts: readonly Uint8Array[]): Graph {
+  const codec = new RecordCodec();
+  const slices = codec.decodePlain(concatenated(parts)) as readonly Uint8Array[];
+  return ([] as Plain[]).concat(...slices.map((slice) => codec.decodePlain(slice) as Graph));
 }
 
 const FOREIGN = 'was not written by a stateMachine(); run the machine that wrote it, or use a new data directory';

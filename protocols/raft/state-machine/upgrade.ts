@@ -8,7 +8,7 @@ import { onPropose } from '../proposals.js';
 import { hasCommittedInTerm } from '../replication/commit.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import type { Signature } from './definition.js';
-import { toGraph } from './graph.js';
+import { graphInSlices, type Graph } from './graph.js';
 import type { MachineReplica, UpgradePart } from './replica.js';
 
 /*
@@ -25,10 +25,23 @@ export interface Upgrade {
   /** Leader: when each peer last confirmed that it runs the same definition. */
   readonly confirmedMs: Map<NodeId, number>;
   /** Leader: the state that it is writing into the log in `term`. No command is accepted meanwhile. */
-  writing: { readonly term: number; readonly bytes: Uint8Array; parts: number } | undefined;
-  /** True if the state could not be encoded. The leader does not try again, because encoding blocks it. */
+  writing: Writing | undefined;
+  /** True if the state could not be encoded. This member does not try again until it restarts. */
   hasFailed: boolean;
 }
+
+interface Writing {
+  readonly term: number;
+  /** The slices that have been encoded so far. */
+  readonly slices: Uint8Array[];
+  /** All slices as one list, once they are complete. */
+  bytes: Uint8Array | undefined;
+  /** The number of parts that have been appended. */
+  parts: number;
+}
+
+/** The encoder of each state that is being written. It is kept outside the actor's state, which tools must be able to copy. */
+export type Encoders = WeakMap<Writing, Generator<Graph, void>>;
 
 const PART_BYTES_MAX = 512 * 1024;
 
@@ -59,14 +72,14 @@ export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade, own: Signature): 
   return isNew || isWritingState(state, upgrade) || unconfirmedPeers(turn, upgrade).length === 0;
 }
 
-/** Leader: appends the next part of its state, once the whole log is applied. */
-export function writeNextPart(turn: RaftTurn, upgrade: Upgrade, own: Signature): void {
+/** Leader: encodes the next slice of its state or appends the next part, once the whole log is applied. */
+export function continueUpgrade(turn: RaftTurn, upgrade: Upgrade, own: Signature, encoders: Encoders): void {
   const { context, state } = turn;
   const endIndex = lastIndex(state.log);
   if (state.applied < endIndex) return;
-  if (!isWritingState(state, upgrade)) startWriting(turn, upgrade);
-  const { writing } = upgrade;
-  if (writing === undefined) return;
+  if (!isWritingState(state, upgrade)) upgrade.writing = { term: state.term, slices: [], bytes: undefined, parts: 0 };
+  const writing = upgrade.writing!;
+  if (writing.bytes === undefined) return encodeNextSlice(turn, upgrade, writing, encoders);
   const partBytes = Math.min(PART_BYTES_MAX, Math.ceil(state.parameters.maxCommandBytes / 2));
   const end = (writing.parts + 1) * partBytes;
   const bytes = writing.bytes.subarray(end - partBytes, end);
@@ -75,12 +88,17 @@ export function writeNextPart(turn: RaftTurn, upgrade: Upgrade, own: Signature):
   if (lastIndex(state.log) > endIndex) writing.parts++;
 }
 
-function startWriting({ context, state }: RaftTurn, upgrade: Upgrade): void {
+/** Encoding a large state in one turn would stop the heartbeats, and every leader that tried would be deposed. */
+function encodeNextSlice({ context, state }: RaftTurn, upgrade: Upgrade, writing: Writing, encoders: Encoders): void {
   const { agreed, data } = replicaOfMember(state);
-  upgrade.writing = undefined;
+  if (!encoders.has(writing)) {
+    writing.slices.length = 0;
+    encoders.set(writing, graphInSlices(agreed === null ? upgrade.first : data, 'state'));
+  }
   try {
-    const bytes = new RecordCodec().encodePlain(toGraph(agreed === null ? upgrade.first : data, 'state'));
-    upgrade.writing = { term: state.term, bytes, parts: 0 };
+    const { done, value } = encoders.get(writing)!.next();
+    if (done === true) writing.bytes = new RecordCodec().encodePlain(writing.slices.splice(0));
+    else writing.slices.push(new RecordCodec().encodePlain(value));
   } catch (error) {
     upgrade.hasFailed = true;
     warn(context, 'upgrade', `the group cannot be upgraded: ${messageOfThrown(error)}`);
