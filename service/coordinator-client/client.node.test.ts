@@ -55,7 +55,7 @@ describe('a client', () => {
   });
 
   it('keeps a lock for longer than its TTL, and counts each renewal from when it was sent', async () => {
-    const holder = new Holder((work) => client.lock('report', work, { ttlMs: 2000 }));
+    const holder = new Holder((work) => client.lock('report', work, { ttlMs: 4000 }));
     const { signal } = await holder.started;
     let renewals = 0;
     let deliver = (): void => undefined;
@@ -65,13 +65,13 @@ describe('a client', () => {
     });
     await vi.waitFor(() => expect(renewals).toBeGreaterThan(5), { timeout: 60_000, interval: 5 });
     expect(signal.aborted).toBe(false);
-    // In the end, the 1.8 s until the deadline have passed since the renewal was sent, but not since its reply.
+    // In the end, the 3.6 s until the deadline have passed since the renewal was sent, but not since its reply.
     const now = performance.now.bind(performance);
-    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 600);
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 1200);
     try {
       deliver();
       await new Promise(setImmediate);
-      clock.mockImplementation(() => now() + 1750);
+      clock.mockImplementation(() => now() + 3500);
       expect(await holder.finish()).toMatchObject({ code: 'lost' });
     } finally {
       clock.mockRestore();
