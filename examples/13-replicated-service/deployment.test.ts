@@ -114,7 +114,10 @@ test('recovers from a backup after all members are lost', async () => {
 
   cpSync(join(cwd, 'backup'), join(cwd, 'orrery-out/seats/n1'), { recursive: true });
   writeFileSync(join(cwd, 'keep-only.mjs'), compile(read('keep-only.ts')));
-  const kept = spawnSync(process.execPath, ['keep-only.mjs', 'n1', 'orrery-out/seats/n1'], { cwd, encoding: 'utf8' });
+  const kept = spawnSync(process.execPath, ['keep-only.mjs', 'seats', 'n1', 'orrery-out/seats/n1'], {
+    cwd,
+    encoding: 'utf8',
+  });
   expect(kept).toMatchObject({ status: 0, stderr: '' });
   start('n1');
   start('n4');

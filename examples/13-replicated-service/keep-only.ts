@@ -3,7 +3,8 @@ import { startNode } from 'orrery/node';
 import { configurationOf } from 'orrery/raft';
 
 // Makes a stopped member the only voter of its group, by appending that configuration to its log.
-const [node = '', dataDirectory = ''] = process.argv.slice(2);
+const [cluster, node, dataDirectory] = process.argv.slice(2);
+if (!cluster || !node || !dataDirectory) throw new Error('usage: keep-only CLUSTER NODE DATA_DIRECTORY');
 
 const definition = actor(messages('keep-only', {}), {
   init: (): { term?: number } => ({}),
@@ -18,4 +19,5 @@ const definition = actor(messages('keep-only', {}), {
 
 const actors = [{ name: 'raft', definition, params: null }];
 const listen = { host: '127.0.0.1', port: 0 };
-await (await startNode({ node, cluster: 'seats', dataDirectory, actors, listen, peers: {} })).stop();
+await (await startNode({ node, cluster, dataDirectory, actors, listen, peers: {} })).stop();
+console.log(`${node} is now the only voter. Start it as usual.`);

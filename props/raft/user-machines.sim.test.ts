@@ -232,7 +232,7 @@ describe('a new version of a stateMachine', () => {
       // Other faults can keep the upgrade from reaching every member.
       if (replicas.some(({ data }) => Array.isArray(data.names))) continue;
       upgraded++;
-      for (const replica of replicas) expect(replica, `seed ${seed}`).toEqual(replicas[0]);
+      for (const replica of replicas) expect(replica.data, `seed ${seed}`).toEqual(replicas[0].data);
       expect(replicas[0]).toMatchObject({ agreed: { version: 2 }, data: { padding: 'x'.repeat(3000) } });
     }
     expect(upgraded).toBeGreaterThan(3);

@@ -160,6 +160,7 @@ function findValidationError(parameters: RaftParameters): string | undefined {
   if (badId !== undefined)
     return `members: ${JSON.stringify(badId)} is not a valid node id; use letters, digits, . _ -`;
   if (!(heartbeatMs >= 1)) return `heartbeatMs: ${heartbeatMs}; it must be at least 1`;
+  if (typeof electionTimeoutMs !== 'object') return `electionTimeoutMs: ${electionTimeoutMs}; it must be { min, max }`;
   const { min, max } = electionTimeoutMs;
   if (!(min >= 2 * heartbeatMs)) return `electionTimeoutMs.min: ${min}; it must be at least twice heartbeatMs`;
   if (!(max > min)) return `electionTimeoutMs.max: ${max}; it must exceed min, or split votes can repeat forever`;

@@ -202,7 +202,7 @@ it('a node without callbacks prints errors and its halt, without control charact
   await expect(node.ask('box', { type: 'fail' }, LONG)).rejects.toMatchObject(failure('stopped', true, 'has halted'));
   expect(write.mock.calls.flat()).toEqual([
     expect.stringMatching(/^orrery: n1: actor box failed: Error: no price for \\x1b\[2Jtea\n +at /),
-    expect.stringContaining('orrery: n1: the node has halted'),
+    expect.stringMatching(/^orrery: n1: the node has halted.*\(no price for/),
   ]);
   expect(node.signal.aborted).toBe(true);
 });

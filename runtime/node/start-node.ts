@@ -7,7 +7,7 @@ import type { DeadLetterReason } from '../actor/dead-letter.js';
 import { deployedNode, type Deployment, type NodeEntrance } from '../actor/deployed-node.js';
 import type { Envelope } from '../actor/envelope.js';
 import type { NodePorts } from '../ports.js';
-import type { Message } from '../schema/data.js';
+import { messageOfThrown, type Message } from '../schema/data.js';
 import { createCalendar } from './calendar.js';
 import { ClockWatch } from './clock-watch.js';
 import { systemClock } from './clock.js';
@@ -29,7 +29,7 @@ import {
 import type { NodeEvent, NodeOptions, StartOptions } from './node-options.js';
 import { PendingAsks } from './pending-asks.js';
 import { seededStreams } from './randomness.js';
-import { performance, setTimeout } from './real-time.js';
+import { performance, queueMicrotask, setTimeout } from './real-time.js';
 import type { Recorder } from './recording/recorder.js';
 import { RequestError, type RequestOptions } from './request-error.js';
 import type { RunningNode } from './running-node.js';
@@ -104,6 +104,8 @@ class NodeHost implements RunningNode {
   readonly #ended = new AbortController();
   readonly signal = this.#ended.signal;
   #isOpen = false;
+  /** The error of an actor that has just failed, in case the node halts because of it. */
+  #causeOfHalt = '';
   #clockWatch: ClockWatch | undefined;
   readonly #disk: DirectoryDisk;
   readonly #storedVersion: StoredVersion;
@@ -167,7 +169,7 @@ class NodeHost implements RunningNode {
       calendar,
       random,
       observe: (record) => this.#journal.record(record),
-      diagnose: (failure) => this.#report({ type: 'actor-failed', ...failure }),
+      diagnose: (failure) => this.#failed(failure),
       warn: (warning) => this.#report({ type: 'actor-warning', ...warning }),
       deadLetter: (letter) => {
         // Actors stop one after another, so dead letters between them are expected during shutdown.
@@ -175,7 +177,7 @@ class NodeHost implements RunningNode {
         this.#clients.returnToSender(letter);
         this.#asks.returnToSender(letter);
       },
-      halted: (reason) => this.#halt(reason),
+      halted: (reason) => this.#halt(`${reason}${this.#causeOfHalt}`),
     };
     [this.#actorNode, this.#entrance] = this.#deploy(ports);
     if (options.clockJumped !== undefined) this.#clockWatch = new ClockWatch(clock, () => options.clockJumped?.());
@@ -190,6 +192,12 @@ class NodeHost implements RunningNode {
       receive: (envelope) => this.#afterClockCheck().receive(envelope),
       send: (envelope) => this.#transport.send(envelope),
     });
+  }
+
+  #failed(failure: { readonly actor: string; readonly step: number; readonly error: unknown }): void {
+    this.#causeOfHalt = ` (${messageOfThrown(failure.error)})`;
+    queueMicrotask(() => (this.#causeOfHalt = ''));
+    this.#report({ type: 'actor-failed', ...failure });
   }
 
   #report(event: NodeEvent): void {

@@ -154,6 +154,8 @@ describe('a client', () => {
       () => client.put('k', new Date() as never),
       () => client.put('k', 1, { guard: [{}] as never }),
       async () => client.watch('k', { fromRevision: 0 }),
+      () => client.put('k', 1, [{ key: 'k', target: 'create', operator: '=', operand: 1 }]),
+      () => client.lock('k', () => undefined, { timeoutMs: 200 }),
       async () => coordinatorClient({ signal: node.signal, stateOf: () => undefined } as never),
     ];
     for (const call of calls) await expect(call()).rejects.toMatchObject({ code: 'invalid', mayHaveHappened: false });

@@ -8,6 +8,7 @@ import {
 import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
 import { toPlain, type Plain, type PlainInput } from '../../runtime/schema/data.js';
+import { checkOptions, REQUEST_OPTIONS } from '../requests/options.js';
 import { retry } from '../requests/retry.js';
 import type { Claim, Held, HoldOptions, Right } from './claim.js';
 import { CoordinationError } from './coordination-error.js';
@@ -111,7 +112,9 @@ class Client implements CoordinatorClient {
     return this.#holders.hold({ what: `leadership of ${JSON.stringify(election)}`, acquire }, work, options);
   };
 
-  readonly watch: CoordinatorClient['watch'] = (prefix, { fromRevision, signal } = {}) => {
+  readonly watch: CoordinatorClient['watch'] = (prefix, options = {}) => {
+    checkOptions('watch', options, ['fromRevision', 'signal']);
+    const { fromRevision, signal } = options;
     checkString('prefix', prefix);
     if (fromRevision !== undefined && !(Number.isSafeInteger(fromRevision) && fromRevision > 0)) {
       throw new RequestError('invalid', `fromRevision must be a positive integer, got ${String(fromRevision)}`, false);
@@ -125,11 +128,13 @@ class Client implements CoordinatorClient {
 
   readonly get: CoordinatorClient['get'] = async (key, options = {}) => {
     checkString('key', key);
+    checkOptions('get', options, REQUEST_OPTIONS);
     return (await readKey(this.#node, key, options)).entries[0];
   };
 
   readonly list: CoordinatorClient['list'] = async (prefix, options = {}) => {
     checkString('prefix', prefix);
+    checkOptions('list', options, REQUEST_OPTIONS);
     return readPrefix(this.#node, prefix, options);
   };
 
@@ -145,6 +150,7 @@ class Client implements CoordinatorClient {
   async #write(operation: Extract<Operation, { kind: 'put' | 'delete' }>, options: WriteOptions): Promise<number> {
     checkString('key', operation.key);
     const what = `${operation.kind} ${JSON.stringify(operation.key)}`;
+    checkOptions(what, options, ['guard', ...REQUEST_OPTIONS]);
     const { guard: compare = [] } = options;
     const txn = { type: 'txn', requestId: newRequestId(), compare, then: [operation], else: [] } as const;
     const earlierWatches = [...this.#watchStarts];

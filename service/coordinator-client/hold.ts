@@ -1,5 +1,7 @@
 import { RequestError } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
+import { checkOptions } from '../requests/options.js';
+import { withoutEffect } from '../requests/retry.js';
 import { Claim, type Held, type HoldOptions, type Right } from './claim.js';
 import { CoordinationError } from './coordination-error.js';
 import { interruptionOf } from './requests.js';
@@ -28,6 +30,7 @@ export class Holders {
 
   async hold<T>(holdable: Holdable, work: (held: Held) => T | PromiseLike<T>, options: HoldOptions): Promise<T> {
     const { what } = holdable;
+    checkOptions(what, options, ['ttlMs', 'signal']);
     const { ttlMs = DEFAULT_TTL_MS, signal } = options;
     checkArguments(what, work, ttlMs);
     const wanted = new LinkedController(signal, this.node.signal);
@@ -44,7 +47,8 @@ export class Holders {
           right = await acquireUnlessLost(holdable, claim);
         }
       } catch (error) {
-        throw interruptionOf(this.node, what, signal) ?? withoutEffect(error);
+        // For the caller, `mayHaveHappened` is about the work, which has not started.
+        return withoutEffect(interruptionOf(this.node, what, signal) ?? error);
       }
       return await run(claim, right, work);
     } finally {
@@ -92,12 +96,6 @@ async function acquireUnlessLost(holdable: Holdable, claim: Claim): Promise<Righ
 function isUsable(claim: Claim): boolean {
   claim.checkDeadline();
   return !claim.signal.aborted;
-}
-
-/** For the caller, `mayHaveHappened` is about the work, which has not started. */
-function withoutEffect(error: unknown): unknown {
-  if (!(error instanceof RequestError) || !error.mayHaveHappened) return error;
-  return new RequestError(error.code, error.message, false, { cause: error });
 }
 
 async function run<T>(claim: Claim, { token, guard }: Right, work: (held: Held) => T | PromiseLike<T>): Promise<T> {

@@ -36,7 +36,7 @@ async function cluster(ids, parameters = {}, founders = ids.length) {
   const peers = {};
   for (const id of ids) peers[id] = { host: '127.0.0.1', port: await freePort() };
   const fast = { members: ids.slice(0, founders), electionTimeoutMs: { min: 300, max: 600 }, heartbeatMs: 30 };
-  return async (id, machine = counter) => {
+  return async (id, machine = counter, own = {}) => {
     const warnings = [];
     const node = await startNode({
       node: id,
@@ -44,7 +44,7 @@ async function cluster(ids, parameters = {}, founders = ids.length) {
       listen: peers[id],
       peers,
       dataDirectory: join(folder, id),
-      actors: [raftMember(machine, { ...fast, ...parameters })],
+      actors: [raftMember(machine, { ...fast, ...parameters, ...own })],
       journal: 'written',
       limits: { minBackoffMs: 5, maxBackoffMs: 50, maxQueuedMs: 1 },
       event: ({ warning }) => void (warning !== undefined && warnings.push(warning)),
@@ -91,6 +91,9 @@ describe('a call', () => {
     await expect(group.keep({ f() {} })).rejects.toMatchObject(failure('invalid', false, 'input.f: a function'));
     await expect(group.keep('x'.repeat(2e6))).rejects.toMatchObject(failure('invalid', false, 'the limit is'));
     await expect(group.add(1, { requestId: 7 })).rejects.toMatchObject(failure('invalid', false, 'requestId'));
+    await expect(group.add(1, { requestID: 'r' })).rejects.toMatchObject(
+      failure('invalid', false, 'no option requestID'),
+    );
     const raw = await node.ask('raft', { type: 'propose', requestId: 'raw', command: { upgrade: {} } });
     expect(raw).toMatchObject({ type: 'propose-failed', error: 'invalid' });
     await node.stop();
@@ -135,6 +138,25 @@ describe('a call', () => {
   });
 });
 
+it('drops old large results, and still does not run their commands again', async () => {
+  const large = stateMachine({ ...definition, commands: { keep: (state) => (state.total++, 'x'.repeat(4e6)) } });
+  const member = await (await cluster(['n1']))('n1', large);
+  for (let n = 0; n < 14; n++) await member.group.keep(null, { requestId: `r${n}`, ...PATIENT });
+  const retry = (requestId) =>
+    member.group.keep(null, { requestId, ...PATIENT }).then(
+      ({ length }) => length,
+      ({ code }) => code,
+    );
+  await expect.poll(() => retry('r0')).toBe('failed');
+  expect([await retry('r13'), await member.group.total()]).toEqual([4e6, 14]);
+});
+
+it('warns about a command that reads the clock', async () => {
+  const stamping = stateMachine({ ...definition, commands: { stamp: (state) => (state.kept = new Date()) } });
+  const { warnings } = await (await cluster(['n1']))('n1', stamping);
+  expect(warnings).toEqual([expect.stringContaining('stamp seems to call new Date()')]);
+});
+
 describe('notices', () => {
   it('reach every stream on every member in order, until the node stops', async () => {
     const members = await startAll(await cluster(THREE));
@@ -176,7 +198,10 @@ it('adds and removes members', async () => {
   const first = await start('n1');
   await first.group.add(7, PATIENT);
   await expect(first.group.addMember('n9')).rejects.toMatchObject(failure('invalid', false, 'n9 is not a peer'));
-  await expect(first.group.addMember('n2', { timeoutMs: 1500 })).rejects.toMatchObject(failure('timeout', true));
+  await expect(first.group.addMember('n2', { timeoutMs: 100 })).rejects.toMatchObject(failure('timeout', false));
+  await expect(first.group.removeMember('N1', PATIENT)).rejects.toMatchObject(
+    failure('invalid', false, 'not a member'),
+  );
   const second = await start('n2');
   for (let round = 0; round < 2; round++) await first.group.addMember('n2', PATIENT);
   expect(first.group.status()).toMatchObject({ voters: ['n1', 'n2'], learners: [], version: 1 });
@@ -186,7 +211,40 @@ it('adds and removes members', async () => {
   expect(second.group.status()).toMatchObject({ role: 'leader', leader: 'n2', voters: ['n2'] });
 });
 
+it('does not add a node that has founded a group of its own', async () => {
+  const start = await cluster(['n1', 'n2'], {}, 1);
+  const [{ group }, stray] = await Promise.all([start('n1'), start('n2', counter, { members: ['n2'] })]);
+  await stray.group.add(1, PATIENT);
+  await expect(group.addMember('n2', PATIENT)).rejects.toMatchObject(failure('invalid', false, 'with members [n1]'));
+});
+
+it('does not remove a member that the quorum needs', async () => {
+  const [{ node, group }, , third] = await startAll(await cluster(THREE));
+  await third.group.add(1, PATIENT);
+  await third.node.stop();
+  await expect.poll(() => node.isConnectedTo('n3')).toBe(false);
+  await group.add(1, PATIENT);
+  await expect(group.removeMember('n2', { timeoutMs: 300 })).rejects.toMatchObject(failure('timeout', false));
+  await group.removeMember('n3', PATIENT);
+  await expect.poll(() => group.status().voters).toEqual(['n1', 'n2']);
+});
+
 describe('new code', () => {
+  it('upgrades the group once a command has removed what could not be stored', async () => {
+    const start = await cluster(['n1'], { electionTimeoutMs: { min: 100, max: 200 } });
+    const commands = { spoil: (state, isSpoilt) => void (state.kept = isSpoilt ? /x/ : null) };
+    const before = await start('n1', stateMachine({ ...definition, commands }));
+    await before.group.spoil(true, PATIENT);
+    await before.node.stop();
+    const { group, warnings } = await start(
+      'n1',
+      stateMachine({ ...definition, commands: { ...commands, one: () => 1 } }),
+    );
+    await expect.poll(() => warnings).toEqual([expect.stringContaining('cannot be upgraded: state.kept')]);
+    await group.spoil(false, PATIENT);
+    expect(await group.one(undefined, PATIENT)).toBe(1);
+  });
+
   it('can use a new command only once every member has it, under the same request id', async () => {
     const start = await cluster(THREE);
     const extended = stateMachine({ ...definition, commands: { ...definition.commands, reset: (s) => (s.total = 0) } });

@@ -7,7 +7,8 @@ import type { TypedMachine } from '../../protocols/raft/state-machine/state-mach
 import { replicaOfMember } from '../../protocols/raft/state-machine/upgrade.js';
 import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
-import { retry, retryRead, type AttemptOptions } from '../requests/retry.js';
+import { checkOptions, REQUEST_OPTIONS } from '../requests/options.js';
+import { retry, retryRead, withoutEffect, type AttemptOptions } from '../requests/retry.js';
 import { streamNotices } from './notices.js';
 
 /** The options of a command. */
@@ -49,7 +50,7 @@ export interface GroupMethods<Notice> {
    * `peers`. If the call times out, repeat it.
    */
   addMember(node: string, options?: RequestOptions): Promise<void>;
-  /** Removes a voter or learner, which may be down. */
+  /** Removes a voter or learner, which may be down. Waits while the other voters would have no quorum. */
   removeMember(node: string, options?: RequestOptions): Promise<void>;
 }
 
@@ -119,6 +120,7 @@ class Member {
   }
 
   async command(name: string, input: unknown, options: CommandOptions = {}): Promise<unknown> {
+    checkOptions(name, options, ['requestId', ...REQUEST_OPTIONS]);
     const { requestId: id = crypto.randomUUID() } = options;
     if (typeof id !== 'string' || id === '' || id.length > REQUEST_ID_LENGTH_MAX)
       throw new RequestError(
@@ -137,6 +139,7 @@ class Member {
   }
 
   async query(name: string, input: unknown, options: RequestOptions = {}): Promise<unknown> {
+    checkOptions(name, options, REQUEST_OPTIONS);
     const query = callOf(name, input);
     const outcome = await retryRead(name, options, async (attempt) => {
       const read = await this.#ask({ type: 'read', query }, attempt);
@@ -147,50 +150,89 @@ class Member {
   }
 
   async add(added: string, options: RequestOptions): Promise<void> {
-    if (added !== this.node.node && !Object.hasOwn(this.node.peers, added))
-      throw new RequestError(
-        'invalid',
-        `${added} is not a peer; add its address on every node, with setPeers()`,
-        false,
-      );
+    checkOptions('addMember', options, REQUEST_OPTIONS);
+    if (!this.#isKnown(added)) throw invalid(`${added} is not a peer; add its address on every node, with setPeers()`);
     await retry(`addMember(${added})`, options, async (attempt) => {
-      // A stale view could turn a voter back into a learner.
-      await this.#catchUp(attempt);
-      const { voters, learners } = this.status();
+      const { voters, learners } = await this.#currentStatus(attempt);
       const isMember = voters.includes(added) || learners.includes(added);
+      if (!isMember) await this.#checkFounders(added, attempt);
       await this.#change(isMember ? 'add-voter' : 'add-learner', added, attempt);
       if (!isMember) throw new RequestError('unavailable', `${added} is a learner, and is catching up`, true);
     });
   }
 
   async remove(removed: string, options: RequestOptions): Promise<void> {
-    const requestId = crypto.randomUUID();
-    await retry(`removeMember(${removed})`, options, (attempt) => this.#change('remove', removed, attempt, requestId));
+    checkOptions('removeMember', options, REQUEST_OPTIONS);
+    const { node } = this;
+    await retry(`removeMember(${removed})`, options, async (attempt, mayHaveHappened) => {
+      // A member that has just removed itself can no longer read.
+      if (mayHaveHappened && removed === node.node && !this.#isMember()) return;
+      const { voters, learners } = await this.#currentStatus(attempt);
+      if (![...voters, ...learners].includes(removed)) {
+        if (mayHaveHappened || this.#isKnown(removed)) return;
+        throw invalid(`${removed} is not a member; the members are ${[...voters, ...learners].join(', ')}`);
+      }
+      const left = voters.filter((voter) => voter !== removed);
+      const down = left.filter((voter) => voter !== node.node && !node.isConnectedTo(voter));
+      if (down.length > 0 && 2 * down.length >= left.length)
+        throw new RequestError('unavailable', `the others would have no quorum, because of ${down.join(', ')}`, false);
+      await this.#change('remove', removed, attempt);
+    });
   }
 
-  async #catchUp(attempt: AttemptOptions): Promise<void> {
-    await this.#ask({ type: 'read', query: null }, attempt);
+  #isKnown(id: string): boolean {
+    return id === this.node.node || Object.hasOwn(this.node.peers, id);
   }
 
-  async #change(
-    change: 'add-learner' | 'add-voter' | 'remove',
-    node: string,
-    attempt: AttemptOptions,
-    requestId: string = crypto.randomUUID(),
-  ): Promise<void> {
-    const changes = [{ change, node }];
+  #isMember(): boolean {
+    const { voters, learners } = this.status();
+    return [...voters, ...learners].includes(this.node.node);
+  }
+
+  #founders(): readonly string[] {
+    return this.node.stateOf(this.actor, ({ parameters }: RaftState) => parameters.members) ?? [];
+  }
+
+  /** Reads first, because a change that is based on a stale view could turn a voter back into a learner. */
+  async #currentStatus(attempt: AttemptOptions): Promise<GroupStatus> {
+    await this.#ask({ type: 'read', query: null }, attempt).catch(withoutEffect);
+    return this.status();
+  }
+
+  /** A node with other founders may have a log of its own, which Raft could mistake for this group's. */
+  async #checkFounders(added: string, attempt: AttemptOptions): Promise<void> {
+    const { members } = await this.node
+      .ask(`${added}/${this.actor}`, { type: 'get-founders' }, attempt)
+      .catch(withoutEffect);
+    const [theirs, ours] = [members as readonly string[], this.#founders()].map((ids) => ids.toSorted().join(', '));
+    if (theirs === ours) return;
+    throw invalid(`${added} has members [${theirs}]; start it with members [${ours}] and an empty data directory`);
+  }
+
+  async #change(change: 'add-learner' | 'add-voter' | 'remove', node: string, attempt: AttemptOptions): Promise<void> {
+    const [requestId, changes] = [crypto.randomUUID(), [{ change, node }]];
     await this.#ask({ type: 'change-configuration', requestId, changes, transition: 'simple' }, attempt);
   }
 
   async #ask(request: RaftMessage, attempt: AttemptOptions): Promise<Outcome> {
     const reply = (await this.node.ask(this.actor, request, attempt)) as Reply;
     if ('result' in reply) return reply.result as Outcome;
-    throw new RequestError(
-      reply.error === 'invalid' ? 'invalid' : 'unavailable',
-      reply.detail,
-      reply.error === 'unknown',
-    );
+    if (reply.error === 'invalid') throw invalid(reply.detail);
+    throw new RequestError('unavailable', this.#explain(reply), reply.error === 'unknown');
   }
+
+  /** Raft's own text is written for clients that can try another member. */
+  #explain({ reason, detail }: Exclude<Reply, { result: unknown }>): string {
+    const self = this.node.node;
+    if (this.node.signal.aborted) return detail;
+    if (!this.#isMember()) return `${self} is not a member of the group; add it with addMember() on a member`;
+    if (reason !== 'disk-unknown') return detail;
+    return `${self} waits for the founders [${this.#founders().join(', ')}] to start, or it has lost its data directory`;
+  }
+}
+
+function invalid(message: string): RequestError {
+  return new RequestError('invalid', message, false);
 }
 
 function statusOf(state: RaftState): GroupStatus {
@@ -209,6 +251,8 @@ function callOf(name: string, input: unknown): Call {
 }
 
 function resultOf(outcome: Outcome, isCommand: boolean): unknown {
+  if (outcome.isDropped === true)
+    throw new RequestError('failed', 'the command has already run, but its large result is no longer stored', true);
   if (outcome.thrown === undefined) return decode(outcome);
   const { message, fields } = outcome.thrown;
   throw new RequestError('failed', message, isCommand, { cause: Object.assign(new Error(message), fields) });

@@ -49,17 +49,18 @@ export async function retry<T>(
 }
 
 /** Like `retry`, for a request that changes nothing. Its error never has `mayHaveHappened`. */
-export async function retryRead<T>(
+export function retryRead<T>(
   what: string,
   options: RequestOptions,
   attempt: (options: AttemptOptions) => Promise<T>,
 ): Promise<T> {
-  try {
-    return await retry(what, options, attempt);
-  } catch (error) {
-    if (!(error instanceof RequestError) || !error.mayHaveHappened) throw error;
-    throw new RequestError(error.code, error.message, false, { cause: error.cause });
-  }
+  return retry(what, options, (given) => attempt(given).catch(withoutEffect));
+}
+
+/** Rethrows the error of a request that changes nothing. */
+export function withoutEffect(error: unknown): never {
+  if (!(error instanceof RequestError) || !error.mayHaveHappened) throw error;
+  throw new RequestError(error.code, error.message, false, { cause: error.cause });
 }
 
 /** Resolves early if the signal aborts. */

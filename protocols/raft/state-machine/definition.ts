@@ -62,3 +62,15 @@ export function validateDefinition(definition: AnyDefinition): string | undefine
   }
   return undefined;
 }
+
+const NONDETERMINISTIC = /\b(Math\.random|Date\.now|performance\.now|randomUUID|new Date)\(\)/;
+
+/** Looks for the usual calls that give each member another result. It does not see into the functions that a command calls. */
+export function findNondeterminism({ commands }: AnyDefinition): string | undefined {
+  for (const [name, run] of Object.entries(commands)) {
+    const [call] = NONDETERMINISTIC.exec(String(run)) ?? [];
+    if (call !== undefined)
+      return `the command ${name} seems to call ${call}, so the members' states would differ; pass the value in the input`;
+  }
+  return undefined;
+}

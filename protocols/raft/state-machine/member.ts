@@ -13,8 +13,9 @@ import type { RaftParameters } from '../parameters.js';
 import { hasCommittedInTerm, REQUEST_WINDOW } from '../replication/commit.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
-import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
+import { findNondeterminism, signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { isProvisional, ownState } from './replica.js';
+import { dropOldResults } from './stored-results.js';
 import { isCall } from './requests.js';
 import {
   isUpgradeDue,
@@ -31,6 +32,8 @@ const upgradeMessages = messages('raft', {
   /** A leader asks a peer whether it runs this definition. Only a peer that does responds. */
   'confirm-definition': { signature: t.plain },
   'definition-confirmed': {},
+  /** The reply is `founders { members }`. */
+  'get-founders': {},
 });
 type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 
@@ -49,7 +52,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
   const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
   const extend = (state: RaftState): MemberState => {
     const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
-    const upgrade: Upgrade = { first, confirmedMs: new Map(), writing: undefined, hasFailed: false };
+    const upgrade: Upgrade = { first, confirmedMs: new Map(), writing: undefined, failure: undefined };
     return Object.assign(state, { upgrade });
   };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
@@ -59,6 +62,8 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
     recover: (durable, params) => extend(raft.recover!(durable, params)),
     start(context, state, params) {
       raft.start!(context, state, params);
+      const suspect = findNondeterminism(definition);
+      if (suspect !== undefined) warn(context, 'nondeterminism', suspect);
       context.setTimer(TIMER, params.heartbeatMs, { type: 'upgrade-due' });
     },
     on: {
@@ -74,6 +79,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
       'confirm-definition'(context, _state, { signature }) {
         if (plainEqual(signature, own)) context.reply({ type: 'definition-confirmed' });
       },
+      'get-founders': (context, { parameters }) => context.reply({ type: 'founders', members: parameters.members }),
       'definition-confirmed'(context, state) {
         const peer = sendingMember(context, state);
         if (state.peers.includes(peer)) state.upgrade.confirmedMs.set(peer, context.nowMs());
@@ -100,6 +106,7 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
     warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
   compactAfterUpgrade(turn, own);
+  dropOldResults(state);
   context.setTimer(TIMER, isDue ? WRITING_POLL_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
 }
 
@@ -143,7 +150,8 @@ function findRefusal(
   if (!own.commands.includes(name)) return unavailable(`the leader ${state.self} has no command named ${name}`);
   if (!agreed.commands.includes(name)) {
     const missing = unconfirmedPeers(turn, upgrade).join(', ');
-    return unavailable(`the command ${name} is available once every member has it; waiting for ${missing}`);
+    const why = missing === '' ? upgrade.failure?.reason : `waiting for ${missing} to run the same code`;
+    return unavailable(`the command ${name} is available after the upgrade; ${why}`);
   }
   if (after !== undefined && lastIndex(state.log) - after >= REQUEST_WINDOW)
     return unavailable(`${REQUEST_WINDOW} commands came after this one was first sent, so it could be a duplicate`);

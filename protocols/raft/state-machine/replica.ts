@@ -1,4 +1,5 @@
 import { concatenated } from '../../../runtime/codec/concat-bytes.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { Applied, StateMachine } from '../machine.js';
@@ -19,6 +20,8 @@ export interface MachineReplica {
   data: unknown;
   /** The parts of an upgrade that have been applied so far. */
   parts: Uint8Array[];
+  /** The size of the results since `dropOldResults` last ran. It is not replicated. */
+  newResultBytes: number;
 }
 
 /** A log entry with a part of the state that all members adopt, together with the definition `upgrade`. */
@@ -29,13 +32,13 @@ export type UpgradePart = {
   readonly bytes: Uint8Array;
 };
 
-type Image = Omit<MachineReplica, 'data'> & { readonly graph: Graph };
+type Image = Omit<MachineReplica, 'data' | 'newResultBytes'> & { readonly graph: Graph };
 
 /** Runs a definition as a state machine. */
 export function replicate(definition: AnyDefinition, version: number): StateMachine<MachineReplica> {
   const adopt = (graph: Graph, from: number): unknown => migrated(definition, fromGraph(graph), from, version);
   return {
-    init: () => ({ agreed: null, upgradedAt: 0, data: null, parts: [] }),
+    init: () => ({ agreed: null, upgradedAt: 0, data: null, parts: [], newResultBytes: 0 }),
     apply(replica, command, index) {
       if (isCall(command) && replica.agreed !== null) return runCommand(definition, replica, command, index);
       const { upgrade, part, isLast, bytes } = (command ?? {}) as Partial<UpgradePart>;
@@ -50,7 +53,7 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
       return { result: null };
     },
     query: (replica, query) => (isCall(query) ? runQuery(definition, version, replica, query) : null),
-    toImage({ data, ...rest }) {
+    toImage({ data, newResultBytes: _, ...rest }) {
       if (isProvisional(rest, version))
         throw new Error(`version ${version} of the state is stored only once every member runs it`);
       return { ...rest, graph: toGraph(data, 'state') };
@@ -58,7 +61,7 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
     ofImage(image) {
       const { graph, ...rest } = (image ?? {}) as unknown as Image;
       if (rest.agreed === undefined) throw new TypeError(`the snapshot ${FOREIGN}`);
-      return { ...rest, data: rest.agreed === null ? null : adopt(graph, rest.agreed.version) };
+      return { ...rest, newResultBytes: 0, data: rest.agreed === null ? null : adopt(graph, rest.agreed.version) };
     },
   };
 }
@@ -101,6 +104,7 @@ function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: 
   const notices: Encoded[] = [];
   const notify = (notice: unknown): void => void notices.push(encode(notice, 'notice'));
   const result = outcomeOf(() => commands[name]!(replica.data, decode(call), { index, notify }));
+  replica.newResultBytes += estimatedBytes(result);
   return notices.length === 0 ? { result } : { result, notice: notices };
 }
 

@@ -26,8 +26,8 @@ export interface Upgrade {
   readonly confirmedMs: Map<NodeId, number>;
   /** Leader: the state that it is writing into the log in `term`. No command is accepted meanwhile. */
   writing: Writing | undefined;
-  /** True if the state could not be encoded. This member does not try again until it restarts. */
-  hasFailed: boolean;
+  /** Why the state could not be encoded, and when to try again. A command may have repaired it by then. */
+  failure: { readonly reason: string; readonly retryAtMs: number } | undefined;
 }
 
 interface Writing {
@@ -43,6 +43,7 @@ interface Writing {
 /** The encoder of each state that is being written. It is kept outside the actor's state, which tools must be able to copy. */
 export type Encoders = WeakMap<Writing, Generator<Graph, void>>;
 
+const RETRY_AFTER_TIMEOUTS = 5;
 const PART_BYTES_MAX = 512 * 1024;
 
 export function replicaOfMember({ replica }: RaftState): MachineReplica {
@@ -66,8 +67,8 @@ export function unconfirmedPeers({ context, state }: RaftTurn, { confirmedMs }: 
 
 /** Whether the leader may upgrade the group. It then accepts no commands, so that its log drains. */
 export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade, own: Signature): boolean {
-  const { state } = turn;
-  if (upgrade.hasFailed || !needsUpgrade(state, own)) return false;
+  const { context, state } = turn;
+  if (!needsUpgrade(state, own) || context.nowMs() < (upgrade.failure?.retryAtMs ?? -Infinity)) return false;
   const isNew = replicaOfMember(state).agreed === null;
   return isNew || isWritingState(state, upgrade) || unconfirmedPeers(turn, upgrade).length === 0;
 }
@@ -100,7 +101,9 @@ function encodeNextSlice({ context, state }: RaftTurn, upgrade: Upgrade, writing
     if (done === true) writing.bytes = new RecordCodec().encodePlain(writing.slices.splice(0));
     else writing.slices.push(new RecordCodec().encodePlain(value));
   } catch (error) {
-    upgrade.hasFailed = true;
-    warn(context, 'upgrade', `the group cannot be upgraded: ${messageOfThrown(error)}`);
+    const reason = `the group cannot be upgraded: ${messageOfThrown(error)}`;
+    const retryAtMs = context.nowMs() + RETRY_AFTER_TIMEOUTS * state.parameters.electionTimeoutMs.max;
+    Object.assign(upgrade, { writing: undefined, failure: { reason, retryAtMs } });
+    warn(context, reason, reason);
   }
 }

@@ -1,0 +1,27 @@
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import type { RaftState } from '../state.js';
+import type { Outcome } from './requests.js';
+import { replicaOfMember } from './upgrade.js';
+
+const KEPT_BYTES_MAX = 32 * 1024 * 1024;
+/** Smaller results are always kept. All 10,000 of them need less than 10 MiB. */
+const SMALL_BYTES = 1024;
+const DROPPED: Outcome = Object.freeze({ isDropped: true });
+
+/**
+ * Bounds the size of the results that Raft keeps for retries, by dropping the oldest large ones. The request ids stay, so
+ * a retry still takes no effect. Members need not drop the same results.
+ */
+export function dropOldResults(state: RaftState): void {
+  const machine = replicaOfMember(state);
+  if (machine.newResultBytes < KEPT_BYTES_MAX / 2) return;
+  machine.newResultBytes = 0;
+  const { requests } = state.replica;
+  let keptBytes = 0;
+  for (const [requestId, { index, result }] of [...requests].reverse()) {
+    const bytes = estimatedBytes(result);
+    if (bytes < SMALL_BYTES) continue;
+    keptBytes += bytes;
+    if (keptBytes > KEPT_BYTES_MAX) requests.set(requestId, { index, result: DROPPED });
+  }
+}
