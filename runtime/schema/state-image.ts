@@ -39,8 +39,8 @@ export function stateToPlain(value: unknown): Plain {
 
 class ImageWriter {
   warning: string | undefined;
-  /** Every object met so far. The value is true while the object's fields are being written. */
-  readonly #isOpen = new Map<object, boolean>();
+  readonly #seen = new Set<object>();
+  readonly #ancestors: object[] = [];
   readonly #path: unknown[] = [];
 
   imageOf(value: unknown): Plain {
@@ -48,13 +48,15 @@ class ImageWriter {
       this.#refuse(whyLost(value));
       return value as Plain;
     }
-    const isOpen = this.#isOpen.get(value);
-    if (isOpen === true) this.#refuse('a cycle cannot be stored');
-    if (isOpen === false && !Object.isFrozen(value))
-      this.#warn('this object is also elsewhere in the state, and comes back as two separate copies');
-    this.#isOpen.set(value, true);
+    const { size } = this.#seen;
+    if (this.#seen.add(value).size === size) {
+      if (this.#ancestors.includes(value)) this.#refuse('a cycle cannot be stored');
+      if (!Object.isFrozen(value))
+        this.#warn('this object is also elsewhere in the state, and comes back as two separate copies');
+    }
+    this.#ancestors.push(value);
     const image = this.#contentsOf(value);
-    this.#isOpen.set(value, false);
+    this.#ancestors.pop();
     return image;
   }
 

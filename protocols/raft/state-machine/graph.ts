@@ -103,6 +103,7 @@ class GraphWriter {
 
   #open(value: object): Opened {
     const prototype = Object.getPrototypeOf(value) as object | null;
+    if (prototype === Array.prototype) return this.#openBuiltIn('Array', value)!;
     if (!isInstance(value) && !Array.isArray(value))
       return { item: [prototype === null ? 'Bare' : 'Object'], entries: this.#fieldsOf(value, Reflect.ownKeys(value)) };
     // A subclass has another name, and would lose its methods.
@@ -132,15 +133,15 @@ class GraphWriter {
     return { item: [kind], entries: (value as Map<unknown, unknown>).entries() };
   }
 
-  *#fieldsOf(value: object, names: readonly (string | symbol)[]): Entries {
+  #fieldsOf(value: object, names: readonly (string | symbol)[]): Entries {
     const isLocked = !Object.isExtensible(value);
-    for (const name of names) {
+    return names.map((name) => {
       const field = Object.getOwnPropertyDescriptor(value, name)!;
       if (!('value' in field)) this.#refuse('a getter or setter', [name]);
       if (field.enumerable !== true || !(isLocked || (field.writable === true && field.configurable === true)))
         this.#refuse('a hidden or read-only field', [name]);
-      yield [name, field.value];
-    }
+      return [name, field.value];
+    });
   }
 
   /** Typed arrays come back with their own memory, so a write to one would no longer change the other. */
