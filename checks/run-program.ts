@@ -17,6 +17,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     metrics: 'bench/metrics',
     peers: 'bench/peers/main',
     processes: 'bench/processes/main',
+    protocols: 'bench/protocols/main',
     'remote-drill': 'bench/remote/drill',
     schedules: 'bench/schedules',
     sessions: 'bench/remote/idle',
