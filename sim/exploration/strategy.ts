@@ -1,6 +1,7 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import { drawSetup } from '../draw-setup.js';
 import type { SentMessage } from '../network/arrival-plan.js';
+import { longestLatencyUs } from '../world/inputs/timing.js';
 import type { Violation } from '../properties/property.js';
 import type { RunSpec, Scenario } from '../scenario.js';
 import { drawPriorities } from './priority-plan.js';
@@ -71,15 +72,4 @@ export function specOfSeed(strategy: SeedStrategyName, scenario: Scenario, seed:
   const setup = drawSetup(scenario, seed, params);
   if (strategy === 'random') return { seed, params, plan: drawRandomPlan(scenario, setup, seed) };
   return { seed, params, arrivals: drawPriorities(setup, seed, longestLatencyUs(scenario)) };
-}
-
-const LONGEST_DEFAULT_MS = 5;
-
-/** The maximum latency without faults. Uses the default if each link has its own model. */
-function longestLatencyUs({ latency, latencyMs, minLatencyMs = 1 }: Scenario): number {
-  const longest = (): number => {
-    if (typeof latency === 'object') return latency.kind === 'bimodal' ? latency.slowMaxMs : latency.maxMs;
-    return latencyMs?.max ?? LONGEST_DEFAULT_MS;
-  };
-  return Math.ceil(Math.max(minLatencyMs, longest()) * 1000);
 }

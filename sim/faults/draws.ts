@@ -10,6 +10,15 @@ export function pickOne<T>(random: Random, values: readonly T[]): T {
   return values[random.between(0, values.length - 1)]!;
 }
 
+export function shuffled(random: Random, ids: readonly NodeId[]): readonly NodeId[] {
+  const order = [...ids];
+  for (let last = order.length - 1; last > 0; last--) {
+    const other = random.between(0, last);
+    [order[last], order[other]] = [order[other]!, order[last]!];
+  }
+  return order;
+}
+
 const DURATION_SCALES_MS = Object.freeze([50, 200, 1_000, 5_000, 20_000]);
 
 /**

@@ -213,7 +213,7 @@ export function planWithinBudget(
   for (const planned of faults) {
     const { target, at, fault } = planned;
     const costs = faultEntry(fault).costPerNode > 0 && 'ms' in at && target.kind === 'node' && servers.has(target.node);
-    if (costs) {
+    if (costs && !taken.some((other) => isStageOf(planned, other))) {
       const overlapping = taken.filter((other) => overlap(planned, other)).length;
       if (overlapping >= maxDown) continue;
       taken.push(planned);
@@ -222,6 +222,14 @@ export function planWithinBudget(
   }
   kept.sort((a, b) => startOf(a) - startOf(b) || (a.name < b.name ? -1 : 1));
   return { faults: kept, maxDown, ...(maxDiskLost === undefined ? {} : { maxDiskLost }) };
+}
+
+/** A fault named `x.y` is a stage of the fault `x` if it hits the same node during `x`. The node then counts once. */
+function isStageOf(stage: PlannedFault, whole: PlannedFault): boolean {
+  const [a, b] = [stage.target, whole.target];
+  const isSameNode = a.kind === 'node' && b.kind === 'node' && a.node === b.node;
+  const isDuring = startOf(whole) <= startOf(stage) && endOf(stage) <= endOf(whole);
+  return isSameNode && isDuring && stage.name.startsWith(`${whole.name}.`);
 }
 
 function overlap(a: PlannedFault, b: PlannedFault): boolean {

@@ -143,7 +143,8 @@ function msOf(at: PlannedFault['at']): number {
 }
 
 function downAt(faults: readonly PlannedFault[], ms: number): number {
-  return faults.filter(({ at, forMs = Infinity }) => msOf(at) <= ms && ms <= msOf(at) + forMs).length;
+  const active = faults.filter(({ at, forMs = Infinity }) => msOf(at) <= ms && ms <= msOf(at) + forMs);
+  return new Set(active.map(({ target }) => JSON.stringify(target))).size;
 }
 
 describe('a user-supplied plan', () => {

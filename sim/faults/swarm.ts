@@ -9,6 +9,7 @@ import { drawAgain, drawFault, paletteOf, planWithinBudget, type FaultPalette } 
 import type { FaultEntry } from './fault-entry.js';
 import type { FaultPlan, PlannedFault } from './plan.js';
 import { faultEntry, faultFamilies } from './registry.js';
+import { withRestartPattern } from './restart-patterns.js';
 
 /** Controls how many kinds of faults a run has, and how many faults of each kind. */
 interface Profile {
@@ -64,6 +65,8 @@ const REACTION_PERCENTS = Object.freeze([10, 33, 75]);
  */
 const COMMON_TIMES = 3;
 const EVERY_OTHER = 500;
+/** The smallest number of servers that survives the loss of one of them by a majority. */
+const REPLICATED = 3;
 
 interface Candidate {
   readonly planned: PlannedFault;
@@ -75,7 +78,7 @@ interface Candidate {
  * Generates a fault plan from a seed by swarm testing (Groce et al., "Swarm Testing", ISSTA 2012). It first picks a
  * profile and the events that can trigger faults. It then picks families of faults, kinds within those families, and
  * the count, time and target of each fault. Each kind has its own random stream, so adding a kind does not change the
- * others. Throws if the scenario names an unknown kind.
+ * others. With the standard faults, some seeds also get a pattern of restarts. Throws if the scenario names an unknown kind.
  */
 export function drawPlan(scenario: Scenario, setup: Setup, seed: number): FaultPlan {
   const given = paletteOf(scenario, setup);
@@ -96,7 +99,12 @@ export function drawPlan(scenario: Scenario, setup: Setup, seed: number): FaultP
       });
   const mostInAll = Math.min(palette.maxFaults, pickOne(random, profile.mostInAll));
   const all = interleave(families).slice(0, mostInAll);
-  const kept = ofProcesses.processes && prefersAimedFaults(scenario, setup, seed) ? withoutTimed(all, palette) : all;
+  const hasProcesses = ofProcesses.processes !== undefined;
+  const isAimed = hasProcesses && prefersAimedFaults(scenario, setup, seed);
+  // Aimed faults already crash a process just after its response. Only replicated processes need the patterns too.
+  const allowsPattern = !palette.areNamed && !isAimed && (!hasProcesses || palette.servers.size >= REPLICATED);
+  const others = isAimed ? withoutTimed(all, palette) : all;
+  const kept = allowsPattern ? [...withRestartPattern(others, scenario, setup, palette, seed)] : others;
   const options = scenario.faults === 'none' ? {} : scenario.faults;
   const scripted = scriptedFaults(scenario, setup, seed);
   const lasting = options.leavesBroken === true ? drawLasting(palette, seed) : [];

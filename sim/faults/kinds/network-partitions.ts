@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Random } from '../../../runtime/ports.js';
 import type { LinkEffect } from '../../network/link-rule.js';
-import { drawCut, drawCutMs, drawLinks, pickOne } from '../draws.js';
+import { drawCut, drawCutMs, drawLinks, pickOne, shuffled } from '../draws.js';
 import type { DrawContext, DrawnFault, FaultEntry, FaultParams, LinkEnds } from '../fault-entry.js';
 import type { FaultTarget } from '../plan.js';
 import type { DirectedLinks } from '../world-control.js';
@@ -118,15 +118,6 @@ function turned(random: Random, target: FaultTarget | undefined): FaultTarget | 
 
 function serversOf({ nodes }: DrawContext): readonly NodeId[] {
   return nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
-}
-
-function shuffled(random: Random, ids: readonly NodeId[]): readonly NodeId[] {
-  const order = [...ids];
-  for (let last = order.length - 1; last > 0; last--) {
-    const other = random.between(0, last);
-    [order[last], order[other]] = [order[other]!, order[last]!];
-  }
-  return order;
 }
 
 /**

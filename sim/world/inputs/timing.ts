@@ -23,3 +23,14 @@ export function timingOf(scenario: Scenario): Timing {
     endUs: toUs(name, 'faultMs', faultMs, 0) + toUs(name, 'healMs', healMs, 0),
   };
 }
+
+const LONGEST_DEFAULT_MS = 5;
+
+/** The maximum latency without faults. Uses the default if each link has its own model. */
+export function longestLatencyUs({ latency, latencyMs, minLatencyMs = 1 }: Scenario): number {
+  const longest = (): number => {
+    if (typeof latency === 'object') return latency.kind === 'bimodal' ? latency.slowMaxMs : latency.maxMs;
+    return latencyMs?.max ?? LONGEST_DEFAULT_MS;
+  };
+  return Math.ceil(Math.max(minLatencyMs, longest()) * 1000);
+}
