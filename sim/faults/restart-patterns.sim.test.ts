@@ -144,6 +144,26 @@ describe('the restart patterns of the standard faults', () => {
     }
   });
 
+  it.each(['rolling-restart-1', 'rolling-power-cut-1'])(
+    '%s crashes a server only once the last one has started',
+    (name) => {
+      for (const { trace } of runsOf(register(3, 'correct'), name)) {
+        const down = new Set();
+        for (const { node, observation } of trace!.flatMap((line) =>
+          line.kind === 'observation' ? line.record : [],
+        )) {
+          if (observation.type === 'node-crashed') expect(down.add(node).size).toBe(1);
+          if (observation.type === 'node-started') down.delete(node);
+        }
+      }
+    },
+  );
+
+  it('are left out if maxFaults has no room for one', () => {
+    const tested = register(3, 'correct', { faults: { maxFaults: 2 } });
+    expect(SEEDS.flatMap((seed) => planOf(tested, seed).faults).filter(isOfPattern)).toEqual([]);
+  });
+
   it.each([0, 1, 15, 3_000])('are valid and respect maxFaults with a fault phase of %i ms', (faultMs) => {
     const tested = register(5, 'correct', { faultMs, faults: { maxFaults: 6 } });
     for (const seed of SEEDS) {

@@ -87,7 +87,7 @@ export function withRestartPattern(
   const isAlone = pattern === restartSharedServer;
   const count = isAlone ? 1 : random.between(1, EPISODES_MAX);
   const moments = drawMoments(random, workload, faultMs, count);
-  const faults = moments.flatMap((moment, n) =>
+  const episodes = moments.map((moment, n) =>
     pattern({
       ...moment,
       random,
@@ -100,7 +100,9 @@ export function withRestartPattern(
       stores: shuffled(random, stores),
     }),
   );
-  return [...faults.filter(({ at }) => !('ms' in at) || at.ms < faultMs), ...(isAlone ? [] : others)];
+  // Half of a pattern would only displace the other faults.
+  if (episodes[0]!.length > palette.maxFaults) return others;
+  return [...episodes.flat().filter(({ at }) => !('ms' in at) || at.ms < faultMs), ...(isAlone ? [] : others)];
 }
 
 /**
@@ -144,8 +146,9 @@ function restartInTurn(episode: Episode): readonly PlannedFault[] {
   const roomMs = Math.floor((endMs - firstMs) / (2 * nodes.length));
   const stepMs = Math.max(tickMs, Math.min(pickOne(random, [1, 5, 20, 300]), roomMs));
   const params = { loss: pickOne(random, ['power', 'process']) };
+  const everyMs = stepMs + Math.max(stepMs, BOOT_MS);
   return nodes.map((node, n) =>
-    timed(`rolling-restart-${number}-${n + 1}`, 'crash', only(node), firstMs + 2 * n * stepMs, stepMs, params),
+    timed(`rolling-restart-${number}-${n + 1}`, 'crash', only(node), firstMs + n * everyMs, stepMs, params),
   );
 }
 
@@ -153,7 +156,7 @@ function restartInTurn(episode: Episode): readonly PlannedFault[] {
 function cutPowerInTurn(episode: Episode): readonly PlannedFault[] {
   const { random, number, startMs, receiver, tickMs } = episode;
   const firstMs = drawRepliedMs(episode) + (receiver === undefined ? random.between(0, 2 * SLOW_DISK_MS) : 0);
-  const stepMs = tickMs + Math.max(tickMs, pickOne(random, [1, BOOT_MS]));
+  const stepMs = tickMs + Math.max(tickMs, BOOT_MS);
   const nodes = [...episode.servers, ...episode.stores];
   const name = `rolling-power-cut-${number}`;
   return [
@@ -259,7 +262,10 @@ function onDisk(
   params: FaultParams,
 ): PlannedFault {
   const planned = timed(name, fault, only(node), ms, untilMs - ms, params);
-  return ms >= BOOT_MS ? planned : { ...planned, at: { on: 'node-started', occurrence: 1, node } };
+  if (ms >= BOOT_MS) return planned;
+  // A slow disk that outlasted the crash would delay the restart, and the next node would go down before this one is up.
+  const forMs = fault === 'slow-disk' ? Math.max(1, untilMs - BOOT_MS) : untilMs - ms;
+  return { ...planned, at: { on: 'node-started', occurrence: 1, node }, forMs };
 }
 
 function loseUnsynced(name: string, ms: number, untilMs: number): PlannedFault {
