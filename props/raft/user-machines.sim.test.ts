@@ -6,7 +6,7 @@ import { raftAnswers, raftMember } from '../../protocols/raft/index.js';
 import { decode, encode } from '../../protocols/raft/state-machine/requests.js';
 import { stateMachine } from '../../protocols/raft/state-machine/state-machine.js';
 import { actor, combineMessages, messages, t } from '../../runtime/index.js';
-import { anyKey, anyValue, plainValue } from '../../runtime/schema/values.fixture.js';
+import { anyKey, anyValue, plainValue } from '../values.fixture.js';
 import { runInline, scenario } from '../../sim/index.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];

@@ -11,19 +11,25 @@ import {
 import { assertStorable } from '../../runtime/schema/lost-contents.js';
 import { imageOfState } from '../../runtime/schema/state-image.js';
 import type { AnyStateMachine, Applied, ImageInParts } from './machine.js';
-import type { RaftTurn } from './state.js';
 
 /*
  * Every call into the state machine goes through this module. A user's machine may keep, change and return any value,
  * so it gets copies, and the log, the deduplication table and the snapshots get copies of what it returns.
  */
 
+/** The part of a `RaftTurn` that these calls need. */
+interface MachineTurn {
+  readonly context: object;
+  readonly state: { readonly replica: { readonly machine: unknown }; readonly originals: ReadonlyMap<number, Plain> };
+  readonly machine: AnyStateMachine;
+}
+
 export function isOwnMachine(machine: AnyStateMachine): boolean {
   return NEVER_MUTATES in machine;
 }
 
 /** Applies a committed command. An exception stops the member, because the state may be half changed. */
-export function applyCommand(turn: RaftTurn, command: Plain, index: number): Applied {
+export function applyCommand(turn: MachineTurn, command: Plain, index: number): Applied {
   const { state, machine } = turn;
   const original = state.originals.get(index);
   if (isOwnMachine(machine)) return machine.apply(state.replica.machine, command, index, original);
@@ -38,17 +44,17 @@ export function applyCommand(turn: RaftTurn, command: Plain, index: number): App
 }
 
 /** Returns a result that may come from a snapshot of an earlier release, which stored results without validating them. */
-export function storedResult(turn: RaftTurn, result: Plain): Plain {
+export function storedResult(turn: MachineTurn, result: Plain): Plain {
   return isOwnMachine(turn.machine) || isPlain(result) ? result : plainOrNull(turn, result, 'result');
 }
 
-export function runQuery({ state, machine }: RaftTurn, query: Plain): Converted {
+export function runQuery({ state, machine }: MachineTurn, query: Plain): Converted {
   if (isOwnMachine(machine)) return { ok: true, value: machine.query(state.replica.machine, query) };
   return attempt('query', () => machine.query(state.replica.machine, copyPlain(query)));
 }
 
 /** Returns the packed command, or undefined if the machine leaves the command as it is. */
-export function packCommand({ state, machine }: RaftTurn, command: Plain): Converted | undefined {
+export function packCommand({ state, machine }: MachineTurn, command: Plain): Converted | undefined {
   if (machine.pack === undefined) return undefined;
   if (isOwnMachine(machine)) {
     const value = machine.pack(state.replica.machine, command);
@@ -59,7 +65,7 @@ export function packCommand({ state, machine }: RaftTurn, command: Plain): Conve
   return packed === undefined ? undefined : converted;
 }
 
-export function summaryOf({ context, state, machine }: RaftTurn): Plain {
+export function summaryOf({ context, state, machine }: MachineTurn): Plain {
   if (isOwnMachine(machine)) return machine.summary?.(state.replica.machine) ?? null;
   const summary = attempt('summary', () => machine.summary?.(state.replica.machine));
   if (summary.ok) return summary.value;
@@ -99,7 +105,7 @@ function storable<T>(value: T, path: string): T {
 }
 
 /** The command has taken effect, so a value that cannot be sent must not fail the request or stop the member. */
-function plainOrNull({ context }: RaftTurn, value: unknown, name: 'result' | 'notice'): Plain {
+function plainOrNull({ context }: MachineTurn, value: unknown, name: 'result' | 'notice'): Plain {
   const converted = toPlain(value, name);
   if (converted.ok) return converted.value;
   warn(context, name, `apply() returned a ${name} that cannot be sent, so null is sent instead: ${converted.reason}`);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RecordCodec } from '../storage/format/record-codec.js';
 import { isPlain } from './data.js';
 import { imageOfState, stateFromPlain, stateToPlain } from './state-image.js';
-import { anyValue, plainValue } from './values.fixture.js';
+import { anyValue, plainValue } from '../../props/values.fixture.js';
 
 const codec = new RecordCodec();
 

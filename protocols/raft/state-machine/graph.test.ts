@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isPlain } from '../../../runtime/schema/data.js';
-import { anyValue } from '../../../runtime/schema/values.fixture.js';
+import { anyValue } from '../../../props/values.fixture.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import { fromGraph, graphInSlices, toGraph } from './graph.js';
 import { decode, encode } from './requests.js';
