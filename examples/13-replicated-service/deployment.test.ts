@@ -54,7 +54,8 @@ async function deployment() {
   return { cwd, errors, start, stop, call };
 }
 
-test('the service has at most 80 lines', () => {
+test('the guide shows the service, which has at most 80 lines, and its hunt', () => {
+  for (const source of [FIRST, read('seats.test.ts')]) expect(guide).toContain(source);
   expect(FIRST.trimEnd().split('\n').length).toBeLessThanOrEqual(80);
 });
 
