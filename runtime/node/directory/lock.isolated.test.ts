@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { RENEWAL_MS } from './holder.js';
 import { DirectoryInUseError, lockDirectory } from './lock.js';
 
-const BUILT = new URL('../../dist/runtime/node/directory-lock.js', import.meta.url).href;
+const BUILT = new URL('../../../dist/runtime/node/directory/lock.js', import.meta.url).href;
 /** A script that tries to lock a directory, prints the result, and keeps running if it got the lock. */
 const CONTENDER = `
 import { lockDirectory } from ${JSON.stringify(BUILT)};
