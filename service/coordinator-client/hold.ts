@@ -22,7 +22,7 @@ export interface Holdable {
 export class Holders {
   /**
    * For each right, a promise that resolves when its last caller has finished. Only one caller per node talks to the
-   * coordinator, so many callers cost one lease and one watch.
+   * coordinator at a time. The node therefore needs one lease and one watch, regardless of the number of callers.
    */
   readonly #lastTurns = new Map<string, Promise<unknown>>();
 

@@ -123,11 +123,7 @@ class Member {
     checkOptions(name, options, ['requestId', ...REQUEST_OPTIONS]);
     const { requestId: id = crypto.randomUUID() } = options;
     if (typeof id !== 'string' || id === '' || id.length > REQUEST_ID_LENGTH_MAX)
-      throw new RequestError(
-        'invalid',
-        `requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`,
-        false,
-      );
+      throw invalid(`requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`);
     const call = callOf(name, input);
     const requestId = `${name}:${id}`;
     let after = 0;
