@@ -11,7 +11,9 @@ export const VERSION_11 = 11;
 export const VERSION_12 = 12;
 /** Release 0.4.0: large results, tokens for all members, capacity in bytes and retries from a failed step. */
 export const VERSION_13 = 13;
-export const NEWEST_VERSION = 13;
+/** The next release. */
+export const VERSION_14 = 14;
+export const NEWEST_VERSION = 14;
 
 /** Nodes of release 0.2.0 stop claiming runs at this cluster version, so newer nodes must do the same. */
 const FIRST_ASSIGNING_VERSION = 3;

@@ -1,4 +1,11 @@
-export { NEWEST_VERSION, releaseVersionOf, VERSION_11, VERSION_12, VERSION_13 } from './cluster-versions.js';
+export {
+  NEWEST_VERSION,
+  releaseVersionOf,
+  VERSION_11,
+  VERSION_12,
+  VERSION_13,
+  VERSION_14,
+} from './cluster-versions.js';
 export { wasGivenBack } from './execution/attempt-effect.js';
 export { isTerminal, reasonOf } from './execution/execution.js';
 export { awaitsRetry } from './execution/hand-over.js';

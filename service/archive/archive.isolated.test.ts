@@ -88,7 +88,7 @@ it('a member that was down copies the runs that the store has deleted, and their
   const folder = temporaryFolder();
   await configure(folder, ['n1', 'n2', 'n3']);
   const [n1, n2, n3] = await Promise.all(['n1', 'n2', 'n3'].map((name) => startMember(folder, name)));
-  await expect.poll(() => n1!.ask({ verb: 'status' }), WAIT).toMatchObject({ version: 13 });
+  await expect.poll(() => n1!.ask({ verb: 'status' }), WAIT).toMatchObject({ version: 14 });
   await n3!.stop();
   await n1!.finish('missed');
   skipTwoDays();
