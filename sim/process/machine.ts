@@ -34,6 +34,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   loop = new EventLoop(() => this.nowUs);
   process: SimulatedProcess | undefined;
   nowUs = 0;
+  readonly probes = new Set<string>();
   private wallAheadUs = 0;
   /** The context of the current turn. */
   private context: ProcessContext | undefined;

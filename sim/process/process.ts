@@ -35,6 +35,8 @@ export interface OperatingSystem {
   readonly isBusy: boolean;
   /** Whether the blocked process has written to a socket at a time that the node's clock has not reached. */
   readonly hasDelayedOutput: boolean;
+  /** See `Machine.probes`. */
+  readonly probes: Set<string>;
   /** Whether the node's first process may still be on its way to listening. */
   isStartingUp(hasConnections: boolean): boolean;
   /** Creates the event loop of a process or a thread. */

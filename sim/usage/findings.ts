@@ -63,6 +63,7 @@ function warningsOfProcesses(usage: Usage): readonly string[] {
     return names.length === 0 ? [] : [`${text}: ${listNames(names, [], [])}`];
   };
   return [
+    ...sentence('probe', 'probes of features that cannot be simulated (the program continued without them)'),
     ...sentence('connection', 'connections that no fault hit'),
     ...sentence('file', 'files that no fault hit'),
     ...sentence('unfired-timer', 'timers that were due after the end of a run (set healMs to wait for them)'),

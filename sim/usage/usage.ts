@@ -9,6 +9,7 @@ export type NameKind =
   | 'connection'
   | 'file'
   | 'hit'
+  | 'probe'
   | 'unfired-timer'
   | 'abandoned-await';
 

@@ -39,6 +39,8 @@ export interface UsedNames {
   readonly faultPoints: readonly string[];
   /** See `Machine.abandonedAwaits`. */
   readonly abandonedAwaits: readonly string[];
+  /** See `Machine.probes`. */
+  readonly probes: readonly string[];
 }
 
 /** The last step that the nodes of one thread took. */

@@ -23,6 +23,8 @@ export function isKept(failure: TurnFailure, kept: readonly TurnFailure[]): bool
 }
 
 const FAILURE_TEXT_MAX = 300;
+/** A refusal lists several obstacles, each with its remedy. */
+const REFUSAL_TEXT_MAX = 5000;
 
 /**
  * Converts an error thrown by a handler to a violation. The error counts even if the actor's supervisor restarted the
@@ -30,7 +32,8 @@ const FAILURE_TEXT_MAX = 300;
  */
 export function crashOf({ node, actor, step, atUs, isAssertion, property, text }: TurnFailure): Violation {
   const who = actor === '' ? `the runtime of ${node}` : `actor ${node}/${actor}`;
-  const error = text.slice(0, FAILURE_TEXT_MAX).split('\n', 1)[0]!;
+  const lengthMax = property === 'process-unsupported' ? REFUSAL_TEXT_MAX : FAILURE_TEXT_MAX;
+  const error = text.slice(0, lengthMax).split('\n', 1)[0]!;
   return {
     property: property ?? (isAssertion ? 'assertion' : 'actor-failed'),
     kind: 'crash',

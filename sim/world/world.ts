@@ -226,7 +226,8 @@ export class World {
       'node',
       setup.nodes.map(({ id }) => id),
     );
-    for (const { actors, messages, faultPoints, abandonedAwaits } of final.usedNames()) {
+    for (const { actors, messages, faultPoints, abandonedAwaits, probes } of final.usedNames()) {
+      usage.addNames('probe', probes);
       usage.addNames('abandoned-await', abandonedAwaits);
       usage.addNames('actor', actors);
       usage.addNames('message', messages);

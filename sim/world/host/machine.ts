@@ -17,6 +17,8 @@ import type { NodePlan } from '../../setup.js';
 export interface Machine {
   /** Set if the node runs a database server instead of a process. */
   readonly database?: Database;
+  /** The APIs and addons that cannot be simulated, and that the node's processes tried and did without. */
+  readonly probes?: ReadonlySet<string>;
   /** Called when the node goes down. */
   crash(kind: CrashKind): void;
   /** Called when the node's disk is erased. The node is down. */
