@@ -11,6 +11,7 @@ import { SchedulerClient, type RequestFailure } from '../client/scheduler-client
 import type { ControlRequestBody, ControlReply, ControlResult, Result } from './control-protocol.js';
 import type { MatchingChange } from '../client/matching-runs.js';
 import { requireArchive } from '../client/node-archive.js';
+import type { TokenRequest } from './token-admin.js';
 
 type Operation = Extract<ControlRequestBody, { verb: 'task-stats' | 'backup' | 'change-members' | 'hand-over' }>;
 
@@ -32,7 +33,7 @@ export class ControlVerbs {
     if (request.verb === 'change-matching') return this.#changeMatching(request);
     if (request.verb === 'logs') return this.readLogs(request);
     if (request.verb === 'tokens' || request.verb === 'create-token' || request.verb === 'revoke-token')
-      return import('./token-admin.js').then(({ manageTokens }) => manageTokens(this.node, request));
+      return this.#manageTokens(request);
     const { verb: type, id: _id, ...fields } = request;
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
     if (type === 'task-stats' || type === 'backup' || type === 'change-members' || type === 'hand-over')
@@ -87,6 +88,12 @@ export class ControlVerbs {
     const { verb: _verb, id: _id, ...change } = request;
     const page = await (await import('../client/matching-runs.js')).changeMatching(this.scheduler, change);
     return 'ok' in page ? page : { ok: true, result: { type: 'matching-changed', ...page } };
+  }
+
+  async #manageTokens(request: TokenRequest): Promise<ControlReply> {
+    const outage = this.findOutage();
+    if (outage !== undefined) return { ok: false, error: outage, mayHaveHappened: false };
+    return (await import('./token-admin.js')).manageTokens(this.node, request);
   }
 
   async #describe(verb: 'status' | 'diagnose'): Promise<ControlReply> {

@@ -1,6 +1,8 @@
 /* The headers by which a client tells a member's response from a proxy's. This must load without Node's APIs. */
 
 export const MEMBER_HEADER = 'orrery-member';
+/** Set if the request had no effect because this member cannot serve, although another member may. */
+export const UNREADY_HEADER = 'orrery-unready';
 /** Members of earlier releases do not send `MEMBER_HEADER`. They are recognised by their content security policy. */
 const EARLIER_POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'";
 

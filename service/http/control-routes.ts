@@ -1,7 +1,7 @@
 import { rowOf } from '../client/request-table.js';
 import { CONTROL_VERBS, parseRequest, REMOTE_PATH } from '../control/control-protocol.js';
 import type { ControlVerbs } from '../control/control-verbs.js';
-import { jsonReply, plainText, type RouteRequest, type Reply, type Route } from './route.js';
+import { jsonReply, plainText, unready, type RouteRequest, type Reply, type Route } from './route.js';
 import { namesIn } from './access/audit.js';
 import { confineReply } from './access/namespace-scope.js';
 import { authorizeRequest, visibleReply } from './access/verb-access.js';
@@ -29,5 +29,6 @@ async function respond(verbs: ControlVerbs, verb: string, { body, caller }: Rout
   if (typeof query === 'string') return plainText(403, query);
   const reply = visibleReply(confineReply(await verbs.ask(query), caller.namespace), caller);
   const about = { ...namesIn(query), ...(reply.ok ? { result: reply.result.type } : {}) };
-  return { ...jsonReply(reply), status: reply.ok ? 200 : 503, about };
+  const response = { ...jsonReply(reply), status: reply.ok ? 200 : 503, about };
+  return !reply.ok && !reply.mayHaveHappened && verbs.status().outage !== undefined ? unready(response) : response;
 }

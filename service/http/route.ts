@@ -2,6 +2,7 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { Caller, NeededRole } from '../client/roles.js';
+import { UNREADY_HEADER } from '../control/member-headers.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
 import { jsonOf } from '../values/json.js';
 
@@ -70,6 +71,11 @@ export function maxBodyBytesOf({ remote }: Route): number {
 /** Rejects a request that had no effect, and asks the client to retry. */
 export function retryLater(status: 429 | 503, reason: string, seconds = 1): Reply {
   return { ...plainText(status, `${reason}; retry in ${seconds} s`), headers: { 'retry-after': String(seconds) } };
+}
+
+/** Marks a refusal as this member's own. A TCP load balancer chooses another member only for a new connection. */
+export function unready(reply: Reply): Reply {
+  return { ...reply, headers: { ...reply.headers, [UNREADY_HEADER]: '1', connection: 'close' } };
 }
 
 export function plainText(status: number, text: string): Reply {

@@ -60,7 +60,7 @@ export function apiServerParts(
     config.http.tokens !== undefined || config.http.tokenFile !== undefined || config.http.requireToken === true;
   const tokens = hasTokens ? new Tokens(config.http, log) : undefined;
   const shared = tokens && isMember(config) ? [new ClusterTokens(tokens, config.dataDirectory, log)] : [];
-  const gate = gateOf(config.http, { tokens, clusterTokens: shared[0] }, log);
+  const gate = gateOf(config.http, { tokens, clusterTokens: shared[0], findOutage }, log);
   const siteAt = (port: number): Site => {
     return { host: listen.host, port, gate, log, certificates: tls && new CertificateFiles('http.tls', tls, log) };
   };
@@ -133,7 +133,7 @@ function apiRoutes(
 
 function gateOf(
   http: NonNullable<NodeConfig['http']>,
-  access: Pick<GateRules, 'tokens' | 'clusterTokens'>,
+  access: Pick<GateRules, 'tokens' | 'clusterTokens' | 'findOutage'>,
   log: Log,
 ): Gate {
   const { listen, changes, requestsPerSecond, messagesPerSecond, maxSessions } = http;

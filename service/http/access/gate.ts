@@ -2,7 +2,16 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { performance } from '../../../runtime/node/real-time.js';
 import { DEFAULT_MAX_SESSIONS } from '../../config/http-defaults.js';
 import type { Log } from '../../log/log.js';
-import { maxBodyBytesOf, plainText, retryLater, roleFor, type RouteRequest, type Reply, type Route } from '../route.js';
+import {
+  maxBodyBytesOf,
+  plainText,
+  retryLater,
+  roleFor,
+  unready,
+  type RouteRequest,
+  type Reply,
+  type Route,
+} from '../route.js';
 import { identify, refusalOf, tokenIn, type AccessRules } from './authorization.js';
 import { ConcurrencyLimit, RateLimit } from './client-limits.js';
 import { isForChanges, type Caller } from '../../client/roles.js';
@@ -24,6 +33,7 @@ const MAX_REMOTE_BYTES = 256 * 1024 * 1024;
 
 export type GateRules = AccessRules & {
   readonly clusterTokens?: Pick<ClusterTokens, 'refresh' | 'refreshIfStale'> | undefined;
+  readonly findOutage?: () => string | undefined;
   /** The rate limit per client. */
   readonly requestsPerSecond?: number | undefined;
   /** The rate limit per client for the messages of remote producers and workers. */
@@ -107,8 +117,12 @@ export class Gate {
   async #identifyAfterRead(headers: IncomingHttpHeaders, refusal: Reply): Promise<Caller | Reply> {
     const { clusterTokens } = this.rules;
     if (clusterTokens === undefined || !tokenIn(headers.authorization).startsWith(CLUSTER_TOKEN_PREFIX)) return refusal;
-    if (await clusterTokens.refresh()) return identify(this.rules, headers);
-    return retryLater(503, "this member does not know the token, and cannot reach the cluster's store");
+    if (!this.#hasOutage() && (await clusterTokens.refresh())) return identify(this.rules, headers);
+    return unready(retryLater(503, "this member does not know the token, and cannot reach the cluster's store"));
+  }
+
+  #hasOutage(): boolean {
+    return this.rules.findOutage?.() !== undefined;
   }
 
   /** Serves a remote producer or worker. These routes write the audit log themselves, because they are so busy. */
@@ -148,7 +162,9 @@ export class Gate {
       const asked = confineRequest(route, { ...content, headers, peer, caller });
       const reply =
         'status' in asked ? asked : await this.#pacer.run(urgencyOf(route, asked), () => this.#ask(route, asked));
-      return { ...reply, about: { ...content.named, ...reply.about } };
+      const hadNoEffect = route.purpose === 'read' || reply.headers?.['retry-after'] !== undefined;
+      const isUnready = reply.status === 503 && hadNoEffect && this.#hasOutage();
+      return { ...(isUnready ? unready(reply) : reply), about: { ...content.named, ...reply.about } };
     } catch (error) {
       this.log('error', 'page-failed', { path: route.path, error: String(error) });
       return plainText(500, "internal error; see the node's log for the cause");

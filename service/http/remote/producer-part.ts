@@ -6,7 +6,7 @@ import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
 import { ConcurrencyLimit, type RateLimit } from '../access/client-limits.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
-import { plainText, retryLater, type Reply, type RouteRequest } from '../route.js';
+import { plainText, retryLater, unready, type Reply, type RouteRequest } from '../route.js';
 import type { LineConnection } from './line-connection.js';
 import { ConnectionPool } from './connection-pool.js';
 import { RequestConnection, type RequestServices } from './request-connection.js';
@@ -59,7 +59,7 @@ export class ProducerPart implements NodePart, RequestServices {
 
   #refusal(): Reply | undefined {
     const reason = this.#isStopping ? STOPPING : this.findOutage();
-    return reason === undefined ? undefined : retryLater(503, reason);
+    return reason === undefined ? undefined : unready(retryLater(503, reason));
   }
 
   #requestConnection({ caller, peer, headers }: RouteRequest): RequestConnection {

@@ -16,7 +16,7 @@ import { audit } from '../access/audit.js';
 import { RECHECK_MS } from '../access/revocations.js';
 import type { Tokens } from '../access/tokens.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
-import { plainText, type Reply, type RouteRequest } from '../route.js';
+import { plainText, unready, type Reply, type RouteRequest } from '../route.js';
 import { AttemptOwners } from './attempt-owners.js';
 import { withAllowedNotifications } from './child-notifications.js';
 
@@ -41,6 +41,7 @@ export class WorkerPart implements NodePart {
   /** The callbacks of the requests in flight, by question id. */
   readonly #waiting = new Map<number, (response: WorkerResponse) => void>();
   #client: LocalClient | undefined;
+  #member = '';
   /** Runs from the first request on, so that a node without remote workers can sleep. */
   #timer: NodeJS.Timeout | undefined;
 
@@ -51,6 +52,7 @@ export class WorkerPart implements NodePart {
   ) {}
 
   started(node: RunningNode): void {
+    this.#member = node.node;
     this.#client = node.connect((questionId, message) => this.#waiting.get(questionId)?.(responseIn(message)));
   }
 
@@ -65,6 +67,12 @@ export class WorkerPart implements NodePart {
   async #serve(asked: RouteRequest): Promise<Reply> {
     const request = parseWorkerRequest(asked.body);
     if (typeof request === 'string') return plainText(400, request.slice(0, QUOTED_LENGTH));
+    const outage = this.#client === undefined ? STOPPING : this.findOutage();
+    if (outage !== undefined) {
+      const refusal = replyWith(unavailable(outage));
+      // Another member would only forward a request of this member's session, so its worker has to resume.
+      return 'member' in request && request.member === this.#member ? refusal : unready(refusal);
+    }
     const response = await this.#ask(request, asked);
     for (const command of response.type === 'commands' ? response.commands : [])
       if (command.kind === 'start') this.owners.remember(command.work, asked.caller.name);
@@ -72,12 +80,10 @@ export class WorkerPart implements NodePart {
       const source = { from: asked.peer, path: WORKER_PATH, status: 200 };
       audit(this.log, asked.caller, source, { verb: 'open', session: response.session });
     }
-    return { status: 200, type: 'application/json', body: `${encodeLine(response)}\n` };
+    return replyWith(response);
   }
 
-  #ask(request: WorkerRequest, { caller, exchange }: RouteRequest): WorkerResponse | Promise<WorkerResponse> {
-    const outage = this.#client === undefined ? STOPPING : this.findOutage();
-    if (outage !== undefined) return unavailable(outage);
+  #ask(request: WorkerRequest, { caller, exchange }: RouteRequest): Promise<WorkerResponse> {
     this.#timer ??= setInterval(() => this.#check(), RECHECK_MS).unref();
     const { name: owner, namespace } = caller;
     if (request.type === 'call')
@@ -137,6 +143,10 @@ function responseIn(message: Message): WorkerResponse {
       ? 'this node holds no sessions: it only holds the store, or is stopping; use another member'
       : `this node did not accept the request: ${detail || reason}`,
   );
+}
+
+function replyWith(response: WorkerResponse): Reply {
+  return { status: 200, type: 'application/json', body: `${encodeLine(response)}\n` };
 }
 
 function unavailable(message: string): WorkerResponse {

@@ -1,4 +1,4 @@
-import { isFromMember, type HeaderReader } from '../../control/member-headers.js';
+import { isFromMember, UNREADY_HEADER, type HeaderReader } from '../../control/member-headers.js';
 import { decodeLine, type Refusal } from '../../control/wire.js';
 import type { Cluster } from './settings.js';
 import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Transport } from './transport.js';
@@ -38,6 +38,8 @@ export interface Target {
   readonly path: string;
   readonly contentType: string;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Set to resend the request also if a proxy could not reach its member. It must be safe to repeat. */
+  readonly isRepeatable?: boolean;
 }
 
 /** The longest message is a page of runs with their inputs and results. */
@@ -54,16 +56,24 @@ const REFUSALS: Readonly<Record<number, Refusal>> = Object.freeze({
   413: 'invalid',
 });
 
+/** A load balancer that picks one of three members at random then fails one request in 729. */
+const RESENDS_MAX = 5;
+/** The addresses at which resending has found no other member. They get each request once, until they serve one. */
+const exhaustedAddresses = new WeakMap<Cluster, Set<number>>();
+
 /**
  * One HTTP request to a member. It parses the response, which has one JSON message per line. Only a member's own
  * response is a verdict. After any other, the request may or may not have reached a member.
+ *
+ * The address may be a load balancer, so a request that an unready member refuses is resent immediately.
  */
 export class MemberRequest implements Receiver {
   /** Set whenever bytes arrive. The owner resets it to detect silence. */
   hasProgressed = false;
   readonly #url: string;
-  readonly #cluster: Cluster;
-  readonly #sent: SentRequest;
+  #sent: SentRequest;
+  #resends = 0;
+  #willResend = false;
   #status = 0;
   #isFromMember = false;
   #hasMessages = true;
@@ -72,18 +82,23 @@ export class MemberRequest implements Receiver {
   #isOver = false;
 
   constructor(
-    { transport, cluster, address, path, contentType, headers: more }: Target,
+    private readonly target: Target,
     private readonly body: string | undefined,
     private readonly listener: MessageListener,
   ) {
-    const { urls, token } = (this.#cluster = cluster);
-    this.#url = urls[address]!;
+    this.#url = target.cluster.urls[target.address]!;
+    this.#sent = this.#send();
+  }
+
+  #send(): SentRequest {
+    const { transport, cluster, path, contentType, headers: more } = this.target;
+    const { token } = cluster;
     const headers = {
       ...more,
       'content-type': contentType,
       ...(token !== undefined && { authorization: `Bearer ${token}` }),
     };
-    this.#sent = transport.send(this.#url + path, headers, body, this);
+    return transport.send(this.#url + path, headers, this.body, this);
   }
 
   get mayHaveArrived(): boolean {
@@ -108,6 +123,8 @@ export class MemberRequest implements Receiver {
   }
 
   status(status: number, header: HeaderReader, bytes: AsyncIterable<Uint8Array> | null): boolean {
+    this.#willResend = this.#shouldResend(status, header);
+    if (this.#willResend) return false;
     this.#status = status;
     this.#isFromMember = isFromMember(header);
     this.#hasMessages = status === 200 || (this.#isFromMember && header('content-type') === 'application/json');
@@ -118,6 +135,7 @@ export class MemberRequest implements Receiver {
   }
 
   data(text: string): void {
+    if (this.#willResend) return;
     this.hasProgressed = true;
     if (!this.#hasMessages) {
       if (this.#unparsed.length < ERROR_BODY_LENGTH_MAX) this.#unparsed += text;
@@ -134,10 +152,28 @@ export class MemberRequest implements Receiver {
   }
 
   end(error?: NetworkError): void {
+    if (this.#willResend) {
+      this.#willResend = false;
+      this.#sent = this.#send();
+      return;
+    }
     if (!this.#hasMessages) return this.listener.end(this.#statusFailure());
     if (error !== undefined) return this.listener.end(this.#networkFailure(error));
     this.#parse(this.#unparsed);
     if (!this.#isOver) this.listener.end();
+  }
+
+  #shouldResend(status: number, header: HeaderReader): boolean {
+    const { cluster, address, isRepeatable = false } = this.target;
+    const exhausted = exhaustedAddresses.get(cluster);
+    const isUnreachable = (status === 502 || status === 503) && header('retry-after') === undefined;
+    if (header(UNREADY_HEADER) === undefined && !(isRepeatable && isUnreachable)) {
+      if (status === 200) exhausted?.delete(address);
+      return false;
+    }
+    if (exhausted?.has(address) !== true && this.#resends++ < RESENDS_MAX) return true;
+    exhaustedAddresses.set(cluster, (exhausted ?? new Set<number>()).add(address));
+    return false;
   }
 
   #parse(line: string): void {
@@ -164,7 +200,7 @@ export class MemberRequest implements Receiver {
       return { ...this.#proxyFailure(prefix, isLasting && retryAfterMs === undefined), isDeclined, retryAfterMs };
     const refusal = REFUSALS[status];
     const isMisconfigured = isLasting && refusal === undefined;
-    const { token, remedies } = this.#cluster;
+    const { token, remedies } = this.target.cluster;
     const reason =
       status === 401 && token === undefined
         ? `a token is needed; ${remedies.token}`
@@ -196,7 +232,7 @@ export class MemberRequest implements Receiver {
 
   #networkFailure(error: NetworkError): Failure {
     const isMisconfigured = isTlsError(error);
-    const remedy = remedyFor(error, this.#cluster);
+    const remedy = remedyFor(error, this.target.cluster);
     return {
       error: `${this.#url} cannot be reached: ${this.#quoted(error.message) || (error.code ?? '')}; ${remedy}`,
       mayHaveHappened: this.mayHaveArrived,
@@ -206,7 +242,7 @@ export class MemberRequest implements Receiver {
 
   /** An error page may repeat the request's headers. */
   #quoted(text: string): string {
-    const { token } = this.#cluster;
+    const { token } = this.target.cluster;
     const safe = token === undefined ? text : text.replaceAll(token, '(the token)');
     return safe
       .replace(/[\p{Cc} ]+/gu, ' ')

@@ -2,7 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { request } from 'node:http';
+import { connect as dial, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sized } from '../../../checks/vitest/long-run.fixture.js';
@@ -10,7 +12,7 @@ import { runHere } from '../../../dist/cli/command-line.fixture.js';
 import { freePort } from '../../../testing/cluster/free-port.js';
 import { hasPrograms } from '../../etcd/etcd-cluster.fixture.js';
 import { ServedCluster } from '../../http/served-cluster.fixture.js';
-import { tokenOf } from '../../http/served-node.fixture.js';
+import { ServedNode, tokenOf } from '../../http/served-node.fixture.js';
 import { temporaryFolder, testScheduler } from '../open-schedulers.fixture.js';
 import type { Scheduler } from '../scheduler.js';
 import { Client } from './client.js';
@@ -178,6 +180,56 @@ test('task logs --follow continues on another member', async () => {
   writeFileSync(join(folder, 'token'), token);
   const flags = ['--follow', '--url', `${first.url},${cluster.urls[1]!.href}`, '--token-file', 'token'];
   expect(await runHere(folder, 'task', 'logs', id, ...flags)).toMatchObject({ code: 0, stdout: 'before\nafter\n' });
+});
+
+describe('a member that runs but cannot serve', () => {
+  const unready = new ServedNode();
+  const tokens = { file: token, cluster: '' };
+  const members = (): readonly URL[] => [unready.url(), ...cluster.urls.slice(1)];
+  const orrery = (url: string, secret: string, ...words: string[]) => {
+    writeFileSync(unready.file('token'), secret);
+    return runHere(unready.folder, ...words, '--url', url, '--token-file', 'token');
+  };
+  beforeAll(async () => {
+    await unready.start({}, { members: ['n2'], peers: { n2: { host: '127.0.0.1', port: await freePort() } } });
+    const create = ['token', 'create', 'app', '--role', 'operator', '--cluster'];
+    tokens.cluster = (await orrery(cluster.urls[0]!.href, tokenOf('admin'), ...create)).stdout.trim();
+    await vi.waitUntil(async () => (await unready.fetch(token, '/health/ready')).status === 503, 60_000);
+  });
+  afterAll(() => unready.remove());
+
+  test.each(['file', 'cluster'] as const)('disturbs no worker and no command, with a %s token', async (source) => {
+    let resumes = 0;
+    const url = await faultyProxy(members(), (body) => ((resumes += Number(body.includes('"resume"'))), {}));
+    const worker = connect(url, { token: tokens[source], leaseMs: 120_000 });
+    const negate = worker.durable(`negate-${source}`, (n: number, run) => run.step('negate', () => -n));
+    await worker.start();
+    for (const n of [1, 2, 3, 4]) {
+      const run = await negate.submit(n);
+      expect(resumes).toBe(0);
+      expect(await run.result()).toBe(-n);
+      expect(await orrery(url, tokens[source], 'task', 'show', run.id)).toMatchObject({ code: 0 });
+    }
+  });
+
+  test('does not keep the connections of a TCP load balancer', async () => {
+    let turn = 0;
+    const balancer = createServer((socket) =>
+      pipeline(socket, dial(Number(members()[turn++ % 3]!.port), '127.0.0.1'), socket, () => undefined),
+    ).listen(0, '127.0.0.1');
+    onTestFinished(() => void balancer.close());
+    await once(balancer, 'listening');
+    const url = `http://127.0.0.1:${(balancer.address() as AddressInfo).port}`;
+    expect(await orrery(url, token, 'task', 'list')).toMatchObject({ code: 0 });
+  });
+
+  test('gets only the first request several times, if the address leads to no other member', async () => {
+    let requests = 0;
+    const url = await faultyProxy([unready.url()], () => (requests++, {}));
+    const client = new Client({ url, token, requestTimeoutMs: 2_500 });
+    await expect(client.task('mail').submit(null)).rejects.toThrow('no response');
+    expect(requests).toBeLessThan(12);
+  });
 });
 
 /** Only addresses and folders are set. The first server hides the member's `X-Accel-Buffering` from the second. */

@@ -177,7 +177,9 @@ export class WorkerSession implements RemoteWorkerPort {
   send(requestId: number, address: number, request: WorkerRequest): void {
     const { transport, cluster } = this.options;
     this.#address = address;
-    const target = { transport, cluster, address, path: WORKER_PATH, contentType: 'application/json' };
+    // A failed poll is the first sign that the session's member has died, so it leads to a resume.
+    const isRepeatable = 'member' in request && request.type !== 'poll';
+    const target = { transport, cluster, address, path: WORKER_PATH, contentType: 'application/json', isRepeatable };
     let response: WorkerResponse | undefined;
     const sent = new MemberRequest(target, encodeLine(request), {
       message: (message) => (response = responseTo(request, message)) !== undefined,
