@@ -181,9 +181,22 @@ describe('machines that keep, change and return their arguments', () => {
       const decoded = results.map(({ id, result }) => ({ id, result: decode(result) }));
       const states = replicas.map(({ data }) => data);
       expectAgreement(generated, decoded, states, structuredClone);
+      expect(replicas[0].upgradedAt, 'the leader had to repair the replicas').toBe(0);
     };
     fc.assert(fc.property(cases(anyValue, { shares: true }), check), { numRuns, endOnFailure: true });
   });
+});
+
+it('members whose commands are not deterministic end with one state that has every command once, under faults', () => {
+  const commands = Array.from({ length: 36 }, (_, id) => ({ name: 'add', value: id }));
+  for (let seed = 1; seed <= sized(8, 400); seed++) {
+    let calls = 0;
+    const first = stateMachine({ init: () => [], commands: { add: (state, id) => state.push([id, calls++]) } });
+    const parameters = { compactAfterEntries: 3 + (seed % 20), keepEntries: seed % 3, maxCommandBytes: 500 };
+    const { results, replicas } = replicate({ seed, commands, programs: { first }, parameters });
+    expect(replicas[0].data.map(([id]) => id)).toEqual([...new Set(results.map(({ id }) => id))]);
+    for (const { data } of replicas) expect(data, `seed ${seed}`).toEqual(replicas[0].data);
+  }
 });
 
 describe('a new version of a stateMachine', () => {

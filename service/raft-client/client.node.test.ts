@@ -309,3 +309,32 @@ it.each([
 ])('stateMachine refuses an invalid definition (%#)', (invalid, message) => {
   expect(() => stateMachine(invalid)).toThrow(message);
 });
+
+describe('members that could differ', () => {
+  it('get the state of the leader, with a warning, after a query has changed the state', async () => {
+    const machine = stateMachine({
+      init: () => [3, 1, 2],
+      commands: {},
+      queries: { lowest: (state) => state.sort()[0], all: (state) => state.join() },
+    });
+    const start = await cluster(THREE);
+    const members = await Promise.all(THREE.map((id) => start(id, machine)));
+    await members[1].group.lowest(undefined, PATIENT);
+    await expect.poll(() => members.flatMap(({ warnings }) => warnings).join()).toMatch(/differs.*lowest/);
+    const readAll = () => Promise.all(members.map(({ group }) => group.all(undefined, PATIENT)));
+    await expect.poll(async () => new Set(await readAll()).size).toBe(1);
+  });
+
+  it('do not found a group until they have the same `members`', async () => {
+    const start = await cluster(THREE);
+    const [first, mistaken] = await Promise.all([
+      start('n1'),
+      start('n2', counter, { members: ['n1', 'n2'] }),
+      start('n3'),
+    ]);
+    await expect.poll(() => first.warnings.join()).toContain('n2 has members [n1, n2], but n1 has [n1, n2, n3]');
+    expect(mistaken.group.status().term).toBe(0);
+    await mistaken.node.stop();
+    expect(await (await start('n2')).group.add(1, PATIENT)).toBe(1);
+  });
+});

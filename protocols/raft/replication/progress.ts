@@ -8,10 +8,12 @@ import type { OutgoingSnapshot } from '../snapshots/types.js';
  */
 export interface Progress {
   /**
-   * matchIndex: the follower's log durably matches up to here. It never decreases within a term. Invariant: `match <
-   * next`.
+   * matchIndex: the follower's log durably matches up to here. It decreases only if the follower loses data.
+   * Invariant: `match < next`.
    */
   match: number;
+  /** The leader's heartbeat round when `match` last grew. */
+  matchRound: number;
   /**
    * Like `match`, but counts only acknowledgements that were sent after the follower's disk id was confirmed. Earlier
    * ones carry the `unknown` flag. The commit index is computed from this value.
@@ -56,6 +58,7 @@ export interface Progress {
 export function newProgress(next: number, nowMs: number): Progress {
   return {
     match: 0,
+    matchRound: 0,
     counted: 0,
     isKnown: true,
     next,

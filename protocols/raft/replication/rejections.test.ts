@@ -69,6 +69,25 @@ describe('§5.3: fast log backtracking', () => {
   });
 });
 
+describe('a follower that rejects an entry that it has acknowledged', () => {
+  const afterRejection = (sentAfterMs) => {
+    const leader = new MemberUnderTest().lead();
+    leader.accept('n2', 1, 0);
+    leader.advance(sentAfterMs);
+    const { term, round } = leader.last('n2', 'append-entries');
+    leader.from('n2', { type: 'append-rejected', term, round, prevIndex: 1, hintIndex: 0, hintTerm: 0 });
+    return [leader.taken('n2', 'append-entries'), leader.driven.warnings];
+  };
+
+  it('gets the entry again, with a warning', () => {
+    expect(afterRejection(20)).toMatchObject([[{ prevIndex: 0 }], [expect.stringContaining('n2 has lost')]]);
+  });
+
+  it('is ignored if the rejection may be older than the acknowledgement', () => {
+    expect(afterRejection(0)).toEqual([[], []]);
+  });
+});
+
 describe('flow control', () => {
   /** The leader's size estimate for one of these entries. */
   const sizeOfOne = (): number => {

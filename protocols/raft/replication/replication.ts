@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
+import { warn } from '../../../runtime/actor/turn.js';
 import { assert } from '../../../runtime/assert.js';
 import { commitUpTo } from './commit.js';
 import { appendEntries, truncateEntries } from '../log/durability.js';
@@ -155,6 +156,7 @@ export function onAppendAccepted(turn: RaftTurn, message: RaftMessageOf<'append-
     message.index <= lastIndex(turn.state.log),
     `${peer} accepted ${message.index}, which was never sent in this term`,
   );
+  if (message.index > progress.match) progress.matchRound = turn.state.reads.round;
   if (progress.mode === 'snapshot') recordSnapshotAccepted(turn, progress, message.index);
   recordAccepted(progress, message.index, turn.context.nowMs());
   if (message.unknown !== true) progress.counted = Math.max(progress.counted, message.index);
@@ -176,6 +178,12 @@ export function onAppendRejected(turn: RaftTurn, message: RaftMessageOf<'append-
   const { peer, progress } = found;
   const { log } = turn.state;
   const { prevIndex, hintIndex, hintTerm } = message;
+  // The rejected append was sent after the acknowledgement had arrived, so reordering cannot explain the rejection.
+  if (message.round > progress.matchRound && hintIndex < progress.match && message.unknown !== true) {
+    const warning = `${peer} has lost log entries that it had acknowledged, and gets them again. This can lose committed data: never put a backup into a running group, and check that the disk honours syncs`;
+    warn(turn.context, `lost-${peer}`, warning);
+    progress.match = 0;
+  }
   const most = Math.min(hintIndex, prevIndex - 1);
   // If the hint precedes the start of the log, the follower needs the snapshot.
   const agreeIndex = most < log.firstIndex - 1 ? most : lastIndexOfTermAtMost(log, most, hintTerm);

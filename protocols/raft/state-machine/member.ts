@@ -13,7 +13,9 @@ import type { RaftParameters } from '../parameters.js';
 import { hasCommittedInTerm, REQUEST_WINDOW } from '../replication/commit.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
+import { compareHashes, onHashState, reportHash, requestHashes, type Comparison } from './comparison.js';
 import { findNondeterminism, signatureOf, type AnyDefinition, type Signature } from './definition.js';
+import { checkIntroduction, onFounders } from './founders.js';
 import { isProvisional, ownState } from './replica.js';
 import { dropOldResults } from './stored-results.js';
 import { isCall } from './requests.js';
@@ -32,28 +34,32 @@ const upgradeMessages = messages('raft', {
   /** A leader asks a peer whether it runs this definition. Only a peer that does responds. */
   'confirm-definition': { signature: t.plain },
   'definition-confirmed': {},
-  /** The reply is `founders { members }`. */
   'get-founders': {},
+  founders: { members: t.array(t.string), disk: t.string },
+  /** A leader asks for the hash of the state after the entry `index`. */
+  'hash-state': { index: t.int },
+  'state-hashed': { index: t.int, hash: t.int, calls: t.array(t.string) },
 });
 type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 
 interface MemberState extends RaftState {
   readonly upgrade: Upgrade;
+  readonly comparison: Comparison;
 }
 
 const TIMER = 'upgrade';
 /** How often the leader checks whether it can append the next part of its state. */
 const WRITING_POLL_MS = 5;
 
-/** Adds to a Raft actor what a `stateMachine` needs: upgrades, the admission of commands, and a clean stop. */
+/** Adds to a Raft actor what a `stateMachine` needs: upgrades, comparisons, the admission of commands, and a clean stop. */
 export function extendMember(raft: RaftActor, machine: AnyStateMachine, definition: AnyDefinition): RaftActor {
   const own = signatureOf(definition);
   const encoders: Encoders = new WeakMap();
   const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
   const extend = (state: RaftState): MemberState => {
     const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
-    const upgrade: Upgrade = { first, confirmedMs: new Map(), writing: undefined, failure: undefined };
-    return Object.assign(state, { upgrade });
+    const upgrade: Upgrade = { first, confirmedMs: new Map(), differedAt: -1, writing: undefined, failure: undefined };
+    return Object.assign(state, { upgrade, comparison: { nextAtMs: 0, index: 0, hashes: new Map() } });
   };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
     ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
@@ -79,10 +85,20 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
       'confirm-definition'(context, _state, { signature }) {
         if (plainEqual(signature, own)) context.reply({ type: 'definition-confirmed' });
       },
-      'get-founders': (context, { parameters }) => context.reply({ type: 'founders', members: parameters.members }),
       'definition-confirmed'(context, state) {
         const peer = sendingMember(context, state);
         if (state.peers.includes(peer)) state.upgrade.confirmedMs.set(peer, context.nowMs());
+      },
+      introduce: (context, state, message) => checkIntroduction(turnOf(context, state), message),
+      'get-founders': (context, { parameters, identity }) =>
+        context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
+      founders: (context, state, { members, disk }) => onFounders(turnOf(context, state), members, disk),
+      'hash-state': (context, state, { index }) => onHashState(turnOf(context, state), own, index),
+      'state-hashed'(context, state, { index, hash, calls }) {
+        const sender = context.sender === context.self ? state.self : sendingMember(context, state);
+        if (sender === '' || index !== state.comparison.index) return;
+        state.comparison.hashes.set(sender, { hash, calls });
+        compareHashes(turnOf(context, state), state.comparison, state.upgrade);
       },
     },
     signals: { ...raft.signals, stopping: (context, state) => onStopping(turnOf(context, state), own) },
@@ -105,6 +121,8 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
     warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
+  reportHash(turn, state.comparison);
+  if (!isDue) requestHashes(turn, state.comparison, own);
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
   context.setTimer(TIMER, isDue ? WRITING_POLL_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
@@ -146,7 +164,8 @@ function findRefusal(
   const { agreed } = replicaOfMember(state);
   const unavailable = (detail: string): Refusal => ({ error: 'unavailable', detail });
   if (!hasCommittedInTerm(state) || agreed === null) return unavailable(`${state.self} has just become the leader`);
-  if (isUpgradeDue(turn, upgrade, own)) return unavailable(`the group is upgrading to version ${own.version}`);
+  if (isUpgradeDue(turn, upgrade, own))
+    return unavailable(`the leader is replicating version ${own.version} of the state`);
   if (!own.commands.includes(name)) return unavailable(`the leader ${state.self} has no command named ${name}`);
   if (!agreed.commands.includes(name)) {
     const missing = unconfirmedPeers(turn, upgrade).join(', ');

@@ -6,12 +6,13 @@ import type { Applied, StateMachine } from '../machine.js';
 import type { AnyDefinition, Signature } from './definition.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
 import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome } from './requests.js';
+import { hashIfRequested, newHashing, type Hashing } from './state-hash.js';
 
 /** One member's copy of a `stateMachine`. */
 export interface MachineReplica {
   /** The definition that the group has agreed on, or null before its first leader has replicated the first state. */
   agreed: Signature | null;
-  /** The log index at which the group last replaced one definition with another, or 0. */
+  /** The log index at which the group last replaced its state with the leader's, or 0. */
   upgradedAt: number;
   /**
    * The user's state, always in the shape of this member's code. If that is newer than `agreed`, the state is
@@ -22,6 +23,7 @@ export interface MachineReplica {
   parts: Uint8Array[];
   /** The size of the results since `dropOldResults` last ran. It is not replicated. */
   newResultBytes: number;
+  hashing: Hashing;
 }
 
 /** A log entry with a part of the state that all members adopt, together with the definition `upgrade`. */
@@ -32,13 +34,13 @@ export type UpgradePart = {
   readonly bytes: Uint8Array;
 };
 
-type Image = Omit<MachineReplica, 'data' | 'newResultBytes'> & { readonly graph: Graph };
+type Image = Omit<MachineReplica, 'data' | 'newResultBytes' | 'hashing'> & { readonly graph: Graph };
 
 /** Runs a definition as a state machine. */
 export function replicate(definition: AnyDefinition, version: number): StateMachine<MachineReplica> {
   const adopt = (graph: Graph, from: number): unknown => migrated(definition, fromGraph(graph), from, version);
   return {
-    init: () => ({ agreed: null, upgradedAt: 0, data: null, parts: [], newResultBytes: 0 }),
+    init: () => ({ agreed: null, upgradedAt: 0, data: null, parts: [], newResultBytes: 0, hashing: newHashing() }),
     apply(replica, command, index) {
       if (isCall(command) && replica.agreed !== null) return runCommand(definition, replica, command, index);
       const { upgrade, part, isLast, bytes } = (command ?? {}) as Partial<UpgradePart>;
@@ -49,11 +51,12 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
       if (isLast === true) {
         const data = adopt(graphOfParts(replica.parts), upgrade.version);
         Object.assign(replica, { agreed: upgrade, upgradedAt: replica.agreed === null ? 0 : index, data, parts: [] });
+        replica.hashing = newHashing();
       }
       return { result: null };
     },
     query: (replica, query) => (isCall(query) ? runQuery(definition, version, replica, query) : null),
-    toImage({ data, newResultBytes: _, ...rest }) {
+    toImage({ data, newResultBytes: _bytes, hashing: _hashing, ...rest }) {
       if (isProvisional(rest, version))
         throw new Error(`version ${version} of the state is stored only once every member runs it`);
       return { ...rest, graph: toGraph(data, 'state') };
@@ -61,7 +64,8 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
     ofImage(image) {
       const { graph, ...rest } = (image ?? {}) as unknown as Image;
       if (rest.agreed === undefined) throw new TypeError(`the snapshot ${FOREIGN}`);
-      return { ...rest, newResultBytes: 0, data: rest.agreed === null ? null : adopt(graph, rest.agreed.version) };
+      const data = rest.agreed === null ? null : adopt(graph, rest.agreed.version);
+      return { ...rest, data, newResultBytes: 0, hashing: newHashing() };
     },
   };
 }
@@ -101,6 +105,8 @@ function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: 
   if (!Object.hasOwn(commands, name))
     throw new TypeError(`log entry ${index} calls the command ${name}, which this code lacks; deploy code that has it`);
   replica.parts = [];
+  hashIfRequested(replica.hashing, replica.data, index - 1);
+  replica.hashing.calls.add(name);
   const notices: Encoded[] = [];
   const notify = (notice: unknown): void => void notices.push(encode(notice, 'notice'));
   const result = outcomeOf(() => commands[name]!(replica.data, decode(call), { index, notify }));
@@ -114,6 +120,7 @@ function runQuery({ queries = {} }: AnyDefinition, version: number, replica: Mac
   if (replica.agreed === null) return { notReady: 'the group is starting' };
   if (isProvisional(replica, version) && !replica.agreed.queries.includes(name))
     return { notReady: `the query ${name} is available once every member runs version ${version}` };
+  replica.hashing.calls.add(name);
   return outcomeOf(() => queries[name]!(replica.data, decode(call)));
 }
 

@@ -15,7 +15,7 @@ import type { MachineReplica, UpgradePart } from './replica.js';
  * A member with new code migrates its last snapshot, and replays the rest of its log with the new commands. Members take
  * snapshots at different indexes, so their results can differ. Once all members run the same definition, the leader
  * therefore writes its own state into the log, and every member adopts it. A new group gets its first state in the same
- * way.
+ * way, and so does a group whose members were found to differ.
  */
 
 /** The volatile state of an upgrade. */
@@ -24,6 +24,8 @@ export interface Upgrade {
   first: unknown;
   /** Leader: when each peer last confirmed that it runs the same definition. */
   readonly confirmedMs: Map<NodeId, number>;
+  /** Leader: the last log index at which the state of a peer differed from its own, or -1. */
+  differedAt: number;
   /** Leader: the state that it is writing into the log in `term`. No command is accepted meanwhile. */
   writing: Writing | undefined;
   /** Why the state could not be encoded, and when to try again. A command may have repaired it by then. */
@@ -59,16 +61,21 @@ export function needsUpgrade(state: RaftState, own: Signature): boolean {
   return state.role === 'leader' && hasCommittedInTerm(state) && !plainEqual(replicaOfMember(state).agreed, own);
 }
 
+function needsRepair(state: RaftState, { differedAt }: Upgrade): boolean {
+  return state.role === 'leader' && hasCommittedInTerm(state) && differedAt >= replicaOfMember(state).upgradedAt;
+}
+
 /** The peers that have not recently confirmed that they run this member's definition. */
 export function unconfirmedPeers({ context, state }: RaftTurn, { confirmedMs }: Upgrade): readonly NodeId[] {
   const sinceMs = context.nowMs() - state.parameters.electionTimeoutMs.max;
   return state.peers.filter((peer) => (confirmedMs.get(peer) ?? -Infinity) < sinceMs);
 }
 
-/** Whether the leader may upgrade the group. It then accepts no commands, so that its log drains. */
+/** Whether the leader may replicate its state. It then accepts no commands, so that its log drains. */
 export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade, own: Signature): boolean {
   const { context, state } = turn;
-  if (!needsUpgrade(state, own) || context.nowMs() < (upgrade.failure?.retryAtMs ?? -Infinity)) return false;
+  if (context.nowMs() < (upgrade.failure?.retryAtMs ?? -Infinity)) return false;
+  if (!needsUpgrade(state, own)) return needsRepair(state, upgrade);
   const isNew = replicaOfMember(state).agreed === null;
   return isNew || isWritingState(state, upgrade) || unconfirmedPeers(turn, upgrade).length === 0;
 }

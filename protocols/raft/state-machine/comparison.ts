@@ -1,0 +1,76 @@
+import type { NodeId } from '../../../runtime/actor/address.js';
+import { warn } from '../../../runtime/actor/turn.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
+import { lastIndex } from '../log/log.js';
+import type { RaftTurn } from '../state.js';
+import type { Signature } from './definition.js';
+import { isProvisional } from './replica.js';
+import { hashIfRequested, type StateHash } from './state-hash.js';
+import { replicaOfMember, type Upgrade } from './upgrade.js';
+
+/*
+ * Nothing can keep a command from reading the clock, or a query from changing the state. So the leader regularly has all
+ * members hash their states at one log index. If a hash differs, it warns and replicates its own state, as in an upgrade.
+ */
+
+/** The volatile state of the comparison. */
+export interface Comparison {
+  /** When this member, as the leader, starts the next round. */
+  nextAtMs: number;
+  /** Leader: the log index of the current round, and the members' hashes at that index. */
+  index: number;
+  readonly hashes: Map<NodeId, MemberHash>;
+}
+
+type MemberHash = Pick<StateHash, 'hash' | 'calls'>;
+
+const INTERVAL_MIN_MS = 1000;
+/** Hashing blocks the member, so the interval grows with the state. This keeps the cost below 1 % of the time. */
+const INTERVAL_MS_PER_BYTE = 0.02;
+
+/** Leader: starts a round if one is due. No member can have applied more than the leader's last entry. */
+export function requestHashes({ context, state }: RaftTurn, comparison: Comparison, own: Signature): void {
+  const { agreed, hashing } = replicaOfMember(state);
+  const isDue = context.nowMs() >= comparison.nextAtMs && state.peers.length > 0;
+  if (state.role !== 'leader' || !isDue || !plainEqual(agreed, own)) return;
+  const index = lastIndex(state.log);
+  Object.assign(comparison, { index, nextAtMs: context.nowMs() + INTERVAL_MIN_MS });
+  comparison.hashes.clear();
+  hashing.requestedIndex = index;
+  // The request promises nothing, and later appends must not overtake it.
+  for (const peer of state.peers)
+    context.send(`${peer}/${state.actorPath}`, { type: 'hash-state', index }, { beforeDurable: true });
+}
+
+export function onHashState({ state }: RaftTurn, own: Signature, index: number): void {
+  const replica = replicaOfMember(state);
+  if (state.applied <= index && !isProvisional(replica, own.version)) replica.hashing.requestedIndex = index;
+}
+
+/** Sends the requested hash to the leader, once this member has applied the log that far. */
+export function reportHash({ context, state }: RaftTurn, comparison: Comparison): void {
+  const { data, hashing } = replicaOfMember(state);
+  hashIfRequested(hashing, data, state.applied);
+  const { latest, unreportedIndex: index } = hashing;
+  if (latest === undefined || index === undefined) return;
+  hashing.unreportedIndex = undefined;
+  const { hash, calls, bytes, error } = latest;
+  comparison.nextAtMs = context.nowMs() + Math.max(INTERVAL_MIN_MS, bytes * INTERVAL_MS_PER_BYTE);
+  if (error !== undefined) warn(context, 'unstorable', `the next snapshot will fail: ${error}`);
+  else if (state.leader !== '')
+    context.send(`${state.leader}/${state.actorPath}`, { type: 'state-hashed', index, hash, calls });
+}
+
+/** Leader: compares the hashes of the current round with its own. */
+export function compareHashes({ context, state }: RaftTurn, { index, hashes }: Comparison, upgrade: Upgrade): void {
+  const own = hashes.get(state.self);
+  for (const [peer, { hash, calls }] of hashes) {
+    if (own === undefined || hash === own.hash) continue;
+    upgrade.differedAt = index;
+    const suspects = [...new Set([...own.calls, ...calls])].sort().join(', ');
+    const warning =
+      `the state of ${peer} differs from the leader's at log index ${index}, so all members get the state of ${state.self}. ` +
+      `A command must depend only on the state and its input, and a query must not change the state; check ${suspects || 'them all'}`;
+    warn(context, `differs-${peer}`, warning);
+  }
+}

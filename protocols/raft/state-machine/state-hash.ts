@@ -1,0 +1,48 @@
+import { messageOfThrown } from '../../../runtime/schema/data.js';
+import { Digest } from '../log/digest.js';
+import { graphInSlices } from './graph.js';
+
+/** A hash of everything that a snapshot would store of the user's state. */
+export interface StateHash {
+  readonly hash: number;
+  readonly bytes: number;
+  /** The commands and queries that ran since the hash before this one. */
+  readonly calls: readonly string[];
+  /** Why the state cannot be stored. The hash is incomplete then. */
+  readonly error: string | undefined;
+}
+
+/** What a replica keeps for comparisons with the other members. It is not replicated. */
+export interface Hashing {
+  /** The commands and queries that ran since `latest` was computed. Without any, the state is unchanged. */
+  readonly calls: Set<string>;
+  latest: StateHash | undefined;
+  /** The log index at which the leader wants a hash. */
+  requestedIndex: number | undefined;
+  /** The log index of `latest`, until it has been sent to the leader. */
+  unreportedIndex: number | undefined;
+}
+
+export function newHashing(): Hashing {
+  return { calls: new Set(), latest: undefined, requestedIndex: undefined, unreportedIndex: undefined };
+}
+
+/** Call this before each command too, because the state at the requested index is gone after the next command. */
+export function hashIfRequested(hashing: Hashing, data: unknown, appliedIndex: number): void {
+  const { requestedIndex, latest, calls } = hashing;
+  if (requestedIndex === undefined || appliedIndex < requestedIndex) return;
+  if (latest === undefined || calls.size > 0) hashing.latest = hashOf(data, [...calls]);
+  calls.clear();
+  Object.assign(hashing, { requestedIndex: undefined, unreportedIndex: requestedIndex });
+}
+
+function hashOf(data: unknown, calls: readonly string[]): StateHash {
+  const digest = new Digest();
+  let error: string | undefined;
+  try {
+    for (const slice of graphInSlices(data, 'state')) digest.plain(slice);
+  } catch (thrown) {
+    error = messageOfThrown(thrown);
+  }
+  return { hash: digest.value(), bytes: digest.bytes, calls, error };
+}
