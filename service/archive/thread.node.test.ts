@@ -1,0 +1,26 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { temporaryFolder } from '../tasks/open-schedulers.fixture.js';
+
+const built = (file) => JSON.stringify(new URL(`../../dist/service/archive/${file}`, import.meta.url));
+
+test.each([
+  ['process.exit()', 'process.exit(7)', 7],
+  ['an uncaught exception', 'throw new Error()', 1],
+])('%s does not abort the process while SQLite is working', (_, end, status) => {
+  const file = JSON.stringify(join(temporaryFolder(), 'runs.sqlite'));
+  // Another connection holds the write lock, so the thread is inside the addon until that lock is released.
+  const program = `
+    import { ArchiveThread } from ${built('thread.js')};
+    import { loadSqlite } from ${built('database/sqlite.js')};
+    const thread = new ArchiveThread({ cluster: 'test', file: ${file} });
+    await thread.call('coverage');
+    const other = new (loadSqlite().DatabaseSync)(${file});
+    other.exec('BEGIN IMMEDIATE');
+    void thread.call('append', { ids: [], values: [] }, 0, { from: 0, to: 1 });
+    process.prependListener('exit', () => other.close());
+    setTimeout(() => { ${end} }, 500);`;
+  const ended = spawnSync(process.execPath, ['--input-type=module', '-e', program], { timeout: 120_000 });
+  expect([ended.status, ended.signal]).toEqual([status, null]);
+});
