@@ -4,7 +4,7 @@ import knex from 'knex';
 import { CamelCasePlugin, Kysely, ParseJSONResultsPlugin, PostgresDialect } from 'kysely';
 import pg from 'pg';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { TestScheduler } from '../../testing/clock/test-scheduler.js';
 import { hasServer, startPostgresql, type OwnServer } from '../guards/servers.fixture.js';
 import { OUTBOX_TABLES, type DatabaseClient } from '../tasks/index.js';
@@ -70,6 +70,28 @@ describe.skipIf(!hasServer('postgresql'))('the outbox', () => {
     expect(seen).toEqual([]);
     await scheduler.advance(DAY_MS + 1_000);
     expect(seen).toEqual([input]);
+  });
+
+  test('asks the server whether an unknown object or a function is in a transaction', async () => {
+    class DataSource {
+      constructor(private readonly target) {}
+      query = async (text, values) => (await this.target.query(text, values)).rows;
+    }
+    const [scheduler, client] = [new TestScheduler(), await pool.connect()];
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => (warn.mockRestore(), client.release(), scheduler.close()));
+    await scheduler.start();
+    const submit = (transaction) => scheduler.task('a').submit(0, { transaction });
+    await client.query('BEGIN');
+    for (const inside of [new DataSource(client), new DataSource(client).query]) await submit(inside);
+    await expect(submit(new DataSource(pool))).rejects.toThrow('has no transaction');
+    await client.query('ROLLBACK');
+    expect(warn).not.toHaveBeenCalled();
+
+    const { query } = new DataSource(pool);
+    for (const outside of [query, { query }]) await submit(outside);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('a rollback will not'));
+    expect((await pool.query('DELETE FROM orrery_outbox')).rowCount).toBe(2);
   });
 
   test.each([

@@ -23,6 +23,8 @@ export interface Driver {
   run(text: string, values: string[]): unknown;
   /** Undefined if the library does not say. */
   readonly isTransaction?: boolean;
+  /** Whether every statement uses one connection, and so joins whatever transaction that connection has. */
+  readonly isConnection?: boolean;
 }
 
 /** Recognises a library by its methods, so that Orrery need not import it. Undefined for any other value. */
@@ -32,9 +34,11 @@ export function driverOf(client: unknown): Driver | undefined {
   const call = (name: string, ...args: unknown[]): unknown =>
     (members[name] as (...args: unknown[]) => unknown)(...args);
   const isTransaction = members['isTransaction'] === true;
-  // pg
-  if (has('query'))
-    return { run: (text, values) => call('query', text, values), ...(isPool(members) && { isTransaction: false }) };
+  // pg, TypeORM and pg-promise
+  if (has('query')) {
+    const kind = isPool(members) ? { isTransaction: false } : { isConnection: has('escapeLiteral') };
+    return { run: (text, values) => call('query', text, values), ...kind };
+  }
   // postgres.js. A reserved connection has neither method, and may have run BEGIN.
   if (has('unsafe')) {
     const isKnown = has('savepoint') || has('listen');

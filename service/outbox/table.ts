@@ -97,6 +97,12 @@ export class OutboxTable {
     }
   }
 
+  /** Whether two statements in a row belong to one transaction. */
+  async isInTransaction(): Promise<boolean> {
+    const readId = (): Promise<string> => this.#read(selectResult('pg_current_xact_id()::text'));
+    return (await readId()) === (await readId());
+  }
+
   /** The id that tells this table from those in other databases. */
   async id(): Promise<string> {
     const id = await this.#read<string | null>(selectResult('(SELECT id FROM orrery_outbox_id)'));

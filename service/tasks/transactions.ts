@@ -1,3 +1,4 @@
+import { isInstance } from '../../runtime/schema/lost-contents.js';
 import { findDefinitionFault } from '../../scheduler/definitions/index.js';
 import {
   executionIdOf,
@@ -29,6 +30,9 @@ const ARRIVAL_MS = 60_000;
 const ARRIVAL_POLL_MIN_MS = 10;
 const ARRIVAL_POLL_MAX_MS = 1_000;
 
+const NO_TRANSACTION = 'has no transaction; pass the transaction object, or the client that ran BEGIN';
+const warned = new WeakSet<Submitter>();
+
 /** Writes one outbox row per definition in the application's transaction. It sends nothing to the cluster. */
 export async function submitInTransaction<Result>(
   submitter: Submitter,
@@ -36,13 +40,22 @@ export async function submitInTransaction<Result>(
   tasks: readonly TaskDefinition[],
 ): Promise<readonly Run<Result>[]> {
   const driver = requireDriver('transaction', transaction);
-  if (driver.isTransaction === false)
-    throw new TaskRejected(
-      'transaction: is a pool, which has no transaction; pass the transaction object, or the client that ran BEGIN',
-    );
+  if (driver.isTransaction === false) throw new TaskRejected(`transaction: is a pool, which ${NO_TRANSACTION}`);
   const rows = tasks.map((task) => rowOf(submitter.client(), task));
-  await new OutboxTable(driver).insert(rows);
+  const table = new OutboxTable(driver);
+  const isKnown = driver.isTransaction === true || driver.isConnection === true;
+  if (!isKnown && !(await table.isInTransaction())) reportNoTransaction(submitter, transaction);
+  await table.insert(rows);
   return rows.map(({ runId }) => relayedRun(submitter, runId));
+}
+
+/** An application's own function or wrapper may autocommit on purpose, so only a library's object is refused. */
+function reportNoTransaction(submitter: Submitter, given: DatabaseClient): void {
+  if (typeof given === 'object' && isInstance(given))
+    throw new TaskRejected(`transaction: this ${given.constructor.name} ${NO_TRANSACTION}`);
+  if (warned.has(submitter)) return;
+  warned.add(submitter);
+  process.emitWarning(`a rollback will not undo this submission, because its query function ${NO_TRANSACTION}`);
 }
 
 function requireDriver(name: string, client: DatabaseClient): Driver {
