@@ -41,6 +41,7 @@ const RECORD_BYTES = LIMITS.valueBytes + 8_192;
 interface Circumstances {
   readonly nowMs: number;
   readonly isVersion13: boolean;
+  readonly isVersion14: boolean;
   /** The first position that may be free in the queues of the children's order keys. */
   readonly positionMs: number;
 }
@@ -52,13 +53,13 @@ interface Circumstances {
 export function appendTransaction(
   assignment: StoredPlaced,
   append: Append,
-  { nowMs, isVersion13, positionMs }: Circumstances,
+  { nowMs, isVersion13, isVersion14, positionMs }: Circumstances,
 ): Transaction | string {
   const { execution } = assignment.value;
   const { executionId, at, records, consume = [], children = [], cancel = [] } = append;
   const packed = packedText(records, DURABLE_LIMITS.appendLength);
   const fits = packed !== undefined || (isVersion13 && records.length === 1 && plainSizeBytes(records) <= RECORD_BYTES);
-  const error = validateRecords(append, fits) ?? validateChanges(execution, append);
+  const error = validateRecords(append, fits) ?? validateChanges(execution, append, isVersion14);
   if (error !== undefined) return error;
   const [open, key] = [openKey(executionId), journalKey(executionId, at)];
   const compare = [isUnchanged(open, assignment.revision), isAbsent(key)];
@@ -139,7 +140,11 @@ function validateRecords({ at, records }: Append, isKnownToFit: boolean): string
   return isKnownToFit ? undefined : validateLength('records', jsonLength(records), appendLength);
 }
 
-function validateChanges(parent: Execution, { consume = [], children = [], cancel = [] }: Append): string | undefined {
+function validateChanges(
+  parent: Execution,
+  { consume = [], children = [], cancel = [] }: Append,
+  isVersion14: boolean,
+): string | undefined {
   const { appendChanges, childrenLength, stepLength } = DURABLE_LIMITS;
   const count = consume.length + children.length + cancel.length;
   if (count === 0) return undefined;
@@ -154,6 +159,7 @@ function validateChanges(parent: Execution, { consume = [], children = [], cance
         : validateChild(parent.executionId, parent.task.orderKey, task);
     if (error !== undefined) return `the child of step ${JSON.stringify(step.slice(0, 100))} is invalid: ${error}`;
   }
+  if (isVersion14 && children.length === 1) return undefined;
   return validateLength('children', jsonLength(children), childrenLength);
 }
 

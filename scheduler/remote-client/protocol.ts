@@ -86,8 +86,8 @@ export const workerRequests = messages('worker-request', requestFields);
 export type WorkerRequest = MessageOf<typeof workerRequests>;
 
 const commandType = t.variants({
-  /** `details` is outside `work`, because released workers reject work with a field that they do not know. */
-  start: { work: workInputType, details: t.optional(runDetailsType) },
+  /** Released workers reject an unknown field in `work` or `details`, so each release adds its fields next to them. */
+  start: { work: workInputType, details: t.optional(runDetailsType), clusterVersion: t.optional(t.int) },
   /** Signal the attempt to stop, and report its result when it has stopped. */
   abort: attemptIdFields,
   /** Stop the attempt, and report a result without waiting for it. */

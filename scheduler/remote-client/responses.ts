@@ -87,7 +87,9 @@ function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerComma
       result: null,
       progress: null,
     });
-    return port.startWork(workId, command.details ? { details: command.details, ...command.work } : command.work);
+    const { work, clusterVersion } = command;
+    const details = command.details && clusterVersion ? { ...command.details, clusterVersion } : command.details;
+    return port.startWork(workId, details ? { details, ...work } : work);
   }
   for (const attempt of worker.attempts.values()) {
     const { id, workId, result } = attempt;

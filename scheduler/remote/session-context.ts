@@ -2,6 +2,7 @@ import type { Observation } from '../../runtime/actor/observation.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import type { WorkInput } from '../model/executors/work.js';
 import type { SchedulerObservation } from '../observations.js';
+import type { WorkerCommand } from '../remote-client/protocol.js';
 import type { RunnerContext } from '../worker/assigned/state.js';
 import { queueStop } from './commands.js';
 import { askTag, cancelSessionTimer, refOf, setSessionTimer, type Session, type SessionsContext } from './state.js';
@@ -35,13 +36,19 @@ export function sessionContext(context: SessionsContext, session: Session, answe
     },
     // The fencing token serves as the work id, because an adopted attempt has no other.
     startWork(_kind, input) {
-      const { details, ...work } = withExpandedInput(input as WorkInput);
-      session.outbox.commands.push({ kind: 'start', work, ...(details && { details }) });
+      const work = input as WorkInput;
+      session.outbox.commands.push(startCommand(withExpandedInput(work)));
       return work.fencingToken;
     },
     abortWork: (token) => queueStop(session, 'abort', token),
     cancelWork: (token) => queueStop(session, 'cancel', token),
   };
+}
+
+function startCommand({ details: all, ...work }: WorkInput): WorkerCommand {
+  if (all === undefined) return { kind: 'start', work };
+  const { clusterVersion, ...details } = all;
+  return { kind: 'start', work, details, ...(clusterVersion !== undefined && { clusterVersion }) };
 }
 
 function noteStored({ stored }: Session, observation: SchedulerObservation): void {

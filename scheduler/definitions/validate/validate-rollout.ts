@@ -6,6 +6,9 @@ import { FIELDS, HASHES } from '../../model/fields.js';
 import type { RollBackRule } from '../../model/rollout.js';
 import type { Rollout, TaskDefinition, Version } from '../../model/task.js';
 
+/** A rollout up to this size fits next to the largest input, so it does not count towards the input's limit. */
+const SMALL_ROLLOUT_BYTES = 16 * 1024;
+
 /**
  * Returns the first error in a task's attributes and rollout as `field: reason`. `validateWork` checks each version's
  * executor.
@@ -17,7 +20,8 @@ export function validateRollout(
   const attributeError = attributes && validateAttributes('attributes', attributes);
   if (attributeError !== undefined || rollout === undefined) return attributeError;
   if (executor.kind === 'workflow') return 'rollout: is not supported for workflows; give the new version its own id';
-  const sizeError = validateSize([executor, rollout], LIMITS.inputBytes);
+  const isSmall = validateSize(rollout, SMALL_ROLLOUT_BYTES) === undefined;
+  const sizeError = isSmall ? undefined : validateSize([executor, rollout], LIMITS.inputBytes);
   if (sizeError !== undefined) return `rollout: the list of versions ${sizeError}`;
   for (const [index, version] of rollout.versions.entries()) {
     const problem = validateSelection(version) ?? validateWork(version);

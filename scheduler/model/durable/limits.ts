@@ -7,7 +7,7 @@ export const DURABLE_LIMITS = Object.freeze({
   recordsWithCompensations: 500_000,
   /** The records of one append. From cluster version 13, a single record can be as large as any value. */
   appendLength: 300_000,
-  /** The definitions of one append's children, with their inputs. */
+  /** The definitions of one append's children, with their inputs. From cluster version 14, a single child is exempt. */
   childrenLength: 500_000,
   /** The messages consumed, children created and children cancelled by one append, in total. etcd limits this. */
   appendChanges: 25,

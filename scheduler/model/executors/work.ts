@@ -2,6 +2,7 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import type { WorkResult } from '../../../runtime/ports.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
+import { VERSION_14 } from '../cluster-versions.js';
 import { fieldValues } from '../field-spec.js';
 import { FIELDS } from '../fields.js';
 import { DEFAULT_RETRY, executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
@@ -65,12 +66,15 @@ export const runDetailsType = t.object({
   options: t.array(t.string),
   /** For a durable run: no earlier attempt has executed its current journal. */
   isUnstarted: t.optional(t.bool),
+  /** For a durable run, from cluster version 14. */
+  clusterVersion: t.optional(t.int),
 });
 export type RunDetails = Infer<typeof runDetailsType>;
 
-export function runDetailsOf(execution: Execution): RunDetails {
+export function runDetailsOf(execution: Execution, clusterVersion: number): RunDetails {
   const options = customOptionsOf(execution.task);
-  return execution.task.durable === true ? { options, isUnstarted: isUnstarted(execution) } : { options };
+  if (execution.task.durable !== true) return { options };
+  return { options, isUnstarted: isUnstarted(execution), ...(clusterVersion >= VERSION_14 && { clusterVersion }) };
 }
 
 const OPTIONAL = Object.freeze([

@@ -41,7 +41,8 @@ import { decodePlaced, placeIn, type StoredPlaced } from '../../store/places.js'
 import { decodeCursor, type Cursor, type Execution, type Stored } from '../../model/execution/records.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { withStableKeys } from '../../model/durable/durable-run.js';
-import { VERSION_13 } from '../../model/cluster-versions.js';
+import { VERSION_13, VERSION_14 } from '../../model/cluster-versions.js';
+import { withOpaqueInput } from '../../model/values/opaque.js';
 
 /**
  * After this many consecutive rejections, the planner assumes that it has lost leadership, whatever the coordinator
@@ -49,6 +50,8 @@ import { VERSION_13 } from '../../model/cluster-versions.js';
  */
 const MAX_REFUSED = 20;
 const PLAN_BYTES = 512 * 1024;
+/** A run with a detached input takes three operations instead of two, so a plan may have only two thirds as many. */
+const DETACH_FROM_BYTES = PLAN_BYTES / ((MAX_EXECUTIONS_PER_PLAN * 2) / 3);
 /** Delay before planning a schedule's ticks again after the store has rejected the transaction. */
 const REPLAN_MS = 100;
 /**
@@ -212,7 +215,8 @@ function planOne(
     ...(plan.ticks.length === MAX_TICKS_PER_PLAN && plan.executions.length === 0 && { goesOnFrom: plan.cursor }),
   };
   const layout = { isAssigning: isPlaced, form: recordFormOf(state.store) };
-  const executions = hasReached(state.store, VERSION_13) ? plan.executions.map(withStableKeys) : plan.executions;
+  let executions = hasReached(state.store, VERSION_13) ? plan.executions.map(withStableKeys) : plan.executions;
+  if (isPlaced && hasReached(state.store, VERSION_14)) executions = executions.map(withDetachableInput);
   const planned = planTransaction(cursor, { ...plan, executions }, guards, isLastOpen, layout);
   const transaction = withoutLast(planned, plan, cursor.value, last, planning, state);
   // A plan with many ticks fills a transaction on its own, so only single ticks are batched.
@@ -241,6 +245,11 @@ function withoutLast(
   const nowMs = plan.ticks.at(-1)!.recordedMs;
   const replaced = planning.toReplace === undefined ? lastUnderId(last) : lastInPlace(state, planning.toReplace);
   return replaced === undefined ? transaction : replacing(transaction, replaced, nowMs);
+}
+
+/** A large input gets its own key, which leaves the run's record to the result. */
+function withDetachableInput(run: Execution): Execution {
+  return plainSizeBytes(run.task) < DETACH_FROM_BYTES ? run : { ...run, task: withOpaqueInput(run.task) };
 }
 
 /** The maximum number of runs to create in one transaction, so that it fits in one message. */

@@ -3,7 +3,7 @@ import { MERGE, readStore, type Outcome, type Settled } from '../../../protocols
 import { flushLane, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { appendTransaction, whyNotAppended } from '../../durable/append.js';
-import { VERSION_13 } from '../../model/cluster-versions.js';
+import { VERSION_13, VERSION_14 } from '../../model/cluster-versions.js';
 import { JOURNAL_DELETED } from '../../model/durable/durable-run.js';
 import type { JournalCall, JournalCallOf } from '../../model/durable/protocol.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -71,7 +71,12 @@ function append(
   positionMs?: number,
 ): void {
   const nowMs = attemptTimeMs(context, state, attempt);
-  const circumstances = { nowMs, positionMs: positionMs ?? nowMs, isVersion13: hasReached(state.store, VERSION_13) };
+  const circumstances = {
+    nowMs,
+    positionMs: positionMs ?? nowMs,
+    isVersion13: hasReached(state.store, VERSION_13),
+    isVersion14: hasReached(state.store, VERSION_14),
+  };
   const transaction = appendTransaction(attempt.assignment, call, circumstances);
   if (typeof transaction === 'string') return refuse(state, call, transaction);
   const continuation = { kind: 'journal', step: 'journal', call } as const;
@@ -94,7 +99,9 @@ function appendSettled(
   if (result === 'lost') return refuseAsLost(state, call);
   if (result === 'conflict')
     return refuse(state, call, `the journal already has a record ${call.at}, or a child for one of these steps`);
-  attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(call.records);
+  // A worker that still has the start of the journal has read only its end.
+  const earlierBytes = Math.max(attempt.journalBytes ?? 0, attempt.execution.journalBytes ?? 0);
+  attempt.journalBytes = earlierBytes + plainSizeBytes(call.records);
   state.journal.replies.push({ kind: 'appended', ...idOf(call) });
 }
 

@@ -30,7 +30,7 @@ import { storedValue, type ValueTypes } from '../../model/values/value-types.js'
 import { lostAttemptOf, observed, type SchedulerObservation } from '../../observations.js';
 import { reportOutcome } from '../../rollouts/choice.js';
 import { isStorable, withProgress } from '../../store/progress.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
+import { hasReached, knownVersion } from '../../upgrade/cluster-version.js';
 import {
   findAttempt,
   setPhase,
@@ -85,7 +85,8 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     attempt.startedMs = context.nowMs();
     const startedMs = task.durable === true ? attemptTimeMs(context, state, attempt) : 0;
     const hasDetails = task.executor.kind === 'function' && hasReached(state.store, VERSION_13);
-    const input = workInput(execution, token, startedMs, hasDetails ? runDetailsOf(execution) : undefined);
+    const details = hasDetails ? runDetailsOf(execution, knownVersion(state.store)) : undefined;
+    const input = workInput(execution, token, startedMs, details);
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
     context.observe(observed.attemptStarted(executionId, number, token));

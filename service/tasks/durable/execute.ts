@@ -9,7 +9,7 @@ import {
   type DurableEnd,
   type DurableWork,
 } from '../../../scheduler/durable/index.js';
-import { jsonLength, type StoredValue, type TaskDefinition } from '../../../scheduler/model/index.js';
+import { jsonLength, VERSION_14, type StoredValue, type TaskDefinition } from '../../../scheduler/model/index.js';
 import type { DurableFunction } from '../../durable/context.js';
 import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../../durable/port.js';
 import { restoreError } from '../../durable/recorded-values.js';
@@ -197,18 +197,19 @@ async function prepareChild(
   const task = await handler.defineChild(request, executionId);
   const child = { step, task, ...(retryOf !== undefined && { retryOf }) };
   const length = jsonLength(child);
-  const error = validateChild(executionId, durable.orderKey, task) ?? validateChildLength(length);
+  const error =
+    validateChild(executionId, durable.orderKey, task) ?? validateChildLength(length, details?.clusterVersion);
   if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
   if (details === undefined && (task.onFailure ?? task).executor.kind !== 'function')
     throw new TaskRejected(`${task.id}: onFailure: below cluster version 13, a child can only report to a task`);
   return { ...child, taskId: task.id, runId: childRunId(durable.scope, step, task.id), length };
 }
 
-function validateChildLength(length: number): string | undefined {
+function validateChildLength(length: number, clusterVersion = 0): string | undefined {
   // An append puts brackets around its children.
   const lengthMax = DURABLE_LIMITS.childrenLength - 2;
-  if (length <= lengthMax) return undefined;
-  return `the child has ${length} characters of JSON, and the limit is ${lengthMax}; pass a reference to the data instead`;
+  if (length <= lengthMax || clusterVersion >= VERSION_14) return undefined;
+  return `the child has ${length} characters of JSON, and the limit is ${lengthMax} below cluster version 14; pass a reference to the data instead`;
 }
 
 /**
