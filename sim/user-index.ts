@@ -6,6 +6,7 @@
  */
 export * from './index.js';
 export { postgres, redis, type PostgresOptions, type RedisOptions } from './database/databases.js';
+export type { InitCommand } from './database/init-steps.js';
 export type { DatabaseQuery } from './properties/property.js';
 export type { DatabaseRecording } from './run.js';
 export { nodeProcess, type NodeProcessOptions } from './process/node-process.js';

@@ -1,8 +1,9 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
-import { PROCESS_ACTOR, ProcessMessages, type ProcessParams } from '../process/messages.js';
+import { PROCESS_ACTOR, ProcessMessages } from '../process/messages.js';
 import type { DatabaseKind, MachineActorDefinition, MachineHost } from '../world/host/machine.js';
-import type { DatabaseParams, InitStep } from './params.js';
+import { initStep, isRecord, type InitCommand } from './init-steps.js';
+import type { DatabaseParams } from './params.js';
 
 /** The options of `redis`. */
 export interface RedisOptions {
@@ -23,10 +24,16 @@ export interface PostgresOptions extends RedisOptions {
   /** A database to create. Default `postgres`. */
   readonly database?: string | undefined;
   /**
-   * Creates the state from which every seed starts: SQL, the URL of an SQL file or of a folder of them, a `nodeProcess`
-   * that migrates and exits, or a list of these. The result is cached. Default: none.
+   * Creates the state from which every seed starts: the project's migration command, SQL, the URL of an SQL file or of a
+   * folder of them, a `nodeProcess` that migrates and exits, or a list of these. The result is cached. Default: none.
    */
-  readonly init?: string | URL | ActorSpec | readonly (string | URL | ActorSpec)[] | undefined;
+  readonly init?:
+    | string
+    | URL
+    | ActorSpec
+    | InitCommand
+    | readonly (string | URL | ActorSpec | InitCommand)[]
+    | undefined;
 }
 
 const COMMON_OPTIONS = ['settings', 'port', 'binary', 'cpuLimitMs'];
@@ -79,21 +86,6 @@ function databaseSpec(kind: DatabaseKind, options: PostgresOptions, names: strin
     init: [init].flat().map(initStep),
   };
   return { name: PROCESS_ACTOR, definition: definitionOf(params), params: null };
-}
-
-function isRecord(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function initStep(given: string | URL | ActorSpec): InitStep {
-  const text = typeof given === 'string' ? given : (given as Partial<URL> | null)?.href;
-  if (text !== undefined && /^(file:|\/(?!\*))/.test(text)) return { path: text };
-  if (typeof given === 'string' && !/^(\.|\S*(\/\S*|\.sql)$)/.test(given)) return { sql: given };
-  const program = (given as Partial<ActorSpec> | null)?.params as ProcessParams | null | undefined;
-  if (program?.module !== undefined) return { program };
-  throw new TypeError(
-    `postgres() needs SQL, a file URL or a nodeProcess for init, got ${JSON.stringify(text) ?? typeof given}; for a file or folder, use new URL('./schema.sql', import.meta.url)`,
-  );
 }
 
 function definitionOf(params: DatabaseParams): MachineActorDefinition {

@@ -28,27 +28,34 @@ export function timeoutOf(givenS: number | undefined, artifact: Artifact | undef
   return givenS === undefined ? (artifact?.limits?.timeoutMs ?? SEED_TIMEOUT_S * 1000) : givenS * 1000;
 }
 
-/** Runs the scenario in this thread, and aborts it after `timeoutMs` if that is set. */
+/**
+ * Runs the scenario in this thread, and aborts it after `timeoutMs` if that is set.
+ *
+ * @param setUpMs The time that the previous attempt spent on set-up, which this one gets in addition.
+ */
 export async function runOrHang(
   placed: PlacedRun,
   spec: RunSpec,
   options: PlacedOptions,
   timeoutMs: number | undefined,
   isGuarded: boolean,
+  setUpMs = 0,
 ): Promise<{ readonly ended: GuardedResult } | { readonly hang: Hang }> {
   if (timeoutMs === undefined) return { ended: await placed.run(spec, options) };
+  const limitMs = timeoutMs + setUpMs;
   const position = new RunPosition();
   let lastLine = '';
   const onAbortedProcess = (place: string): void => void (lastLine = `; the process last ran ${place}`);
   const outcome = await fromEventLoop(() => {
-    const came = runWithin(placed, spec, { ...options, position }, timeoutMs, { onAbortedProcess });
+    const came = runWithin(placed, spec, { ...options, position }, limitMs, { onAbortedProcess });
     if (came === 'hang' && isGuarded) leaveTurn();
     return came;
   });
   if (typeof outcome === 'object') return outcome;
-  // Compiled modules are kept, so another attempt gets further.
-  if (position.read().compileMs > timeoutMs * COMPILE_SHARE_MAX)
-    return runOrHang(placed, spec, options, timeoutMs, isGuarded);
+  // Compiled modules are kept, so another attempt gets further. A database's `init` starts again, and needs more time.
+  const { compileMs } = position.read();
+  if (compileMs > limitMs * COMPILE_SHARE_MAX)
+    return runOrHang(placed, spec, options, timeoutMs, isGuarded, Math.min(compileMs, limitMs));
   const reason = `did not finish within ${timeoutMs / 1000} s${lastLine}`;
   const violation = diedAt(placed.scenario, spec, position.read(), reason, timeoutMs).run.violations[0]!;
   return { hang: { violation, before: await partBefore(placed, spec, options, violation, timeoutMs) } };

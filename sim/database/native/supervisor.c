@@ -1,13 +1,10 @@
 // Usage: supervisor FOLDER LIBRARY [UID GID]
 //
-// Runs one server at a time in FOLDER, and gives its tasks turns. Requests arrive on standard input, and replies leave on
-// standard output (see server/frames.ts). When the simulator goes away for any reason, the supervisor kills the server
-// and removes the folder.
+// Runs one server at a time in FOLDER, and gives its tasks turns.
+#include "helper.h"
 #include "lockstep.h"
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <grp.h>
 #include <poll.h>
 #include <signal.h>
@@ -15,20 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-enum request { START, OPEN, INPUT, END, RUN, INTERRUPT, KILL };
-enum reply { DONE, OUTPUT, CLOSED, LOCK_WAIT, LOCK_WAIT_END, SYNC, BUSY, EXITED };
 enum { CONNECTIONS_MAX = 2048, ARGUMENTS_MAX = 1024, BUSY_INTERVAL_MS = 100, TURNS_PER_BUSY = 1000 };
-
-struct header {
-  int32_t kind, id, length;
-};
 
 struct run {
   double now_us, wall_us, seed, sync_min_us, sync_max_us, is_disk_stalled;
@@ -43,7 +33,7 @@ struct connection {
   bool must_end;
 };
 
-static const char *folder, *library;
+static const char *library;
 static uid_t user;
 static gid_t group;
 static int shared_fd;
@@ -54,7 +44,7 @@ static struct connection connections[CONNECTIONS_MAX];
 static int connection_count, open_count;
 static struct sockaddr_un address = {.sun_family = AF_UNIX};
 
-static void kill_server(void) {
+void kill_children(void) {
   for (int i = 0; shared && i < shared->task_count; i++) {
     struct task *task = &shared->tasks[i];
     if (task->state == ALIVE && task->real_pid > 0) kill(task->real_pid, SIGKILL);
@@ -68,30 +58,6 @@ static void kill_server(void) {
   }
   connection_count = open_count = 0;
   if (shared) memset(shared, 0, sizeof *shared);
-}
-
-static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *place) {
-  remove(path);
-  return 0;
-}
-
-static _Noreturn void quit(void) {
-  kill_server();
-  nftw(folder, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-  _exit(0);
-}
-
-static void require(bool is_fine, const char *operation) {
-  if (is_fine) return;
-  fprintf(stderr, "%s: %s\n", operation, strerror(errno));
-  quit();
-}
-
-static void reply(enum reply kind, int id, const void *bytes, size_t length) {
-  fwrite(&(struct header){kind, id, length}, sizeof(struct header), 1, stdout);
-  if (length) fwrite(bytes, 1, length, stdout);
-  if (kind == DONE || kind == BUSY) fflush(stdout);
-  if (ferror(stdout)) quit();
 }
 
 static void reply_number(enum reply kind, int id, double number) { reply(kind, id, &number, sizeof number); }
@@ -275,12 +241,12 @@ static int64_t run_server(const struct run *run) {
     if (turns % TURNS_PER_BUSY == 0) report_busy(index);
     give_turn(index);
   }
-  kill_server();
+  kill_children();
   reply(EXITED, 0, NULL, 0);
   return NEVER;
 }
 
-static void handle(struct header request, void *body) {
+void handle(struct header request, void *body) {
   switch (request.kind) {
   case START:
     start_server(request.id, body, request.length);
@@ -300,48 +266,24 @@ static void handle(struct header request, void *body) {
     shared->tasks[0].due_us = 0;
     break;
   case KILL:
-    kill_server();
+    kill_children();
     reply_number(DONE, 0, NEVER);
   }
-}
-
-// Native code in the simulator's process may have opened files without close-on-exec. They would count against the
-// server's limit on open files.
-static void close_inherited_files(void) {
-  DIR *files = opendir("/proc/self/fd");
-  require(files, "opendir");
-  for (struct dirent *entry; (entry = readdir(files));) {
-    int fd = atoi(entry->d_name);
-    if (fd > STDERR_FILENO && fd != dirfd(files)) close(fd);
-  }
-  closedir(files);
 }
 
 int main(int argc, char **argv) {
   // Without arguments, it only shows that this build runs on this machine.
   if (argc < 3) return 0;
-  folder = argv[1];
   library = argv[2];
   if (argc == 5) {
     user = atoi(argv[3]);
     group = atoi(argv[4]);
   }
-  // Never adopt, and later remove, a folder that the simulator did not make.
-  if (chdir(folder) || access("requests", F_OK)) return 1;
-  close_inherited_files();
-  signal(SIGPIPE, SIG_IGN);
-  // The children of a killed server become ours, so that `wait` sees the last of them end.
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  adopt_folder(argv[1]);
   shared_fd = memfd_create("lockstep", MFD_CLOEXEC);
   require(ftruncate(shared_fd, sizeof *shared) == 0, "memfd_create");
   void *memory = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED, shared_fd, 0);
   require(memory != MAP_FAILED, "mmap");
   shared = memory;
-  for (struct header request; fread(&request, sizeof request, 1, stdin) == 1;) {
-    void *body = malloc(request.length + 1);
-    require(body && fread(body, 1, request.length, stdin) == (size_t)request.length, "read");
-    handle(request, body);
-    free(body);
-  }
-  quit();
+  serve_requests();
 }

@@ -1,9 +1,21 @@
-// The frames that pass between the simulator and `native/supervisor.c`: a kind, an id, a length and a body.
+// The frames that pass between the simulator and `native/helper.c`: a kind, an id, a length and a body.
 import { Buffer } from 'node:buffer';
 import { readSync } from 'node:fs';
 
 const REQUESTS = ['start', 'open', 'input', 'end', 'run', 'interrupt', 'kill'] as const;
-const REPLIES = ['done', 'output', 'closed', 'lock-wait', 'lock-wait-end', 'sync', 'busy', 'exited'] as const;
+const REPLIES = [
+  'done',
+  'output',
+  'closed',
+  'lock-wait',
+  'lock-wait-end',
+  'sync',
+  'busy',
+  'exited',
+  'opened',
+  'refused',
+  'unsupported',
+] as const;
 const HEADER_BYTES = 12;
 
 export interface Reply {

@@ -152,7 +152,8 @@ export class Lockstep {
       } else if (kind === 'busy') watch(reply);
       else if (kind === 'exited') this.isRunning = false;
       else if (kind === 'lock-wait-end') events.push({ kind, id, holder: body.readDoubleLE() });
-      else (kind === 'closed' ? closings : events).push({ kind, id });
+      else if (kind === 'closed') closings.push({ kind, id });
+      else if (kind === 'lock-wait' || kind === 'sync') events.push({ kind, id });
     }
   }
 

@@ -1,4 +1,4 @@
-// Finds or compiles the two programs in `native/`: the supervisor, and the library that it preloads into a server.
+// Finds or compiles `native/`: the supervisor, the library that it preloads into a server, and the command runner.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -19,6 +19,9 @@ import { ServerUnavailable } from './server.js';
 
 export const SUPERVISOR = 'supervisor';
 export const LIBRARY = 'preload.so';
+export const COMMAND_RUNNER = 'command-runner';
+/** The supervisor comes last, because it shows that a build is complete. */
+const FILES = [LIBRARY, COMMAND_RUNNER, SUPERVISOR];
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url)).replace(/dist[\\/]$/, '');
 const SOURCES = join(ROOT, 'sim/database/native');
@@ -57,7 +60,7 @@ export function nativeFolder(): string {
   const draft = newWorkFolder();
   try {
     // An installer may have dropped the packaged files' permissions.
-    for (const name of [SUPERVISOR, LIBRARY].filter((file) => existsSync(join(packaged, file)))) {
+    for (const name of FILES.filter((file) => existsSync(join(packaged, file)))) {
       copyFileSync(join(packaged, name), join(draft, name));
       chmodSync(join(draft, name), 0o755);
     }
@@ -66,14 +69,14 @@ export function nativeFolder(): string {
     if (!isUsable(draft))
       throw new ServerUnavailable(`programs cannot run from ${homeFolder()}; set TMPDIR to a folder without noexec`);
     mkdirSync(cached, { recursive: true });
-    for (const name of [LIBRARY, SUPERVISOR]) renameSync(join(draft, name), join(cached, name));
+    for (const name of FILES) renameSync(join(draft, name), join(cached, name));
     return (found = cached);
   } finally {
     rmSync(draft, { recursive: true, force: true });
   }
 }
 
-/** Both programs need the same version of glibc, so only the supervisor is tried. */
+/** All files need the same version of glibc, so only the supervisor is tried. */
 function isUsable(folder: string): boolean {
   const isReadableByAll = ((statSync(join(folder, LIBRARY), { throwIfNoEntry: false })?.mode ?? 0) & 0o004) !== 0;
   return isReadableByAll && spawnSync(join(folder, SUPERVISOR), { stdio: 'ignore' }).status === 0;
@@ -85,7 +88,8 @@ export function compileNative(folder: string, moreFlags: readonly string[]): voi
   const parts = readdirSync(SOURCES).filter((name) => name.startsWith('preload-'));
   const inputs = {
     [LIBRARY]: ['-shared', '-fPIC', ...parts.sort(), '-ldl', '-pthread'],
-    [SUPERVISOR]: ['supervisor.c'],
+    [COMMAND_RUNNER]: ['command-runner.c', 'command-isolation.c', 'helper.c', '-pthread'],
+    [SUPERVISOR]: ['supervisor.c', 'helper.c'],
   };
   for (const [name, files] of Object.entries(inputs)) {
     const args = [...FLAGS, ...moreFlags, '-o', join(folder, name), ...files];

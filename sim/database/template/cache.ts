@@ -1,17 +1,35 @@
 // Keeps each template in one file. The cache only saves time, so a damaged or outdated file is ignored.
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { threadId } from 'node:worker_threads';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { onAbandon, reportCompile } from '../../process/tracing/thread-control.js';
 import type { Image } from '../server/data-folder.js';
 import { homeFolder } from '../server/folders.js';
 
 /** Beyond this size, the templates that were used least recently are removed. A small schema takes 2 MB. */
 const CACHE_BYTES_MAX = 256 * 1024 * 1024;
+const LOCK_POLL_MS = 200;
+const LOCK_IS_TAKEN = 75;
+
+const heldLocks = new Set<number>();
+onAbandon(() => heldLocks.forEach(unlock));
 
 interface Entry {
+  readonly digest: string;
   readonly image: Image;
   readonly stamps: readonly (readonly [path: string, stamp: string])[];
 }
@@ -29,30 +47,61 @@ export function stampOf(path: string): string {
   }
 }
 
-/** @param build Adds the files and folders that it depends on to `inputs`. */
-export function cachedImage(key: unknown, build: (inputs: Set<string>) => Image): Image {
-  const home = homeFolder();
-  const file = join(home, `template-${createHash('sha256').update(JSON.stringify(key)).digest('hex').slice(0, 32)}`);
-  const cached = read(file);
-  if (cached !== undefined) return cached;
-  const inputs = new Set<string>();
-  const image = build(inputs);
-  const entry: Entry = { image, stamps: [...inputs].map((path) => [path, stampOf(path)]) };
-  const draft = `${file}.${process.pid}.${threadId}`;
-  prune(home);
-  writeFileSync(draft, gzipSync(serialize(entry), { level: 1 }));
-  // If another worker was quicker, all use its result.
-  const winner = read(file);
-  if (winner === undefined) renameSync(draft, file);
-  else rmSync(draft);
-  return winner ?? image;
+/**
+ * @param build Adds the files and folders that it depends on to `inputs`.
+ * @param digestOf Summarises the inputs that are known in advance.
+ */
+export function cachedImage(key: unknown, build: (inputs: Set<string>) => Image, digestOf = (): string => ''): Image {
+  const name = createHash('sha256').update(JSON.stringify(key)).digest('hex').slice(0, 32);
+  const file = join(homeFolder(), `template-${name}`);
+  const buildAndStore = (): Image => {
+    const inputs = new Set<string>();
+    const before = digestOf();
+    let image = build(inputs);
+    // The user may have saved a migration meanwhile. Once is enough, because some tools rewrite a file in every run.
+    if (digestOf() !== before) image = build(inputs);
+    return store(file, { image, digest: digestOf(), stamps: [...inputs].map((path) => [path, stampOf(path)]) });
+  };
+  return read(file, digestOf()) ?? withLock(`lock-${name}`, () => read(file, digestOf()) ?? buildAndStore());
 }
 
-function read(file: string): Image | undefined {
+/** Lets one thread of all processes build a template. The kernel releases the lock however that thread ends. */
+function withLock(name: string, work: () => Image): Image {
+  const path = join(homeFolder(), name);
+  const fd = openSync(path, 'a');
+  heldLocks.add(fd);
   try {
-    const { image, stamps } = deserialize(gunzipSync(readFileSync(file))) as Entry;
+    const args = ['-w', String(LOCK_POLL_MS / 1000), '-E', String(LOCK_IS_TAKEN), '0'];
+    const env = { PATH: `/usr/bin:/bin:${process.env['PATH']}` };
+    while (spawnSync('flock', args, { stdio: [fd, 'ignore', 'ignore'], env }).status === LOCK_IS_TAKEN)
+      reportCompile(LOCK_POLL_MS);
+    return work();
+  } finally {
+    rmSync(path, { force: true });
+    unlock(fd);
+  }
+}
+
+function unlock(fd: number): void {
+  if (heldLocks.delete(fd)) closeSync(fd);
+}
+
+function store(file: string, entry: Entry): Image {
+  const draft = `${file}.${process.pid}.${threadId}`;
+  prune(homeFolder());
+  writeFileSync(draft, gzipSync(serialize(entry), { level: 1 }));
+  // On a machine without flock, another worker may have been quicker. Then all use its result.
+  const winner = read(file, entry.digest);
+  if (winner === undefined) renameSync(draft, file);
+  else rmSync(draft);
+  return winner ?? entry.image;
+}
+
+function read(file: string, currentDigest: string): Image | undefined {
+  try {
+    const { image, digest, stamps } = deserialize(gunzipSync(readFileSync(file))) as Entry;
     utimesSync(file, Date.now() / 1000, Date.now() / 1000);
-    return stamps.every(([path, stamp]) => stampOf(path) === stamp) ? image : undefined;
+    return digest === currentDigest && stamps.every(([path, stamp]) => stampOf(path) === stamp) ? image : undefined;
   } catch {
     return undefined;
   }

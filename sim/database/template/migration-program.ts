@@ -12,6 +12,7 @@ import type { NodePlan, Scenario } from '../../scenario.js';
 import type { Machine, MachineActorDefinition, MachineHost } from '../../world/host/machine.js';
 import { runInline } from '../../world/run-inline.js';
 import { DatabaseMachine } from '../database-machine.js';
+import { COMMAND_EXAMPLE } from '../params.js';
 import type { Lockstep } from '../server/lockstep.js';
 import { RealServer } from '../server/real-server.js';
 import { ServerError } from '../server/server.js';
@@ -77,6 +78,7 @@ function requireSuccess({ violations: [violation], narration = [] }: RunResult, 
     violation?.message ?? `it never connected to ${address}`,
     violation?.kind === 'eventually' && 'it must close its connections and exit',
     !hasConnected && 'check its env',
+    `to run it outside the simulator, use ${COMMAND_EXAMPLE}`,
   ];
   const output = records.map((record) => (record.type === 'process-output' ? (record['text'] as string) : '')).join('');
   throw new ServerError(

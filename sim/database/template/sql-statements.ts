@@ -3,6 +3,8 @@ export interface Statement {
   readonly offset: number;
   /** The lines that follow `COPY … FROM stdin`. */
   readonly copyData?: string;
+  /** For example `\gexec`. The server cannot run this statement, and no other follows it. */
+  readonly psqlCommand?: string;
 }
 
 /** A line comment, a command of psql, a string with escapes, a word, the start of a quoted part, or one character. */
@@ -19,6 +21,8 @@ export function* splitStatements(sql: string): Generator<Statement> {
     const token = match[0].toLowerCase();
     tokens.lastIndex = endOfToken(sql, match[0], tokens.lastIndex);
     if (IGNORED.test(token) || (token === ';' && offset === undefined)) continue;
+    if (token.startsWith('\\'))
+      return yield { text: match[0], offset: match.index, psqlCommand: match[0].split(/\s/, 1)[0]! };
     offset ??= match.index;
     depth += Number(token === '(') - Number(token === ')');
     if ((previous === 'begin' && token === 'atomic') || (blockDepth > 0 && token === 'case')) blockDepth++;

@@ -9,13 +9,20 @@ import { cachedImage } from './cache.js';
 
 const program = (source: string) => nodeProcess(join(writeProject({ 'migrate.mjs': PRELUDE + source }), 'migrate.mjs'));
 
+function latin1File(sql: string): string {
+  const file = join(writeProject({}), 'schema.sql');
+  writeFileSync(file, sql, 'latin1');
+  return file;
+}
+
 describe.skipIf(!hasDatabases)('init', () => {
   it('runs a folder, a program and SQL in order, and each seed starts from the result', async () => {
     const folder = writeProject({
       '2_table/migration.sql':
         'create table t (v text);\ncreate index concurrently on t (v);\n-- migrate:down\ndrop table t;',
       '2_table/down.sql': 'drop table t',
-      '10_dump.sql': "\\restrict key\nset search_path = '';\nCOPY public.t (v) FROM stdin;\nit's; copied\n\\.\n",
+      '10_dump.sql':
+        "\\restrict key\nSET transaction_timeout = 0;\nset search_path = '';\nCOPY public.t (v) FROM stdin;\nit's; copied\n\\.\n",
     });
     const migrate = program(
       `const db = await connect({ user: 'app', database: 'my shop' }); await db.query("insert into t values ('program')"); await db.end();`,
@@ -32,6 +39,14 @@ describe.skipIf(!hasDatabases)('init', () => {
 
   it.each([
     ['line 3 of its SQL: syntax error at or near "tabel"', () => postgres({ init: 'select 1;\n\ncreate tabel t ()' })],
+    ['the encoding is not UTF-8', () => postgres({ init: latin1File("select 'é'") })],
+    ['the newer PostgreSQL 99', () => postgres({ init: '-- Dumped by pg_dump version 99.1\nset novelty = 0' })],
+    ['\\gexec is a command of psql', () => postgres({ init: "select 'select 1' \\gexec" })],
+    ["if :'owner' is a variable of psql", () => postgres({ init: "select :'owner'" })],
+    [
+      "use init: { command: 'npm run migrate'",
+      () => postgres({ init: program("load('child_process').execSync('true')") }),
+    ],
     ['leaves a transaction open', () => postgres({ init: 'begin; create table t ()' })],
     ['/missing.sql does not exist', () => postgres({ init: '/missing.sql' })],
     ['found no SQL', () => postgres({ init: writeProject({}) })],
@@ -62,5 +77,15 @@ describe.skipIf(!hasDatabases)('init', () => {
     expect([load(), load()]).toEqual([2, 2]);
     writeFileSync(join(folder, '2.sql'), '');
     expect(load()).toBe(3);
+  });
+
+  it('does not cache a template whose inputs changed while it was built', () => {
+    let contents = 'old';
+    const build = () => {
+      const image = new Map([[contents, new Map()]]);
+      contents = 'new';
+      return image;
+    };
+    expect([...cachedImage(writeProject({}), build, () => contents).keys()]).toEqual(['new']);
   });
 });

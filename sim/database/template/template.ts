@@ -6,13 +6,16 @@ import type { DatabaseParams } from '../params.js';
 import type { Image } from '../server/data-folder.js';
 import { Lockstep } from '../server/lockstep.js';
 import { nativeBuildName } from '../server/native-build.js';
+import { ServerError } from '../server/server.js';
 import { cachedImage, stampOf } from './cache.js';
+import { digestOfInputs } from './command-inputs.js';
+import { runMigrationCommand } from './migration-command.js';
 import { runMigrationProgram } from './migration-program.js';
 import { requireDeterminism, requireDynamicLinking } from './self-test.js';
 import { runScript, scriptsAt } from './sql-scripts.js';
 
 /** Raise it when a change to this code alters templates, so that cached ones are built again. */
-const TEMPLATE_VERSION = 1;
+const TEMPLATE_VERSION = 2;
 const LOADED_MAX = 4;
 const SUPERUSER = 'postgres';
 
@@ -22,20 +25,31 @@ const loaded = new Map<string, Image>();
 export function templateOf(installation: Installation, params: DatabaseParams, node: NodePlan): Image {
   const { binary, version } = installation;
   const { user, database, init, settings, port } = params;
-  const address = init.some((step) => 'program' in step) ? [node.id, node.hostName, port] : [];
+  const commands = init.filter((step) => 'command' in step);
+  // An artifact stores the setup, and its params reach the function that calls `postgres`.
+  if (commands.length > 0 && hasString(node.params))
+    throw new ServerError(
+      'a node with an init command cannot have strings in its params, because an artifact could change the command through them; write those values in programs instead',
+    );
+  const address = init.some((step) => 'program' in step || 'command' in step) ? [node.id, node.hostName, port] : [];
   const key = JSON.stringify([binary, user, database, init, settings, address]);
   let image = loaded.get(key);
   if (image === undefined) {
     const serverKey = [TEMPLATE_VERSION, nativeBuildName(), binary, version, stampOf(binary)];
-    image = cachedImage([serverKey, key], (inputs) => {
+    const build = (inputs: Set<string>): Image => {
       const empty = cachedImage(serverKey, () => createEmpty(installation, params));
       return withServer(installation, params, (server) => initialise(server, empty, node, inputs));
-    });
+    };
+    image = cachedImage([serverKey, key], build, () => commands.map(digestOfInputs).join());
   }
   loaded.delete(key);
   loaded.set(key, image);
   if (loaded.size > LOADED_MAX) loaded.delete(loaded.keys().next().value!);
   return image;
+}
+
+function hasString(value: unknown): boolean {
+  return typeof value === 'object' && value !== null ? Object.values(value).some(hasString) : typeof value === 'string';
 }
 
 function withServer(installation: Installation, params: DatabaseParams, use: (server: Lockstep) => Image): Image {
@@ -71,6 +85,7 @@ function initialise(server: Lockstep, empty: Image, node: NodePlan, inputs: Set<
   }
   for (const [index, step] of init.entries()) {
     if ('program' in step) runMigrationProgram(server, step.program, node, index, inputs);
+    else if ('command' in step) runMigrationCommand(server, step, node);
     else {
       const scripts = 'sql' in step ? [{ name: 'its SQL', sql: step.sql }] : scriptsAt(step.path, inputs);
       for (const script of scripts) runScript(server, script);

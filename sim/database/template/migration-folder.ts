@@ -1,0 +1,65 @@
+// Decides which files of a folder are migrations, and in which order they run.
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { COMMAND_EXAMPLE } from '../params.js';
+import { ServerError } from '../server/server.js';
+
+const SQL_FILE = /\.(pg|p)?sql$/i;
+/** A numbered program or changelog, a compressed script, or a plan that defines the order. */
+const NEEDS_TOOL = /^(V|Migration)?\d.*\.([cm]?[jt]s|py|rb|go|java|sh|xml)$|\.sql\.(gz|xz|zst)$|^sqitch\.plan$/;
+const FLYWAY_VERSION = /^V(\d+(?:[._]\d+)*)__/;
+const FLYWAY_STAGES = [/^beforeMigrate(__|\.)/, FLYWAY_VERSION, /^R__/, /^afterMigrate(__|\.)/];
+
+const { compare } = new Intl.Collator('en', { numeric: true });
+
+/** Adds the folders that it has listed to `inputs`. */
+export function migrationsIn(root: string, inputs: Set<string>): readonly string[] {
+  const files = listFiles(root, inputs, new Set());
+  const scripts = files.filter((path) => SQL_FILE.test(path));
+  // db-migrate has a program for each script, which only runs that script.
+  const numbers = new Set(scripts.map((path) => numberOf(basename(path)) ?? ''));
+  const other = files.find((path) => NEEDS_TOOL.test(basename(path)) && !numbers.has(numberOf(basename(path)) ?? path));
+  if (other !== undefined)
+    throw new ServerError(`init: ${other} is not an SQL file; run your migration tool with ${COMMAND_EXAMPLE}`);
+  return inFlywayOrder(scripts);
+}
+
+function listFiles(folder: string, inputs: Set<string>, visited: Set<string>): string[] {
+  if (visited.has(realpathSync(folder))) return [];
+  visited.add(realpathSync(folder));
+  inputs.add(folder);
+  return withoutRollbacks(readdirSync(folder))
+    .sort(compare)
+    .map((name) => join(folder, name))
+    .flatMap((path) => (existsSync(path) && statSync(path).isDirectory() ? listFiles(path, inputs, visited) : [path]));
+}
+
+/** A description can end in "down" too, as in `0001_add_cool_down.sql`. Such a file is a rollback only in a pair. */
+function withoutRollbacks(names: readonly string[]): string[] {
+  const all = new Set(names.map((name) => name.toLowerCase()));
+  const upNumbers = new Set(names.flatMap((name) => (/[._-]up\.sql$/i.test(name) ? (numberOf(name) ?? []) : [])));
+  return names.filter((name) => {
+    if (/(^|\.)(down|undo)\.\w*sql$|^[\d.]+\.undo\.|^U[\d._]+__/i.test(name)) return false;
+    if (name === 'down') return !all.has('up');
+    const [, stem, separator, extension] = /^(.*)([_-])down(\.\w*sql)$/.exec(name.toLowerCase()) ?? [];
+    if (stem === undefined) return true;
+    const partners = [`${stem}${separator}up${extension}`, `${stem}${extension}`];
+    return !partners.some((partner) => all.has(partner)) && !upNumbers.has(numberOf(name) ?? '');
+  });
+}
+
+function numberOf(name: string): string | undefined {
+  return /^V?\d+([._-]\d+)*/.exec(name)?.[0];
+}
+
+/** Flyway orders its files across all subfolders. Other files keep their places. */
+function inFlywayOrder(paths: readonly string[]): readonly string[] {
+  const keys = paths.map((path) => {
+    const name = basename(path);
+    const stage = FLYWAY_STAGES.findIndex((pattern) => pattern.test(name));
+    return { path, stage, name: FLYWAY_VERSION.exec(name)?.[1]!.replaceAll('_', '.') ?? name.replace(SQL_FILE, '') };
+  });
+  const ordered = keys.filter(({ stage }) => stage >= 0).sort((a, b) => a.stage - b.stage || compare(a.name, b.name));
+  let next = 0;
+  return keys.map(({ path, stage }) => (stage < 0 ? path : ordered[next++]!.path));
+}

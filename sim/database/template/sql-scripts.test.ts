@@ -1,0 +1,64 @@
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, it } from 'vitest';
+import { writeProject } from '../../process/simulate.fixture.js';
+import { scriptsAt } from './sql-scripts.js';
+
+const SQL = "select 'é';";
+
+function namesRun(names: string): string {
+  const folder = writeProject(Object.fromEntries(names.split(' ').map((name) => [name, ''])));
+  return scriptsAt(folder, new Set())
+    .map(({ name }) => relative(folder, name))
+    .join(' ');
+}
+
+function sqlOf(contents: Buffer | string): string {
+  const file = join(writeProject({}), 'schema.sql');
+  writeFileSync(file, contents);
+  return scriptsAt(file, new Set())[0]!.sql;
+}
+
+it.each([
+  ['0_claims.sql 1_add_cool_down.sql 2_sign_up.sql 3_post.undo.log.sql 10_last.SQL', 'meta/0_snapshot.json'],
+  [
+    '1_a.up.sql 2_b_up.sql 3_c.sql 4_add-up.sql 5.do.e.sql',
+    '1_a.down.sql 2_b_down.sql 3_c_down.sql 4_drop-down.sql 5.undo.e.sql',
+  ],
+  ['up/1.sql', 'down/1.sql'],
+  ['sqls/1-a-up.sql', '1-a.js sqls/1-a-down.sql'],
+  ['V1__a.sql V1_1__b.sql V1.2__c.sql more/V2__d.sql V10__e.sql R__a.sql R__a_b.sql afterMigrate.sql', 'U1__a.sql'],
+])('runs %s', (expected, others) => expect(namesRun(`${others} ${expected}`)).toBe(expected));
+
+it.each(['2_backfill.ts', 'V2__Backfill.java', '2.sql.gz', 'sqitch.plan'])('does not silently skip %s', (name) => {
+  expect(() => namesRun(`1.sql ${name}`)).toThrow(`${name} is not an SQL file; run your migration tool with init: {`);
+});
+
+it('follows links to folders, but not in circles', () => {
+  const folder = writeProject({ '1.sql': 'a' });
+  symlinkSync(writeProject({ '2.sql': 'b' }), join(folder, 'shared'));
+  symlinkSync(folder, join(folder, 'self'));
+  expect(scriptsAt(folder, new Set()).map(({ sql }) => sql)).toEqual(['a', 'b']);
+});
+
+it.each([
+  '-- Down migration is impossible.\nkept',
+  '-- migrate:down\ndropped\n-- migrate:up\nkept',
+  '-- Up\r\nkept\r\n-- Down\r\n-- a comment\r\ndropped',
+  'kept\n-- Down Migration\ndropped',
+])('drops only the down section of %j', (sql) => expect(sqlOf(sql).match(/kept|dropped/g)).toEqual(['kept']));
+
+it.each([
+  ['UTF-16LE', Buffer.from(`\uFEFF${SQL}`, 'utf16le')],
+  ['UTF-16BE', Buffer.from(`\uFEFF${SQL}`, 'utf16le').swap16()],
+  ['a Latin-1 dump', Buffer.from(`SET client_encoding = 'LATIN1';${SQL}`, 'latin1')],
+])('decodes %s', (_name, bytes) => expect(sqlOf(bytes)).toBe(SQL));
+
+it.each([
+  ['UTF-16 without a byte order mark', () => sqlOf(Buffer.from(SQL, 'utf16le'))],
+  ['custom-format dump', () => sqlOf('PGDMP\x01\x0e\0')],
+  ['tar-format dump', () => sqlOf('toc.dat\0\0')],
+  ['directory-format dump', () => namesRun('toc.dat')],
+  ['gzip', () => sqlOf(gzipSync(SQL))],
+])('names the cause: %s', (cause, read) => expect(read).toThrow(cause));
