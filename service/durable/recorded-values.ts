@@ -3,13 +3,12 @@ import { isError, thrownText } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
 import { encodeValue, UnstorableValue } from '../values/encode.js';
 import type { RecordedError, RecordedValue } from '../journal/records.js';
+import { fieldsOf } from './error-fields.js';
 import { StepFailed } from './step-failed.js';
 
 /** Lengths in characters of JSON. */
 const MESSAGE_LENGTH = 2_000;
 const STACK_LENGTH = 2_000;
-const ERROR_FIELDS_LENGTH = 4_000;
-const ERROR_FIELD_DEPTH = 4;
 
 /** Encodes a step's result. Throws `UnstorableValue`. */
 export function recordValue(given: unknown, mayBeLong: boolean): RecordedValue {
@@ -27,7 +26,7 @@ export function restoreValue({ value, types }: RecordedValue): unknown {
   return value === undefined ? undefined : decodeValue(value, types);
 }
 
-/** Encodes any thrown value. Fields that cannot be stored or are too large, such as a socket, are left out. */
+/** Encodes any thrown value. */
 export function recordError(thrown: unknown): RecordedError {
   const message = clipped(thrownText(thrown), MESSAGE_LENGTH);
   try {
@@ -45,29 +44,6 @@ export function recordError(thrown: unknown): RecordedError {
 export function restoreError(recorded: RecordedError, step: string): StepFailed {
   const { name, message, stack = `${name}: ${message}` } = recorded;
   return Object.assign(new StepFailed(message, step), restoreValue(recorded), { name, message, stack, step });
-}
-
-function fieldsOf(thrown: unknown): RecordedValue {
-  if (typeof thrown !== 'object' || thrown === null) return {};
-  const kept: Record<string, unknown> = {};
-  let lengthLeft = ERROR_FIELDS_LENGTH;
-  for (const [name, field] of Object.entries(thrown)) {
-    if (['name', 'message', 'stack'].includes(name)) continue;
-    const length = storedLength(name, field);
-    if (length > lengthLeft) continue;
-    lengthLeft -= length;
-    kept[name] = field;
-  }
-  if (lengthLeft === ERROR_FIELDS_LENGTH) return {};
-  return encodeValue(kept, 'error', ERROR_FIELD_DEPTH);
-}
-
-function storedLength(name: string, field: unknown): number {
-  try {
-    return jsonLength(encodeValue({ [name]: field }, 'error', ERROR_FIELD_DEPTH));
-  } catch {
-    return Infinity;
-  }
 }
 
 function clipped(text: string, length: number): string {

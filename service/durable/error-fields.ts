@@ -1,0 +1,111 @@
+import { jsonLength } from '../../scheduler/model/index.js';
+import type { RecordedValue } from '../journal/records.js';
+import { isError } from '../process/user-code.js';
+import { encodeValue } from '../values/encode.js';
+import { kindOf } from '../values/kinds.js';
+
+/** In characters of JSON. */
+const FIELDS_LENGTH = 4_000;
+const FIELDS_DEPTH = 8;
+/** An error can refer to a whole client, so the search for its data is bounded. */
+const VISITS_PER_FIELD = 2_000;
+
+/** HTTP clients attach the request under these names. Any of its headers, its URL or its body can hold a credential. */
+const REQUEST_NAME = /^_?(config|options|req|request|requestOptions)$/;
+const CREDENTIAL_NAME =
+  /^((proxy-)?authorization|(set-)?cookie|x-[\w-]*(key|token|secret)|api-key|rawHeaders|_header)$/i;
+/** A response of fetch or of `node:http` is a handle. Only these of its properties are data, and some are getters. */
+const RESPONSE_FIELDS = ['status', 'statusCode', 'statusText', 'statusMessage', 'ok', 'data', 'body', '_data'];
+
+type Fields = Record<string, unknown>;
+type Search = { visitsLeft: number; readonly ancestors: object[] };
+
+/** Encodes the fields of a thrown value. A part that cannot be stored or does not fit is left out, and its siblings stay. */
+export function fieldsOf(thrown: unknown): RecordedValue {
+  if (!isObject(thrown)) return {};
+  // The `response` of got's errors is not enumerable.
+  const names = [...new Set([...Object.keys(thrown), 'response'])].filter(
+    (name) => !['name', 'message', 'stack'].includes(name),
+  );
+  const fields = names.map((name) => [
+    name,
+    dataAt(thrown, name, { visitsLeft: VISITS_PER_FIELD, ancestors: [thrown] }),
+  ]);
+  const kept = within(FIELDS_LENGTH, Object.fromEntries(fields) as Fields);
+  return kept === undefined ? {} : encodeValue(kept, 'error', 2 * FIELDS_DEPTH);
+}
+
+function dataAt(owner: Fields, name: string, search: Search): unknown {
+  if (search.visitsLeft-- <= 0 || CREDENTIAL_NAME.test(name)) return undefined;
+  try {
+    const value = owner[name];
+    if (!isObject(value)) return typeof value === 'function' || typeof value === 'symbol' ? undefined : value;
+    if (search.ancestors.includes(value) || search.ancestors.length >= FIELDS_DEPTH) return undefined;
+    if (REQUEST_NAME.test(name) && ('headers' in value || 'method' in value)) return requestOf(value);
+    const json: unknown =
+      kindOf(value) === 'Object' && typeof value.toJSON === 'function' && !isHandle(value) ? value.toJSON() : value;
+    return isObject(json) ? dataOf(json, search) : json;
+  } catch {
+    // A getter or a proxy has thrown.
+    return undefined;
+  }
+}
+
+function dataOf(value: Fields, search: Search): unknown {
+  if (ArrayBuffer.isView(value) || ['Date', 'URL', 'Map', 'Set'].includes(kindOf(value))) return value;
+  if (Array.isArray(value) && value.length > search.visitsLeft) return undefined;
+  const names = isHandle(value)
+    ? RESPONSE_FIELDS
+    : [...(isError(value) ? ['name', 'message'] : []), ...Object.keys(value)];
+  search.ancestors.push(value);
+  const fields = names.map((name) => [name, dataAt(value, name, search)] as const);
+  search.ancestors.pop();
+  if (Array.isArray(value)) return search.visitsLeft < 0 ? undefined : fields.map(([, element]) => element);
+  const kept = fields.filter(([, field]) => field !== undefined);
+  return kept.length > 0 || (names.length === 0 && kindOf(value) === 'Object') ? Object.fromEntries(kept) : undefined;
+}
+
+/** The method, and the URL without its user, password and query. */
+function requestOf({ method, url }: Fields): Fields {
+  return {
+    ...(typeof method === 'string' && { method }),
+    ...(typeof url === 'string' && { url: url.split(/[?#]/, 1)[0]!.replace(/\/\/[^/]*@/, '//') }),
+  };
+}
+
+/** Keeps the shortest fields that fit, so that a long body does not displace a status. */
+function within(lengthMax: number, fields: Fields): Fields | undefined {
+  const sized = Object.entries(fields).flatMap(([name, field]) =>
+    field === undefined ? [] : { name, field, length: storedLength(name, field) },
+  );
+  const kept = new Map<string, unknown>();
+  let lengthLeft = lengthMax;
+  for (const { name, field, length } of sized.toSorted((a, b) => a.length - b.length)) {
+    const isDivided = length > lengthLeft && isObject(field) && kindOf(field) === 'Object';
+    const part = isDivided ? within(lengthLeft - storedLength(name, {}), field) : field;
+    const partLength = isDivided ? storedLength(name, part) : length;
+    if (part === undefined || partLength > lengthLeft) continue;
+    lengthLeft -= partLength;
+    kept.set(name, part);
+  }
+  return kept.size === 0
+    ? undefined
+    : Object.fromEntries(sized.flatMap(({ name }) => (kept.has(name) ? [[name, kept.get(name)]] : [])));
+}
+
+function storedLength(name: string, field: unknown): number {
+  try {
+    return jsonLength(encodeValue({ [name]: field }, 'error', FIELDS_DEPTH, { bytesMax: 8 * FIELDS_LENGTH }));
+  } catch {
+    return Number.MAX_SAFE_INTEGER;
+  }
+}
+
+/** A socket, a stream, a connection or a response. */
+function isHandle(value: Fields): boolean {
+  return typeof value.on === 'function' || kindOf(value) === 'Response';
+}
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null;
+}
