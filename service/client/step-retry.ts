@@ -5,12 +5,13 @@ import {
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
-import { isTerminal, type Execution } from '../../scheduler/model/index.js';
+import { isTerminal, storedValue, type Execution } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import { inAppends } from '../journal/appends.js';
 import type { Earlier, JournalRecord } from '../journal/records.js';
 import { retriedJournal } from '../journal/retried-journal.js';
+import { inputChanges, inputRecord } from '../journal/value-hash.js';
 import type { SchedulerReply } from './replies.js';
 
 /* Writes the journal that the retry of a durable run starts with. */
@@ -77,6 +78,13 @@ class JournalCopy {
     if (undo === undefined && old.some((record) => 'step' in record && record.kind === 'undo'))
       throw new NotPrepared(`${executionId} ended in the middle of its compensation, so its effects are unknown`);
     const records = retriedJournal(old, scopeOf(run));
+    if (typeof records === 'string')
+      throw new NotPrepared(run.parent ? `in its child ${executionId}, ${records}` : records);
+    const { executor } = run.task;
+    if (nextId !== this.retryId && executor.kind === 'function' && old.length > 0) {
+      const input = storedValue(executor.input, executor.inputTypes);
+      if (inputChanges(records, input).length === 0) records.push(inputRecord(input));
+    }
     const turns = new Set(records.map((record) => record.type === 'earlier' && record.turn));
     let failedTurn = 1;
     while (turns.has(failedTurn)) failedTurn++;

@@ -1,6 +1,7 @@
 import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import type { Earlier, JournalRecord, Retried } from '../journal/records.js';
+import { isFailure, type Earlier, type JournalRecord, type Retried } from '../journal/records.js';
 import type { Operation } from './operation.js';
+import { RetryGuard } from './retry-guard.js';
 
 /**
  * Decides the order in which the function gets its outcomes. That is the order of the journal, except in a retry from
@@ -9,6 +10,11 @@ import type { Operation } from './operation.js';
  */
 export class Deliveries {
   readonly retried: Retried | undefined;
+  readonly guard: RetryGuard | undefined;
+  /** In a retry, the turns that have been delivered. */
+  readonly delivered: number[] = [];
+  /** The latest failure of an earlier run that has been delivered. */
+  recordedFailure: Operation | undefined;
   #turns = 0;
   readonly #earlier = new Map<string, Earlier>();
   readonly #earlierByTurn = new Map<number | undefined, Earlier>();
@@ -16,12 +22,12 @@ export class Deliveries {
   readonly #ordered = new Map<number | undefined, Operation>();
   readonly #order = newDueTimes();
   readonly #others: Operation[] = [];
-  /** The step that must come next. Once an outcome can differ from the old one, so can the steps after it. */
+  /** The step that must come next. There is none after the position of the failed step. */
   #expected: Earlier | undefined;
   /** Whether the function has had an outcome without an old turn, such as that of the failed step. */
   #hasDiverged = false;
 
-  constructor(records: readonly JournalRecord[]) {
+  constructor(records: readonly JournalRecord[], hasNewInput: boolean) {
     this.retried = records[1]?.type === 'retried' ? records[1] : undefined;
     if (this.retried === undefined) return;
     this.#turns = this.retried.turns;
@@ -31,6 +37,7 @@ export class Deliveries {
       this.#earlierByTurn.set(record.turn, record);
     }
     this.#expected = this.#earlierByTurn.get(1);
+    if (this.retried.isChecked) this.guard = new RetryGuard([...this.#earlier.values()], hasNewInput);
   }
 
   /** The step that the earlier runs had next, if the function has not called it. */
@@ -45,8 +52,9 @@ export class Deliveries {
   /** Gives the operation what the earlier runs know about it. */
   requested(operation: Operation): void {
     const earlier = this.#earlier.get(operation.step);
+    if (earlier?.kind === operation.kind) operation.earlier = earlier;
+    this.guard?.requested(operation);
     if (earlier?.kind !== operation.kind) return;
-    operation.earlier = earlier;
     if (earlier.outcome !== undefined && !(this.#hasDiverged && canRunAgain(earlier))) operation.apply(earlier.outcome);
     if (earlier.turn === undefined) return;
     operation.turn = earlier.turn;
@@ -62,6 +70,16 @@ export class Deliveries {
 
   /** Removes and returns the operation whose outcome is next, if it has one yet. */
   take(): Operation | undefined {
+    const operation = this.#next();
+    if (operation === undefined || this.retried === undefined) return operation;
+    this.guard?.delivering(operation);
+    if (this.guard?.stopReason !== undefined) return undefined;
+    this.delivered.push(operation.turn);
+    if (operation.isKept && isFailure(operation.ended!)) this.recordedFailure = operation;
+    return operation;
+  }
+
+  #next(): Operation | undefined {
     if (this.missing !== undefined) return undefined;
     if (this.#ordered.size === 0) {
       this.#hasDiverged ||= this.#others.length > 0;
@@ -72,7 +90,7 @@ export class Deliveries {
     const { turn, earlier } = operation;
     takeDue(this.#order, turn);
     this.#ordered.delete(turn);
-    const isAsBefore = earlier === this.#expected && earlier?.undone === undefined;
+    const isAsBefore = earlier === this.#expected && (this.guard !== undefined || earlier?.undone === undefined);
     this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
     return operation;
   }

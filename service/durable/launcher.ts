@@ -6,7 +6,7 @@ import type { JournalWriter } from './journal-writer.js';
 import type { Operation, Request, Work } from './operation.js';
 import type { Attachment } from './port.js';
 import { recordError } from './recorded-values.js';
-import { labelOf, type Ended, type Started } from '../journal/records.js';
+import { isFailure, labelOf, type Ended, type Started } from '../journal/records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
 import type { ReadyWait } from './waits.js';
 
@@ -19,6 +19,8 @@ const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it start
 export class Launcher {
   /** Once this is set, failed steps are not retried, and children are not created. */
   isStopping = false;
+  /** Set once a step has failed, in this run or in the run that it retries. */
+  recordsOrigins = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
   /** The running steps whose start has been recorded because the worker is closing. */
   readonly recordedRunning = new Set<Operation>();
@@ -99,8 +101,10 @@ export class Launcher {
     return Math.ceil(this.attachment.port.nowMs());
   }
 
-  #ended({ step, kind }: Operation, fields: Partial<Ended>): Ended {
-    return { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
+  #ended({ step, kind, origin }: Operation, fields: Partial<Ended>): Ended {
+    const ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
+    this.recordsOrigins ||= isFailure(ended);
+    return this.recordsOrigins ? { ...ended, ...origin } : ended;
   }
 
   async #createChild(
@@ -134,7 +138,7 @@ export class Launcher {
     const idempotencyKey = `${this.keyPrefix}+${encodeURIComponent(step)}${round}${kind === 'undo' ? '+undo' : ''}`;
     const { fencingToken, log, progress } = port;
     const context = { idempotencyKey, fencingToken, log, progress, attempt: attempts + 1 };
-    const attempt = new StepAttempt(labelOf(operation), port, options.abortGraceMs, (end) => {
+    const attempt = new StepAttempt(labelOf(operation), port, options, (end) => {
       this.#attempts.delete(attempt);
       this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);
       this.changed();

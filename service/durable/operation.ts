@@ -3,7 +3,7 @@ import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
 import { restoreError, restoreValue } from './recorded-values.js';
-import type { Earlier, Ended, Retrying, Started, StepKind } from '../journal/records.js';
+import type { Earlier, Ended, Origin, Retrying, Started, StepKind } from '../journal/records.js';
 import { StepFailed } from './step-failed.js';
 
 /** The code of a step or a compensation. */
@@ -34,6 +34,7 @@ export class Operation {
   /** The position of its outcome among all outcomes, from 1. It is 0 until that is known. */
   turn = 0;
   earlier: Earlier | undefined;
+  origin: Origin | undefined;
   /** The error that the function was given. */
   error: StepFailed | undefined;
   /** The number of failed attempts. */
@@ -62,6 +63,18 @@ export class Operation {
 
   get runsCode(): boolean {
     return this.kind === 'step' || this.kind === 'undo';
+  }
+
+  /** Whether the outcome comes from an earlier run. */
+  get isKept(): boolean {
+    return this.ended !== undefined && this.ended === this.earlier?.outcome;
+  }
+
+  /** Equal for the calls that one line of a loop makes. It is compared only within one execution. */
+  get code(): string {
+    const { request } = this;
+    if (request.kind === 'call') return request.target.name;
+    return 'call' in request ? Function.prototype.toString.call(request.call) : request.kind;
   }
 
   apply(record: Started | Retrying | Ended): void {

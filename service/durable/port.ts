@@ -1,5 +1,6 @@
 import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { StoredValue } from '../../scheduler/model/index.js';
+import type { StallTotal } from '../executors/attempt-timer.js';
 import type { RunLogger } from '../executors/run-logger.js';
 import type { AttemptOptions, CallOptions, DurableContext } from './context.js';
 import type { Ended, JournalRecord, Retrying } from '../journal/records.js';
@@ -85,6 +86,9 @@ export type Randomness = Pick<DurableContext, 'random' | 'uuid'>;
 export interface ExecutionOptions {
   /** How long to wait for an aborted step to return. */
   readonly abortGraceMs: number;
+  readonly stalledMs?: StallTotal | undefined;
+  /** The run is a retried child, and its parent has passed another input than before. */
+  readonly hasNewInput?: boolean;
   readonly stepDefaults?: AttemptOptions;
   /** Replaces the source of `run.random` and `run.uuid`. */
   readonly randomness?: Randomness | undefined;

@@ -8,11 +8,19 @@ import { StepFailed } from './step-failed.js';
 /* The messages that explain why a run has failed, is waiting or is paused. */
 
 const NAMED_MAX = 3;
+/** Leaves room for the note in the first line of a failure. */
+const STALE_MESSAGE_LENGTH = 140;
 const WRAP_IT = 'await only the methods of run, and move other async work into run.step()';
 
 export function failureReason(error: unknown): string {
   const step = error instanceof StepFailed ? `step ${JSON.stringify(error.step)}: ` : '';
   return formatFailure(step + thrownText(error), thrownDetail(error));
+}
+
+/** A retry that throws because of a recorded failure must not look as if the step had failed again. */
+export function staleFailureReason(error: unknown, recorded: Operation): string {
+  const note = `${labelOf(recorded)} did not run again, because the function had caught its failure; to repeat it, throw that error or pass it as a cause`;
+  return formatFailure(`${thrownText(error).slice(0, STALE_MESSAGE_LENGTH)} (${note})`, thrownDetail(error));
 }
 
 export function limitReason(limit: string): string {

@@ -10,6 +10,7 @@ import {
   NEWER_FORMAT,
   stepIdOf,
   type JournalRecord,
+  type Origin,
   type Patch,
 } from '../journal/records.js';
 import type { ContextHost } from './run-context.js';
@@ -48,6 +49,9 @@ export class ReplayedFunction implements ContextHost {
   /** The failures and timeouts that have been delivered. The function has made a call after the first few. */
   readonly #failures: Operation[] = [];
   #failuresBeforeCall = 0;
+  readonly #failedCode = new Set<string>();
+  /** The origin of the calls in this turn. */
+  #origin: Origin = { after: '' };
   readonly #valuesInTurn = new Map<string, number>();
   /** The time of the latest outcome. */
   #nowMs: number | undefined;
@@ -109,6 +113,12 @@ export class ReplayedFunction implements ContextHost {
     return passed.flatMap(({ error, turn }) => (error !== undefined && thrown.has(error) ? [] : turn));
   }
 
+  /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
+  isNewFailure(error: unknown): boolean {
+    const thrown = withCauses(error);
+    return this.#failures.some((one) => !one.isKept && one.error !== undefined && thrown.has(one.error));
+  }
+
   start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
     const owner = (this.#owner = new FunctionOwner(`the durable function of run ${runId}`));
     this.#isTurnNew = isNew && this.#storedRecords === 0;
@@ -127,7 +137,12 @@ export class ReplayedFunction implements ContextHost {
     this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
     this.shouldContinueAsNew = isRepeated ? earlier.isLong === true : isLongJournal(this.#records, this.#length);
     this.#isTurnNew = !isRepeated && this.#records > this.#storedRecords;
-    if (isFailure(ended)) this.#failures.push(operation);
+    const isNextItem = this.#failedCode.size > 0 && this.#failedCode.has(operation.code);
+    this.#origin = { ...operation.origin, after: operation.step, ...(isNextItem && { follows: operation.step }) };
+    if (isFailure(ended)) {
+      this.#failures.push(operation);
+      this.#failedCode.add(operation.code);
+    }
     return this.#turn(turn + 1, () => operation.deliver(ended));
   }
 
@@ -135,6 +150,7 @@ export class ReplayedFunction implements ContextHost {
     const count = (this.#nameCounts.get(name) ?? 0) + 1;
     this.#nameCounts.set(name, count);
     const operation = new Operation(stepIdOf(name, count), request);
+    operation.origin = this.#origin;
     if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
     this.#failuresBeforeCall = this.#failures.length;
     const isLate = !this.isInTurn;

@@ -17,10 +17,11 @@ import {
   missingPatchReason,
   neverAwaitedReason,
   notAwaitedReason,
+  staleFailureReason,
   stuckReason,
   waitReason,
 } from './reasons.js';
-import { labelOf } from '../journal/records.js';
+import { isFailure, labelOf } from '../journal/records.js';
 import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from '../journal/records.js';
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
@@ -77,12 +78,13 @@ class Execution {
   #lateCall: Operation | undefined;
 
   constructor(private readonly attachment: Attachment) {
-    this.#deliveries = new Deliveries(attachment.port.records);
+    this.#deliveries = new Deliveries(attachment.port.records, attachment.options.hasNewInput === true);
     const keyPrefix = this.#deliveries.retried?.scope ?? attachment.port.idempotencyKey;
     this.#writer = new JournalWriter(attachment, this.#changes.notify, (error) =>
       this.#end({ type: 'interrupted', error }),
     );
     this.#launcher = new Launcher(attachment, this.#writer, this.#changes.notify, keyPrefix);
+    this.#launcher.recordsOrigins = this.#deliveries.retried !== undefined;
     this.#function = new ReplayedFunction({
       requested: (operation, isLate) => this.#requested(operation, isLate),
       decided: (record) => {
@@ -171,6 +173,7 @@ class Execution {
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
     this.#deliveries.requested(operation);
+    if (this.#deliveries.guard?.stopReason !== undefined) return;
     if (operation.ended === undefined) this.#add(operation);
     else this.#compensations.stepEnded(operation, operation.ended);
   }
@@ -182,7 +185,7 @@ class Execution {
   }
 
   #isResumable(): boolean {
-    return !this.#isOver() && this.#function.end === undefined && this.#stopped === undefined;
+    return !this.#isOver() && (this.#function.end ?? this.#stopped ?? this.#deliveries.guard?.stopReason) === undefined;
   }
 
   /** Whether the function awaits something that the engine knows nothing about. */
@@ -193,9 +196,12 @@ class Execution {
   /** Gives the function each outcome whose turn has come. */
   async #deliver(): Promise<void> {
     for (let count = 1; this.#isResumable() && !this.#function.isInTurn; count++) {
-      const { missing, awaited } = this.#deliveries;
+      const { missing, awaited, guard } = this.#deliveries;
       const others = missing && new Set([...awaited, ...this.#open.values()]);
-      if (missing && others!.size > 0) return this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), others);
+      if (missing && others!.size > 0) {
+        guard?.skipped(missing);
+        if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), others);
+      }
       const operation = this.#deliveries.take();
       if (operation === undefined) return;
       await this.#function.deliver(operation);
@@ -264,6 +270,7 @@ class Execution {
     else {
       this.#open.delete(operation.step);
       this.#ending.delete(operation);
+      this.#launcher.recordsOrigins ||= isFailure(record);
       this.#compensations.stepEnded(operation, record);
       this.#deliveries.ended(operation);
       return this.#deliver();
@@ -308,11 +315,15 @@ class Execution {
   #stopIfNeeded(): void {
     const { end, exceededLimit, latestWork } = this.#function;
     const { cancelReason } = this.#waits;
-    if (end === undefined) {
+    const { guard, retried, recordedFailure } = this.#deliveries;
+    if (guard?.stopReason !== undefined) this.#stop('failed', guard.stopReason);
+    else if (end === undefined) {
       if (cancelReason !== undefined) this.#stop('cancelled', cancelReason);
       else if (exceededLimit !== undefined) this.#stop('failed', limitReason(exceededLimit));
     } else if (end.type === 'threw') {
-      if (this.#open.size > 0 || !this.#compensations.isEmpty || this.#function.handledTurns !== undefined)
+      if (recordedFailure !== undefined && !this.#function.isNewFailure(end.error))
+        this.#stop('failed', staleFailureReason(end.error, recordedFailure));
+      else if (this.#open.size > 0 || !this.#compensations.isEmpty || (retried ?? this.#function.handledTurns))
         this.#stop('failed', failureReason(end.error));
     } else if (this.#open.size > 0) {
       if (latestWork !== undefined && this.#runnable.has(latestWork)) this.#port.warn(notAwaitedReason(latestWork));
@@ -323,7 +334,8 @@ class Execution {
   #stop(cause: Stopped['cause'], reason: string): void {
     this.#launcher.isStopping = true;
     const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
-    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled });
+    const order = this.#deliveries.retried && { order: [...this.#deliveries.delivered] };
+    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...order });
   }
 
   /** Cancels the children, and gives up the waits and the steps that are not running. */
@@ -339,7 +351,7 @@ class Execution {
       if (started?.taskId !== undefined && cause !== 'finished') continue;
       this.#runnable.delete(operation);
       this.#waits.remove(operation);
-      if (kind === 'step' && (attempts > 0 || request.undo !== undefined))
+      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || request.undo !== undefined))
         this.#launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
     }
   }

@@ -1,11 +1,11 @@
-import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-time.js';
 import { PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
 import { withSignal } from '../executors/function/lazy-signal.js';
 import { resultOfSnooze } from '../executors/function/snooze.js';
 import { adviceOfError } from '../executors/retry-advice.js';
 import { runUserCode, thrownText, type CodeOwner } from '../process/user-code.js';
 import type { RunningStepContext } from './context.js';
-import type { DurablePort } from './port.js';
+import type { DurablePort, ExecutionOptions } from './port.js';
 import { recordError, recordValue } from './recorded-values.js';
 import type { Failure, RecordedError, RecordedValue } from '../journal/records.js';
 
@@ -35,7 +35,7 @@ export class StepAttempt implements CodeOwner {
     /** Such as `step "charge"`. */
     readonly label: string,
     private readonly port: Pick<DurablePort, 'runId' | 'storesLongResults'>,
-    private readonly graceMs: number,
+    private readonly timing: Pick<ExecutionOptions, 'abortGraceMs' | 'stalledMs'>,
     private readonly done: (end: AttemptEnd) => void,
   ) {}
 
@@ -55,7 +55,7 @@ export class StepAttempt implements CodeOwner {
     timeoutMs: number,
   ): void {
     const timeOut = (): void => this.#abort({ name: 'TimeoutError', message: `timed out after ${timeoutMs} ms` });
-    this.#timer = setTimeout(timeOut, timeoutMs);
+    this.#setTimer(timeOut, timeoutMs);
     new Promise((resolve) => resolve(runUserCode(this, () => call(withSignal(context, this))))).then(
       (value) => this.#returned(value),
       (error: unknown) => this.#threw(error),
@@ -83,11 +83,23 @@ export class StepAttempt implements CodeOwner {
   #abort(reason: AbortReason): void {
     if (this.#isOver || this.#abortReason !== undefined) return;
     this.#abortReason = reason;
-    const message = `${reason.message}; it ignored the abort signal and was still running ${this.graceMs} ms later`;
+    const message = `${reason.message}; it ignored the abort signal and was still running ${this.timing.abortGraceMs} ms later`;
     const failure = { error: { ...reason, message }, mayHaveHappened: true, isStillRunning: true } as const;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#end({ failure, advice: {} }), this.graceMs);
+    this.#setTimer(() => this.#end({ failure, advice: {} }), this.timing.abortGraceMs);
     runUserCode(this, () => this.#abortSignal());
+  }
+
+  /** The time for which the process is stalled does not count, as for a handler. */
+  #setTimer(fire: () => void, delayMs: number): void {
+    const { stalledMs = () => 0 } = this.timing;
+    const [startedMs, stalledBeforeMs] = [performance.now(), stalledMs()];
+    this.#timer = setTimeout(() => {
+      const stallMs = stalledMs() - stalledBeforeMs;
+      const leftMs = startedMs + delayMs + stallMs - performance.now();
+      if (stallMs > 0 && leftMs > 0) this.#setTimer(fire, Math.ceil(leftMs));
+      else fire();
+    }, delayMs);
   }
 
   #abortSignal(): void {

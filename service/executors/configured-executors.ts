@@ -49,7 +49,12 @@ export function routerOf(
     keepsTypes: () => cluster.keepsTypes(),
     resultForm: () => cluster.resultForm?.(),
     resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
-    durable: { journal: cluster.journal, abortGraceMs: config.abortGraceMs, warn: failures.warn.bind(failures) },
+    durable: {
+      journal: cluster.journal,
+      abortGraceMs: config.abortGraceMs,
+      stalledMs,
+      warn: failures.warn.bind(failures),
+    },
   };
   register('function', new FunctionExecutor(functions, sinkUrl, host.lamport, functionHost));
   for (const [kind, executor] of external) register(kind, executor);

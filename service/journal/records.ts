@@ -44,10 +44,18 @@ export type Retrying = OfStep &
     readonly untilMs: number;
   };
 
+/** Where the function made a call. Only a retry needs this, so it is recorded only once a step has failed. */
+export type Origin = {
+  /** The id of the step whose outcome the function had just got. Empty at the start of the function. */
+  readonly after: string;
+  /** The latest step on the way to the call that has the same code as a failed step, as the next item of a loop does. */
+  readonly follows?: string;
+};
+
 /** The outcome of a step or wait. The function receives outcomes in the order of these records. */
 export type Ended = OfStep &
   RecordedValue &
-  Partial<Failure> & { readonly type: 'ended'; readonly startedMs?: number; readonly attempts?: number };
+  Partial<Failure & Origin> & { readonly type: 'ended'; readonly startedMs?: number; readonly attempts?: number };
 
 /** The function is not resumed after this record. Only the outcomes of aborted steps and compensations can follow. */
 export type Stopped = {
@@ -57,6 +65,8 @@ export type Stopped = {
   readonly reason: string;
   /** The turns of the failures and timeouts that the function has dealt with. A retry does not repeat those steps. */
   readonly handled?: readonly number[];
+  /** In a retry, the turns that the function has got, in that order. */
+  readonly order?: readonly number[];
 };
 
 /** The run retries another one from its failed step. `Earlier` records follow. */
@@ -67,6 +77,8 @@ export type Retried = {
   readonly scope: string;
   /** The number of outcomes that the earlier runs have recorded. */
   readonly turns: number;
+  /** Absent if release 0.4.0 prepared the retry. It may be past a place at which `RetryGuard` would stop it. */
+  readonly isChecked?: true;
 };
 
 /** What a retry knows about a step of the earlier runs. */
@@ -80,6 +92,10 @@ export type Earlier = {
   readonly outcome?: Ended;
   /** How often the step has been compensated. Each time, it gets a new idempotency key. */
   readonly undone?: number;
+  /** The hash of the result that was compensated. Empty if the step has had different results. */
+  readonly resultHash?: string;
+  /** The step was called after a failure that is being repeated, so only its name identifies it. */
+  readonly late?: Pick<Origin, 'follows'>;
   /** The value of `shouldContinueAsNew` in this turn. */
   readonly isLong?: true;
   /** The step's latest child, and the run whose idempotency keys the next child uses. */
@@ -123,6 +139,16 @@ export type JournalRecord =
 export function stepIdOf(name: string, count: number): string {
   const escaped = name.replaceAll('#', '##');
   return count === 1 ? escaped : `${escaped}#${count}`;
+}
+
+/** The inverse of `stepIdOf`. */
+export function nameOfStep(id: string): string {
+  return id.replace(/#(#|\d+$)/g, (match) => (match === '##' ? '#' : ''));
+}
+
+/** The names that more than one step has. */
+export function sharedNames(steps: Iterable<Earlier>): Set<string> {
+  return new Set([...steps].flatMap(({ id }) => (id === stepIdOf(nameOfStep(id), 1) ? [] : nameOfStep(id))));
 }
 
 const KIND_NAMES: Readonly<Record<StepKind, string>> = {

@@ -1,54 +1,110 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
-import { jsonLength } from '../../scheduler/model/index.js';
-import { isFailure, isLongJournal, NEWER_FORMAT, type Earlier, type JournalRecord, type StepKind } from './records.js';
+import { readFailedRun, type FailedRun } from './failed-run.js';
+import {
+  isFailure,
+  labelOf,
+  nameOfStep,
+  NEWER_FORMAT,
+  sharedNames,
+  type Earlier,
+  type JournalRecord,
+} from './records.js';
+import { valueHash } from './value-hash.js';
+
+/** The key of a value from `run.uuid()` or `run.random()`. Its first number is 1 more than the turn that drew it. */
+const DRAWN_KEY = /^(uuid|random) (\d+)\.(\d+)$/;
 
 /**
- * Builds the journal of a retry from the journal of the run that failed. The retry repeats the steps that were
- * compensated, and the failures that the function has not dealt with. It keeps every other outcome.
+ * Builds the journal of a retry from the journal of the run that failed, or returns why a retry is not safe. The retry
+ * repeats the steps that were compensated, and the failures that the function has not dealt with.
  */
-export function retriedJournal(records: readonly JournalRecord[], scope: string): JournalRecord[] {
-  const first = records.find((record) => record.type === 'retried') ?? { runId: runIdOfScope(scope), scope, turns: 0 };
-  const { steps, turns } = stepsIn(records, first.turns);
-  const handled = handledTurns(records, steps);
-  const undone = new Set(records.flatMap((one) => (one.type === 'ended' && one.kind === 'undo' ? one.step : [])));
+export function retriedJournal(records: readonly JournalRecord[], scope: string): JournalRecord[] | string {
+  const first = records.find((record) => record.type === 'retried') ?? { runId: runIdOfScope(scope), scope };
+  const run = readFailedRun(records);
   const deadline = missedDeadline(records);
-  const earlier = steps
+  const shared = sharedNames(run.steps);
+  const undone = new Set(records.flatMap((one) => (one.type === 'ended' && one.kind === 'undo' ? one.step : [])));
+  const earlier = run.steps
     .filter(({ id }) => id !== deadline)
-    .map((step) => stepOfRetry(step, handled, undone.has(step.id)));
-  // A patch is checked before any step runs, and the function cannot pass a step that runs again until later.
-  const repeated = new Set(earlier.flatMap(({ id, outcome }) => (outcome === undefined ? id : [])));
-  if (deadline !== undefined) repeated.add(deadline);
-  const firstRepeated = records.findIndex((record) => record.type === 'ended' && repeated.has(record.step));
-  const decisions = records.flatMap((record, index): JournalRecord[] => {
-    if (record.type === 'value') return [record];
-    if (record.type !== 'patch' || record.name === NEWER_FORMAT.name) return [];
-    return [firstRepeated >= 0 && index > firstRepeated ? { ...record, isDeprecated: true } : record];
-  });
-  return [NEWER_FORMAT, { ...first, type: 'retried', turns }, ...earlier, ...decisions];
+    .map((step) => {
+      const next = stepOfRetry(step, run, undone.has(step.id));
+      const ownsNothing = step.kind === 'sleep' || (undone.has(step.id) && next.outcome === undefined);
+      return ownsNothing ? withoutLateMark(next, shared) : next;
+    });
+  const { values, lateDraw } = valuesOf(records, run);
+  const reason = whyAmbiguous(earlier, shared, lateDraw);
+  if (reason !== undefined && run.failure !== undefined)
+    return `after ${labelOf({ kind: run.failure.kind, step: run.failure.id })} failed, the function ${reason}. Finish the remaining work in a new run`;
+  const retried = { ...first, type: 'retried', turns: run.turns, isChecked: true } as const;
+  return [NEWER_FORMAT, retried, ...earlier, ...values, ...patchesOf(records, earlier)];
 }
 
-/** Numbers the outcomes as `Deliveries` does. */
-function stepsIn(records: readonly JournalRecord[], earlierTurns: number): { steps: Earlier[]; turns: number } {
-  const steps = new Map<string, Earlier>();
-  const stepOf = (id: string, kind: StepKind): Earlier =>
-    steps.get(id)?.kind === kind ? steps.get(id)! : { type: 'earlier', id, kind };
-  let turns = earlierTurns;
-  let length = 0;
-  records.forEach((record, index) => {
-    length += jsonLength(record);
-    if (record.type === 'earlier') steps.set(record.id, record);
-    else if (record.type === 'started' && record.runId !== undefined) {
-      steps.set(record.step, {
-        ...stepOf(record.step, 'call'),
-        child: { runId: record.runId, taskId: record.taskId! },
-      });
-    } else if (record.type === 'ended' && record.kind !== 'undo') {
-      const step = stepOf(record.step, record.kind);
-      const isLong = step.turn === undefined && isLongJournal(index + 1, length);
-      steps.set(record.step, { ...step, turn: step.turn ?? ++turns, outcome: record, ...(isLong && { isLong }) });
-    }
+function stepOfRetry(step: Earlier, { failed }: FailedRun, isUndone: boolean): Earlier {
+  const { outcome, turn, child, ...rest } = step;
+  if (outcome === undefined || turn === undefined) return step;
+  const again = isUndone ? { ...rest, undone: (step.undone ?? 0) + 1 } : { ...rest, ...(child && { child }) };
+  if (failed.has(step.id)) return step.resultHash === undefined ? again : { ...again, turn };
+  if (!isUndone) return step;
+  const { mayHaveHappened: _undone, isStillRunning: _ended, ...certain } = outcome;
+  if (isFailure(outcome)) return { ...again, turn, outcome: certain };
+  const hash = valueHash(outcome);
+  return { ...again, turn, resultHash: (step.resultHash ?? hash) === hash ? hash : '' };
+}
+
+/** A sleep or a compensated step has no key to lose. If its id may go to other work, it starts afresh. */
+function withoutLateMark({ late, ...step }: Earlier, shared: ReadonlySet<string>): Earlier {
+  if (late === undefined || (late.follows === undefined && !shared.has(nameOfStep(step.id)))) return step;
+  const { turn: _turn, outcome: _outcome, resultHash: _hash, ...fresh } = step;
+  return fresh;
+}
+
+/** After the failure, a retry takes another path. Anything that is identified by its position could then shift. */
+function whyAmbiguous(
+  steps: readonly Earlier[],
+  shared: ReadonlySet<string>,
+  lateDraw: string | undefined,
+): string | undefined {
+  for (const { id, kind, outcome, late } of steps) {
+    if (late === undefined) continue;
+    const name = JSON.stringify(nameOfStep(id));
+    if (kind === 'signal' && outcome?.value !== undefined)
+      return `took the signal ${name}, which a retry could give to other work; wait for it in a child`;
+    if (shared.has(nameOfStep(id)))
+      return `used the name ${name} again, so a retry could give its key or outcome to other work; put the item's id in the name`;
+    if (lateDraw !== undefined)
+      return `called run.${lateDraw}(), whose value a retry could give to other work; use the step's idempotencyKey, or draw the values first`;
+  }
+  return undefined;
+}
+
+/** The recorded values, without those that were drawn after the failure. `lateDraw` is the method of such a value. */
+function valuesOf(
+  records: readonly JournalRecord[],
+  run: FailedRun,
+): { values: JournalRecord[]; lateDraw: string | undefined } {
+  let lateDraw: string | undefined;
+  const values = records.flatMap((record) => {
+    if (record.type !== 'value') return [];
+    const [, method, number, count] = DRAWN_KEY.exec(record.key) ?? [];
+    if (method === undefined) return record;
+    const turn = run.renumbered.get(Number(number) - 1)!;
+    if (turn < (run.failure?.turn ?? Infinity)) return { ...record, key: `${method} ${turn + 1}.${count}` };
+    lateDraw = method;
+    return [];
   });
-  return { steps: [...steps.values()], turns };
+  return { values, lateDraw };
+}
+
+/** A patch is checked before any step runs, and the function cannot pass a step that runs again until later. */
+function patchesOf(records: readonly JournalRecord[], steps: readonly Earlier[]): JournalRecord[] {
+  const kept = new Set(steps.flatMap(({ id, outcome }) => (outcome === undefined ? [] : id)));
+  let isBehindRepeat = false;
+  return records.flatMap((record) => {
+    const ended = record.type === 'earlier' ? record.outcome : record;
+    isBehindRepeat ||= ended?.type === 'ended' && !kept.has(ended.step);
+    if (record.type !== 'patch' || record.name === NEWER_FORMAT.name) return [];
+    return isBehindRepeat ? { ...record, isDeprecated: true } : record;
+  });
 }
 
 /** The id of the sleep that made the function fail by winning a race, if there is one. It starts afresh. */
@@ -61,29 +117,4 @@ function missedDeadline(records: readonly JournalRecord[]): string | undefined {
   return records.some((record) => 'step' in record && record.kind !== 'undo' && !ended.has(record.step))
     ? last.step
     : undefined;
-}
-
-/** Released workers do not list the handled failures. A failure then counts as handled if a later step has started. */
-function handledTurns(records: readonly JournalRecord[], steps: readonly Earlier[]): ReadonlySet<number> {
-  const listed = records.find((record) => record.type === 'stopped')?.handled;
-  if (listed !== undefined) return new Set(listed);
-  const handled = new Set<string>();
-  let laterStartMs = -Infinity;
-  for (const record of records.toReversed()) {
-    if (record.type === 'earlier' && record.outcome !== undefined) handled.add(record.id);
-    if (!('step' in record) || record.kind === 'undo') continue;
-    if (record.type === 'ended' && record.atMs <= laterStartMs) handled.add(record.step);
-    laterStartMs = Math.max(laterStartMs, record.type === 'started' ? record.atMs : (record.startedMs ?? -Infinity));
-  }
-  return new Set(steps.flatMap(({ id, turn }) => (handled.has(id) ? turn! : [])));
-}
-
-function stepOfRetry(step: Earlier, handled: ReadonlySet<number>, isUndone: boolean): Earlier {
-  const { outcome, turn, child, ...rest } = step;
-  if (outcome === undefined || turn === undefined) return step;
-  const again = isUndone ? { ...rest, undone: (step.undone ?? 0) + 1 } : { ...rest, ...(child && { child }) };
-  if (!isFailure(outcome)) return isUndone ? { ...again, turn } : step;
-  if (!handled.has(turn)) return again;
-  const { mayHaveHappened: _undone, isStillRunning: _ended, ...certain } = outcome;
-  return isUndone ? { ...again, turn, outcome: certain } : step;
 }

@@ -24,6 +24,7 @@ import {
 } from './function-result.js';
 import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
+import type { StallTotal } from '../attempt-timer.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
 import { rejectWork, type Executor, type RunningWork } from '../executor.js';
 import { AttemptLogger, type AttemptOutput, type RunLogger } from '../run-logger.js';
@@ -42,6 +43,7 @@ export interface DurableAttempt {
 export interface DurableHost {
   readonly journal: JournalLink;
   readonly abortGraceMs: number;
+  readonly stalledMs?: StallTotal;
   warn(event: 'run-paused' | 'durable-function-misused', work: WorkInput, reason: string): void;
 }
 

@@ -20,6 +20,7 @@ import { CLOSING, DURABLE } from '../../executors/function/context-keys.js';
 import type { DurableAttempt, FunctionContext } from '../../executors/function/function-executor.js';
 import { ClassifiedFailure } from '../../executors/function/function-result.js';
 import type { Ended, Retrying } from '../../journal/records.js';
+import { inputChanges } from '../../journal/value-hash.js';
 import { thrownText } from '../../process/user-code.js';
 import { decodeValue } from '../../values/decode.js';
 import { TaskRejected } from '../errors.js';
@@ -27,7 +28,7 @@ import type { AttemptEvent } from '../events.js';
 import { inputOfWork } from '../input.js';
 import { definitionOf } from '../task-options.js';
 import { AttemptJournal, CallRefused, type Child } from './attempt-journal.js';
-import { stableInput } from './recorded-input.js';
+import { InputConflict, stableInput } from './recorded-input.js';
 
 /** A registered durable function, and the parts of its scheduler that it needs. */
 export interface DurableHandler extends Pick<ExecutionOptions, 'stepDefaults'> {
@@ -108,12 +109,15 @@ async function outcomeOf(
     }
   } catch (error) {
     if (error instanceof CallRefused) return { type: 'interrupted', error };
+    if (error instanceof InputConflict) return { type: 'failed', reason: error.message };
     if (journal.records.length === 0) throw error;
     // The schema has changed since the run started. Failing now would skip the compensations.
     return { type: 'paused', reason: `the schema no longer accepts the ${thrownText(error)}`, seen: journal.seen };
   }
   const options = {
     abortGraceMs: host.abortGraceMs,
+    stalledMs: host.stalledMs,
+    hasNewInput: inputChanges(journal.records, inputOfWork(work)).includes(true),
     stepDefaults: handler.stepDefaults ?? {},
     aroundStep,
     randomness,

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { LIMITS, type StoredValue } from '../../../scheduler/model/index.js';
 import { decodeLine, encodeLine } from '../../control/wire.js';
 import { NEWER_FORMAT, type JournalRecord } from '../../journal/records.js';
+import { inputChanges, inputRecord } from '../../journal/value-hash.js';
 import { decodeValue } from '../../values/decode.js';
 import { encodeValue, pathOf } from '../../values/encode.js';
 import { PermanentFailure } from '../errors.js';
@@ -29,6 +30,9 @@ interface Snapshot {
   readonly isWhole: boolean;
 }
 
+/** A retried child cannot combine its new input with the recorded output of its schema. */
+export class InputConflict extends Error {}
+
 /**
  * Returns the function's input, and the records to append before the function sees it.
  * @throws PermanentFailure if the schema rejects the input, or its output cannot be repeated.
@@ -42,6 +46,12 @@ export async function stableInput(
   const parse = (): ReturnType<typeof parseInput> => parseInput(schema, raw(), given.types);
   const recorded = snapshotIn(journal, raw);
   const parsed = await parse();
+  if (recorded !== undefined && inputChanges(journal, given).at(-1) === true) {
+    if (parsed.issues !== undefined) throw new InputConflict(invalidInput(parsed.issues).message);
+    requireSameDefaults(recorded.data, snapshotOf(parsed.value).data, raw(), []);
+    const { input, records } = await stableInput(schema, given, []);
+    return { input, records: [...records, inputRecord(given)] };
+  }
   if (parsed.issues !== undefined) {
     // A rule such as "the date is in the future" applies only when the run starts.
     if (recorded?.isWhole === true && parsed.issues.every(isRefinement)) return { input: recorded.data, records: [] };
@@ -57,6 +67,18 @@ export async function stableInput(
   // Fail before the first step if a replay would not be able to restore the output.
   pinned(snapshot.data, again.value, []);
   return { input, records: [NEWER_FORMAT, ...records] };
+}
+
+/** A part that the schema adds may be a random id, which must stay, or derived from the input, and must then change. */
+function requireSameDefaults(recorded: unknown, fresh: unknown, given: unknown, path: readonly PropertyKey[]): void {
+  if (recorded === undefined || isDeepStrictEqual(recorded, fresh)) return;
+  if (given === undefined) {
+    throw new InputConflict(
+      `the retry stopped before its first step: the parent has passed a new input, and the schema now adds another value for ${pathOf('input', path)}; let the parent pass that value`,
+    );
+  }
+  for (const [name, part] of isPlainObject(fresh) || Array.isArray(fresh) ? Object.entries(fresh) : [])
+    requireSameDefaults(Reflect.get(Object(recorded), name), part, Reflect.get(Object(given), name), [...path, name]);
 }
 
 /** Whether an issue comes from a check of the value, and not of its type. The fields are zod's, ArkType's and valibot's. */
