@@ -4,15 +4,10 @@ import type { ExecutionState } from '../../../scheduler/index.js';
 import { isIn } from '../../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import { mapInBatches } from '../../client/map-in-batches.js';
-import {
-  changeMatching,
-  outcomeOf,
-  retrySubmissionId,
-  validateMatching,
-  type RunOutcome,
-} from '../../client/matching-runs.js';
+import { changeMatching, outcomeOf, retrySubmissionId, validateMatching } from '../../client/matching-runs.js';
 import { MATCHING_CURSOR } from '../../client/request-table.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
+import { runsIn } from '../access/audit.js';
 import { outsideOf } from '../access/namespace-scope.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
 import { attributesIn, listQuery } from '../api/list-tasks.js';
@@ -105,7 +100,7 @@ async function matchingReply(
   const invalid = validateMatching(request);
   if (invalid !== undefined) return plainText(400, invalid);
   const page = await changeMatching(client, request);
-  return 'ok' in page ? failureReply(page) : auditedReply(page);
+  return 'ok' in page ? failureReply(page) : { ...jsonReply(page), about: runsIn(page.results) };
 }
 
 async function bulkReply(
@@ -118,10 +113,5 @@ async function bulkReply(
   const results = await mapInBatches([...new Set(executionIds)], async (executionId) =>
     outcomeOf(executionId, await client.ask(requestFor(executionId))),
   );
-  return auditedReply({ results });
-}
-
-function auditedReply(body: { readonly results: readonly RunOutcome[] }): Reply {
-  const ids = body.results.map(({ executionId }) => executionId);
-  return { ...jsonReply(body), about: { count: String(ids.length), runs: ids.join() } };
+  return { ...jsonReply({ results }), about: runsIn(results) };
 }

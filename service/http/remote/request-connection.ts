@@ -134,7 +134,7 @@ export class RequestConnection extends LineConnection {
       return reply.ok ? { ok: true, result: { type: 'held-back', reason: reply.reason ?? null } } : reply;
     }
     const reply = await verbs.ask(request);
-    this.#audit(request, reply.ok ? 200 : 503);
+    this.#audit(request, reply.ok ? 200 : 503, reply);
     return visibleReply(confineReply(reply, this.caller.namespace), this.caller);
   }
 
@@ -204,9 +204,14 @@ export class RequestConnection extends LineConnection {
     this.send(line);
   }
 
-  #audit({ id: _id, ...request }: StreamRequest, status: number): void {
+  #audit({ id: _id, ...request }: StreamRequest, status: number, reply?: ControlReply): void {
     if (!isForChanges(rowOf(request.verb).role ?? 'admin')) return;
-    audit(this.services.log, this.caller, { ...this.source, status }, { verb: request.verb, ...namesIn(request) });
+    audit(
+      this.services.log,
+      this.caller,
+      { ...this.source, status },
+      { verb: request.verb, ...namesIn(request, reply) },
+    );
   }
 }
 
