@@ -35,6 +35,8 @@ export function registerRestoreCommand(program: Command): void {
         const { restoreBackup } = await import('../../../service/backup/restore-backup.js');
         const node = readConfig(config);
         const { store, takenMs, members, paused } = await restoreBackup(file, node, { pauseSchedules });
+        const { restoreTokens } = await import('../../../service/http/access/cluster-tokens.js');
+        restoreTokens(node.dataDirectory, store.entries.values());
         const output = processOutput();
         const { restoreArchive } = await import('../../../service/archive/restore.js');
         await restoreArchive(file, node, store).catch(({ message }: Error) =>

@@ -1,8 +1,9 @@
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { runHere } from '../../../dist/cli/command-line.fixture.js';
 import { ServedCluster } from '../../../service/http/served-cluster.fixture.js';
-import { tokenOf } from '../../../service/http/served-node.fixture.js';
+import { ServedNode, tokenOf } from '../../../service/http/served-node.fixture.js';
+import { freePort } from '../../../testing/cluster/free-port.js';
 
 const POLL = { timeout: 60_000 };
 
@@ -56,4 +57,29 @@ it('a token that is created or revoked on one member takes effect on all, and ou
   expect(await Promise.all([bob, tokenOf('reader'), ann].map((token) => statusOn(n3, token)))).toEqual([200, 401, 503]);
   await cluster.startMember(1, { tokens: undefined, requireToken: true });
   expect(await Promise.all([bob, tokenOf('admin'), ''].map((token) => statusOn(n2, token)))).toEqual([200, 401, 401]);
+}, 180_000);
+
+it('a revocation holds on a restored member without a majority, and on a member without its copy', async () => {
+  const node = new ServedNode();
+  onTestFinished(() => node.remove());
+  const peer = { host: '127.0.0.1', port: await freePort() };
+  const config = { node: 'n1', cluster: 'single', listen: '127.0.0.1:0', coordinator: 'raft', dataDirectory: 'data' };
+  writeFileSync(node.file('orrery.yaml'), JSON.stringify({ ...config, peers: { n2: `${peer.host}:${peer.port}` } }));
+  const orrery = async (line: string) =>
+    expect(await runHere(node.folder, ...line.split(' '))).toMatchObject({ code: 0 });
+  const statuses = (path: string) =>
+    Promise.all((['reader', 'admin'] as const).map(async (role) => (await node.fetch(tokenOf(role), path)).status));
+  await node.start();
+  await orrery('token revoke reader --cluster');
+  await orrery('backup saved');
+  await node.stop();
+  rmSync(node.file('data'), { recursive: true });
+  await orrery('restore saved');
+  await node.start({}, { peers: { n2: peer } });
+  expect(await statuses('caller')).toEqual([401, 200]);
+  await node.stop();
+  rmSync(node.file('data/cluster-tokens.json'));
+  await node.start({}, { peers: { n2: peer } });
+  expect(await statuses('history/tasks')).toEqual([503, 503]);
+  expect((await node.fetch(tokenOf('admin'), 'members')).status).toBe(200);
 }, 180_000);

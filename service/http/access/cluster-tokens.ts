@@ -6,6 +6,7 @@ import {
   COORDINATOR_ACTOR,
   type Compare,
   type CoordinatorAnswer,
+  type KeyValue,
   type Operation,
 } from '../../../protocols/coordinator/index.js';
 import { replaceFile } from '../../../runtime/node/durable-files.js';
@@ -46,6 +47,7 @@ type Copy = z.infer<typeof copySchema>;
 export class ClusterTokens implements NodePart {
   readonly #file: string;
   #copy: Copy = { version: 1, tokens: [], revoked: [] };
+  #hasCopy = false;
   #node: RunningNode | undefined;
   #watch: StoreReader | undefined;
   #retryTimer: NodeJS.Timeout | undefined;
@@ -89,6 +91,11 @@ export class ClusterTokens implements NodePart {
     return (this.#lastRead = this.#nextRead);
   }
 
+  /** Whether the cluster may have revoked this token from a file, because this member has never read the store. */
+  isUnchecked(name: string): boolean {
+    return !this.#hasCopy && this.tokens.listedInFile().some((token) => token.name === name);
+  }
+
   refreshIfStale(): void {
     if (performance.now() - this.#readMs > STALE_MS) void this.refresh();
   }
@@ -109,14 +116,8 @@ export class ClusterTokens implements NodePart {
     this.#readMs = performance.now();
     const [result] = this.#node ? await readCoordinator(this.#node, [{ kind: 'range', prefix: PREFIX, limit: 0 }]) : [];
     if (result?.kind !== 'range' || this.#node === undefined) return false;
-    const copy: Copy = { version: 1, tokens: [], revoked: [] };
-    for (const { key, value } of result.found) {
-      // A token with a field that this release does not know may be restricted by it, so it grants nothing.
-      const token = key.startsWith(TOKENS) ? listedToken.safeParse(value).data : undefined;
-      if (token !== undefined) copy.tokens.push(token);
-      if (key.startsWith(REVOKED)) copy.revoked.push(lastPartOf(key));
-    }
-    if (JSON.stringify(copy) === JSON.stringify(this.#copy)) return true;
+    const copy = copyOf(result.found);
+    if (this.#hasCopy && JSON.stringify(copy) === JSON.stringify(this.#copy)) return true;
     this.#use(copy);
     try {
       replaceFile(this.#file, `${JSON.stringify(copy)}\n`);
@@ -128,6 +129,7 @@ export class ClusterTokens implements NodePart {
 
   #use(copy: Copy): void {
     this.#copy = copy;
+    this.#hasCopy = true;
     this.tokens.setClusterTokens(copy.tokens, copy.revoked);
   }
 
@@ -187,6 +189,22 @@ export class ClusterTokens implements NodePart {
     if (answer?.type === 'txn-done') return answer.succeeded ? CHANGED : undefined;
     return failure(NO_STORE, answer?.type !== 'failed' || answer.error === 'unknown');
   }
+}
+
+/** Writes a restored member's copy, so that the backup's tokens and revocations apply before there is a majority. */
+export function restoreTokens(dataDirectory: string, entries: Iterable<KeyValue>): void {
+  replaceFile(join(dataDirectory, COPY_FILE), `${JSON.stringify(copyOf(entries))}\n`);
+}
+
+function copyOf(entries: Iterable<KeyValue>): Copy {
+  const copy: Copy = { version: 1, tokens: [], revoked: [] };
+  for (const { key, value } of entries) {
+    // A token with a field that this release does not know may be restricted by it, so it grants nothing.
+    const token = key.startsWith(TOKENS) ? listedToken.safeParse(value).data : undefined;
+    if (token !== undefined) copy.tokens.push(token);
+    if (key.startsWith(REVOKED)) copy.revoked.push(lastPartOf(key));
+  }
+  return copy;
 }
 
 const CHANGED: ControlReply = Object.freeze({ ok: true, result: { type: 'token-changed' } } as const);

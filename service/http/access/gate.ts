@@ -14,7 +14,7 @@ import {
 } from '../route.js';
 import { identify, refusalOf, tokenIn, type AccessRules } from './authorization.js';
 import { ConcurrencyLimit, RateLimit } from './client-limits.js';
-import { isForChanges, type Caller } from '../../client/roles.js';
+import { includesRole, isForChanges, type Caller } from '../../client/roles.js';
 import { audit } from './audit.js';
 import { confineRequest } from './namespace-scope.js';
 import { Pacer, type Urgency } from './pacer.js';
@@ -30,9 +30,11 @@ const DEFAULT_MESSAGES_PER_SECOND = 200_000;
 const REQUESTS_PER_SESSION = 4;
 /** The limit on the bodies of all the remote clients' requests in flight. */
 const MAX_REMOTE_BYTES = 256 * 1024 * 1024;
+/** How long a request waits for a new member's first read of the tokens. It covers an election. */
+const FIRST_READ_MS = 8_000;
 
 export type GateRules = AccessRules & {
-  readonly clusterTokens?: Pick<ClusterTokens, 'refresh' | 'refreshIfStale'> | undefined;
+  readonly clusterTokens?: Pick<ClusterTokens, 'refresh' | 'refreshIfStale' | 'isUnchecked'> | undefined;
   readonly findOutage?: () => string | undefined;
   /** The rate limit per client. */
   readonly requestsPerSecond?: number | undefined;
@@ -97,8 +99,10 @@ export class Gate {
       return route.respond({ ...content, headers, peer, caller: ANYBODY });
     }
     this.rules.clusterTokens?.refreshIfStale();
-    const known = identify(this.rules, headers);
-    const caller = 'status' in known ? await this.#identifyAfterRead(headers, known) : known;
+    let caller = identify(this.rules, headers);
+    if ('status' in caller) caller = await this.#identifyAfterRead(headers, caller);
+    else if (this.rules.clusterTokens?.isUnchecked(caller.name) === true && !isForDiagnosis(route))
+      caller = await this.#identifyAfterFirstRead(route, headers);
     if ('status' in caller) return caller;
     if (route.remote !== undefined) return this.#serveRemote(route, arrival, caller);
     const limit = route.isEndless === true ? this.#streams : this.#requests;
@@ -119,6 +123,17 @@ export class Gate {
     if (clusterTokens === undefined || !tokenIn(headers.authorization).startsWith(CLUSTER_TOKEN_PREFIX)) return refusal;
     if (!this.#hasOutage() && (await clusterTokens.refresh())) return identify(this.rules, headers);
     return unready(retryLater(503, "this member does not know the token, and cannot reach the cluster's store"));
+  }
+
+  async #identifyAfterFirstRead({ remote }: Route, headers: IncomingHttpHeaders): Promise<Caller | Reply> {
+    const untilMs = performance.now() + FIRST_READ_MS;
+    while (!this.#hasOutage() && performance.now() < untilMs)
+      if (await this.rules.clusterTokens!.refresh()) return identify(this.rules, headers);
+    const outage = this.rules.findOutage?.();
+    const reason = `this member has not read the revoked tokens yet: ${outage ?? "the cluster's store does not respond"}`;
+    // A command would wait for Retry-After, instead of reporting the outage.
+    const reply = remote === undefined ? plainText(503, reason) : retryLater(503, reason);
+    return outage === undefined ? reply : unready(reply);
   }
 
   #hasOutage(): boolean {
@@ -188,6 +203,11 @@ export class Gate {
       this.#requests.retake(name);
     }
   }
+}
+
+/** Status and metrics hold no runs, and an operator needs them to find out why a new member cannot join. */
+function isForDiagnosis(route: Route): boolean {
+  return route.remote === undefined && includesRole('monitor', roleFor(route));
 }
 
 /** Looks only at the start of the body, because parsing is a part of the work that has to wait. */

@@ -76,6 +76,7 @@ export class MemberRequest implements Receiver {
   #willResend = false;
   #status = 0;
   #isFromMember = false;
+  #isUnready = false;
   #hasMessages = true;
   #retryAfterMs: number | undefined;
   #unparsed = '';
@@ -127,6 +128,7 @@ export class MemberRequest implements Receiver {
     if (this.#willResend) return false;
     this.#status = status;
     this.#isFromMember = isFromMember(header);
+    this.#isUnready = header(UNREADY_HEADER) !== undefined;
     this.#hasMessages = status === 200 || (this.#isFromMember && header('content-type') === 'application/json');
     this.#retryAfterMs = retryAfterMsIn(header);
     if (status !== 200 || !this.#isFromMember || bytes === null || this.listener.download === undefined) return false;
@@ -208,7 +210,7 @@ export class MemberRequest implements Receiver {
           ? 'check that this is the "http" address of a member, and that the member has been upgraded'
           : this.#quoted(this.#unparsed);
     // A member sends Retry-After only if the request had no effect.
-    const mayHaveHappened = status >= 500 && retryAfterMs === undefined;
+    const mayHaveHappened = status >= 500 && retryAfterMs === undefined && !this.#isUnready;
     return { error: `${prefix}: ${reason}`, mayHaveHappened, refusal, isMisconfigured, retryAfterMs };
   }
 
