@@ -2,9 +2,10 @@ import { expect, it, vi } from 'vitest';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { VERSION_12 } from '../../scheduler/model/cluster-versions.js';
+import type { NodeConfig } from '../config/config.js';
 import { DiskProblems } from './disk-problems.js';
 
-function start(version = VERSION_12, coordinator: 'raft' | 'lease' = 'raft') {
+function start(version = VERSION_12, coordinator: NodeConfig['coordinator'] = 'raft') {
   const log = vi.fn();
   const disks = new DiskProblems({ node: 'n1', coordinator }, log);
   disks.started({ version } as RunningNode);
@@ -46,4 +47,16 @@ it.each(['', 'of-a-later-release'])('the problem of a peer is forgotten when it 
   disks.noticed({ type: 'peer-condition', peer: 'n3', condition });
   expect(disks.ofPeers).toEqual([]);
   expect(log.mock.calls).toMatchObject([['warn', 'peer-disk-problem', { peer: 'n3' }]]);
+});
+
+it.each(['etcd', 'lease', 'gossip'] as const)('on %s, a refused node is unready and names its disk', (coordinator) => {
+  const { disks } = start(VERSION_12, coordinator);
+  disks.noticed({ type: 'refused-by-peer', peer: 'n2', code: 'stale-incarnation', reason: '' });
+  expect(disks.outage()).toMatch(/^n1 has lost its disk.*new name/);
+});
+
+it('a store that has only lost its vote keeps serving, and its status names the disk', () => {
+  const { disks } = start(VERSION_12, 'lease');
+  disks.observed(disowned('another disk'));
+  expect([disks.outage(), disks.forStatus]).toEqual([undefined, [{ node: 'n1', problem: 'disk-lost' }]]);
 });

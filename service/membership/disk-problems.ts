@@ -28,6 +28,12 @@ export class DiskProblems implements NodePart {
     return [...this.#ofPeers.values()];
   }
 
+  /** Includes this node's own problem, unless that is reported as an outage. */
+  get forStatus(): readonly DiskProblem[] {
+    const own = this.#own();
+    return own === undefined || this.outage() !== undefined ? this.ofPeers : [own, ...this.ofPeers];
+  }
+
   /** The disk problem, if any, that this node reports to its peers. */
   condition(): string {
     return (this.#node?.version ?? 0) >= VERSION_12 ? (this.#own()?.problem ?? '') : '';
@@ -60,8 +66,10 @@ export class DiskProblems implements NodePart {
 
   outage(): string | undefined {
     const own = this.#own();
-    // This is an outage only with the `raft` coordinator. With others, the node may still use the other store nodes.
-    return own === undefined || this.config.coordinator !== 'raft' ? undefined : describeDiskProblem(own, 'raft');
+    const { coordinator } = this.config;
+    // With `lease`, a store that has lost its vote can still use the other stores, as long as they accept it.
+    const canServe = coordinator !== 'raft' && this.#refusedBy === undefined;
+    return own === undefined || canServe ? undefined : describeDiskProblem(own, coordinator);
   }
 
   #own(): DiskProblem | undefined {

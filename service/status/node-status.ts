@@ -28,7 +28,7 @@ export interface NodeStatus {
   readonly members?: readonly string[];
   /** The non-voting members. Absent if there are none. */
   readonly learners?: readonly string[];
-  /** Reachable peers that do not count towards a quorum because of a disk problem. Absent if there are none. */
+  /** Reachable nodes that do not count towards a quorum because of a disk problem. Absent if there are none. */
   readonly diskProblems?: readonly DiskProblem[];
   /** Absent while the node's archive works. */
   readonly archiveStall?: ArchiveStall;
@@ -79,7 +79,7 @@ export class StatusPart implements NodePart {
     const recoveries = this.recoveries.rows;
     // Ignore the disk problems of nodes that are still running but are no longer members.
     const diskProblems =
-      this.disks?.ofPeers.filter((peer) => this.membership?.members.includes(peer.node) ?? true) ?? [];
+      this.disks?.forStatus.filter((peer) => this.membership?.members.includes(peer.node) ?? true) ?? [];
     return {
       node: this.config.node,
       incarnation: node.incarnation,
