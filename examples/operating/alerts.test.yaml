@@ -14,6 +14,22 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+  - name: one disk is nearly full, and another has no room for snapshots
+    interval: 1m
+    input_series:
+      - { series: 'orrery_disk_size_bytes{job="orrery",instance="n1"}', values: 100x20 }
+      - { series: 'orrery_disk_free_bytes{job="orrery",instance="n1"}', values: 19x20 }
+      - { series: 'orrery_disk_size_bytes{job="orrery",instance="n2"}', values: 100x20 }
+      - { series: 'orrery_disk_free_bytes{job="orrery",instance="n2"}', values: 50x20 }
+      - { series: 'orrery_store_used_bytes{job="orrery",instance="n2"}', values: 30x20 }
+      - { series: 'orrery_disk_size_bytes{job="orrery",instance="n3"}', values: 100x20 }
+      - { series: 'orrery_disk_free_bytes{job="orrery",instance="n3"}', values: 61x20 }
+      - { series: 'orrery_store_used_bytes{job="orrery",instance="n3"}', values: 30x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryDiskFillsUp"}', value: 2 }
   - name: one node is down
     interval: 1m
     input_series:

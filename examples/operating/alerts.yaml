@@ -45,6 +45,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The store refuses new runs, or is about to. Add workers, cancel runs or raise the capacity.
+      # A snapshot of the store is written before the previous one is deleted.
+      - alert: OrreryDiskFillsUp
+        expr: >-
+          orrery_disk_free_bytes < 0.2 * orrery_disk_size_bytes
+          or orrery_disk_free_bytes < 2 * orrery_store_used_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: This node's disk is nearly full, and the node halts when it is. Free some space, or enlarge the disk.
       - alert: OrreryBacklogOld
         expr: >-
           max by (job) (orrery_backlog_age_seconds) > 15 * 60

@@ -1,7 +1,9 @@
 import {
   close,
   closeSync,
+  existsSync,
   fdatasync,
+  fstatSync,
   fsync,
   open,
   openSync,
@@ -69,7 +71,7 @@ export interface DirectoryDisk extends Disk {
  */
 export function openDirectoryDisk(directory: string): DirectoryDisk {
   let disk: NodeDisk | undefined;
-  const unlock = lockDirectory(directory, () => void disk?.close());
+  const unlock = lockDirectory(directory, (reason) => void disk?.close(reason));
   try {
     return (disk = new NodeDisk(directory, unlock));
   } catch (error) {
@@ -87,6 +89,7 @@ class NodeDisk implements DirectoryDisk {
   /** Ordered by last use. */
   private readonly openFiles = new Map<string, OpenFile>();
   private isClosed = false;
+  private closedBecause = '';
   private readonly directoryDescriptor: number;
 
   constructor(
@@ -129,6 +132,8 @@ class NodeDisk implements DirectoryDisk {
       const opened = this.openFiles.get(file);
       if (opened === undefined) return this.syncOnce(file);
       await syncData(opened.descriptor);
+      const deletion = this.findDeletion(file, opened);
+      if (deletion !== null) throw deletion;
       opened.isDirty = false;
     });
   }
@@ -158,8 +163,9 @@ class NodeDisk implements DirectoryDisk {
     this.perform('sync of the directory', [DIRECTORY], done, () => syncAll(this.directoryDescriptor));
   }
 
-  async close(): Promise<void> {
+  async close(reason = 'the disk has been closed'): Promise<void> {
     if (this.isClosed) return;
+    this.closedBecause = reason;
     this.isClosed = true;
     await Promise.allSettled([...this.lanes.values()]);
     for (const { descriptor } of this.openFiles.values()) closeSync(descriptor);
@@ -200,7 +206,8 @@ class NodeDisk implements DirectoryDisk {
 
   private syncIdle(file: string, opened: OpenFile, done: DiskDone): void {
     const synced = new Promise<void>((resolve) =>
-      fdatasync(opened.descriptor, (error) => {
+      fdatasync(opened.descriptor, (failure) => {
+        const error = failure ?? this.findDeletion(file, opened);
         if (error === null) opened.isDirty = false;
         if (this.lanes.get(file) === synced) this.lanes.delete(file);
         resolve();
@@ -208,6 +215,17 @@ class NodeDisk implements DirectoryDisk {
       }),
     );
     this.lanes.set(file, synced);
+  }
+
+  /** Syncing a deleted file succeeds, but makes nothing durable. */
+  private findDeletion(file: string, { descriptor }: OpenFile): Error | null {
+    try {
+      // Some network file systems report no links for a file that exists.
+      if (fstatSync(descriptor).nlink > 0 || existsSync(this.pathOf(file))) return null;
+      return new Error('the file was deleted while the node was running; treat this as a lost disk');
+    } catch (error) {
+      return error as Error;
+    }
   }
 
   /** Runs an operation after all earlier ones on the same files. */
@@ -220,7 +238,7 @@ class NodeDisk implements DirectoryDisk {
     for (const file of files) if (file !== DIRECTORY) assertFileName(file);
     const name = files[0] === DIRECTORY ? this.directory : join(this.directory, files[0]!);
     const earlier = Promise.all(files.map((file) => this.lanes.get(file)));
-    const outcome = (this.isClosed ? Promise.reject(new Error('the disk has been closed')) : earlier).then(operation);
+    const outcome = (this.isClosed ? Promise.reject(new Error(this.closedBecause)) : earlier).then(operation);
     const settled = outcome.then(
       (value) => void nextTick(done, undefined, value),
       (error: unknown) => void nextTick(done, toDiskError(`${verb} ${name}`, error), undefined),

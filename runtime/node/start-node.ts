@@ -15,6 +15,7 @@ import { DeadLetterNotices } from './dead-letter-notices.js';
 import { printEvent, printHalt } from './default-log.js';
 import { lockDirectory } from './directory/lock.js';
 import { checkOwner, recordOwner } from './directory/owner.js';
+import { explainFullDisk } from './directory/space.js';
 import { openDirectoryDisk, type DirectoryDisk } from './disk.js';
 import { CURRENT_FILE } from './journal/journal-files.js';
 import { ObservationJournal } from './journal/journal-writer.js';
@@ -65,7 +66,7 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
     return host;
   } catch (error) {
     await (host === undefined ? releaseAll(releases) : host.stop());
-    throw error;
+    throw explainFullDisk(error, options.dataDirectory);
   }
 }
 

@@ -6,6 +6,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { syncDirectory } from '../../runtime/node/durable-files.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
 import { RecordCodec } from '../../runtime/storage/format/record-codec.js';
+import { findSpaceShortage, snapshotRoomBytes } from './backup-space.js';
 
 // A backup file has this first line, then the records (each a 4-byte length and a binary-encoded value), then the
 // SHA-256 of all preceding bytes.
@@ -15,6 +16,8 @@ const DIGEST_BYTES = 32;
 const READ_BYTES = 1024 * 1024;
 /** The store's changes cannot be slowed down, so a backup fails if this much waits for the disk. */
 const UNWRITTEN_BYTES_MAX = 256_000_000;
+/** Free space is checked ahead for this many bytes, because most records are small. */
+const CHECKED_BYTES = 256 * 1024;
 
 /** Writes a backup to a temporary file, and renames it once it is complete and durable. */
 export class BackupWriter {
@@ -24,22 +27,26 @@ export class BackupWriter {
   #written: Promise<void>;
   #unwrittenBytes = 0;
   #hasOverflowed = false;
+  /** How much may be written before the next check of free space. */
+  #allowedBytes = 0;
 
   private constructor(
     private readonly file: string,
     private readonly draftFile: string,
     private readonly draft: FileHandle,
+    private readonly roomBytes: number,
   ) {
     this.#written = this.#append(FIRST_LINE);
   }
 
-  /** Rejects if the file exists or cannot be created. */
-  static async create(file: string): Promise<BackupWriter> {
+  /** Rejects if the file exists or cannot be created. The backup leaves room for the node of `dataDirectory`. */
+  static async create(file: string, dataDirectory?: string): Promise<BackupWriter> {
     if (existsSync(file))
       throw new NodeSetupError(`${file} already exists; choose another file name, or remove the file`);
     const draftFile = `${file}.${randomBytes(4).toString('hex')}.part`;
+    const roomBytes = dataDirectory === undefined ? 0 : snapshotRoomBytes(dirname(file), dataDirectory);
     // Owner only: a backup contains all task inputs, which may include secrets.
-    return new BackupWriter(file, draftFile, await open(draftFile, 'wx', 0o600));
+    return new BackupWriter(file, draftFile, await open(draftFile, 'wx', 0o600), roomBytes);
   }
 
   /** Resolves when the record has been written. The caller need not wait before adding more. */
@@ -80,6 +87,12 @@ export class BackupWriter {
   }
 
   async #append(piece: Buffer): Promise<void> {
+    if (piece.length > this.#allowedBytes) {
+      this.#allowedBytes = Math.max(piece.length, CHECKED_BYTES);
+      const shortage = findSpaceShortage(dirname(this.file), this.#allowedBytes, this.roomBytes);
+      if (shortage !== undefined) throw new Error(shortage);
+    }
+    this.#allowedBytes -= piece.length;
     this.#hash.update(piece);
     await this.draft.appendFile(piece);
   }

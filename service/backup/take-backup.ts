@@ -21,10 +21,14 @@ export type BackupRecord =
 
 /**
  * Backs up a running cluster's store and this node's archive to a file, including every write acknowledged before the call. Rejects, and leaves
- * no file, if the cluster does not respond or the disk is full.
+ * no file, if the cluster does not respond or the disk is nearly full.
  */
-export async function takeBackup(node: Pick<RunningNode, 'node' | 'connect'>, file: string): Promise<void> {
-  const writer = await BackupWriter.create(file);
+export async function takeBackup(
+  node: Pick<RunningNode, 'node' | 'connect'>,
+  file: string,
+  dataDirectory?: string,
+): Promise<void> {
+  const writer = await BackupWriter.create(file, dataDirectory);
   const add = (record: BackupRecord): Promise<void> => writer.add(record);
   let isWhole = false;
   const store = new StoreReader(node, (events) => {

@@ -30,7 +30,7 @@ export class ControlServer implements NodePart {
 
   /** Throws NodeSetupError if the directory's path is too long for a socket. */
   constructor(
-    directory: string,
+    private readonly directory: string,
     private readonly status: () => NodeStatus,
     private readonly findOutage: () => string | undefined = () => undefined,
   ) {
@@ -78,7 +78,7 @@ export class ControlServer implements NodePart {
   }
 
   #accept(socket: Socket, node: RunningNode): void {
-    const session = new ControlSession(socket, new ControlVerbs(node, this.status, this.findOutage));
+    const session = new ControlSession(socket, new ControlVerbs(node, this.status, this.findOutage, this.directory));
     this.#sockets.add(socket);
     socket.on('error', () => undefined);
     socket.on('close', () => {

@@ -23,6 +23,7 @@ export class ControlVerbs {
     readonly node: RunningNode,
     readonly status: () => NodeStatus,
     private readonly findOutage: () => string | undefined,
+    private readonly dataDirectory?: string,
   ) {
     this.scheduler = new SchedulerClient(node, findOutage);
   }
@@ -116,7 +117,7 @@ export class ControlVerbs {
       return { type: 'task-stats', ...(await requireArchive(this.node).taskStats(request)) };
     if (request.verb === 'backup') {
       const { takeBackup } = await import('../backup/take-backup.js');
-      await takeBackup(this.node, request.file);
+      await takeBackup(this.node, request.file, this.dataDirectory);
       return { type: 'backed-up', file: request.file };
     }
     const { members, ...status } = this.status();

@@ -1,7 +1,7 @@
 import { plainText, type Route } from './route.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { archiveMetrics } from '../metrics/archive-metrics.js';
-import { certificateMetrics, nodeMetrics, type CertificateInUse } from '../metrics/node-metrics.js';
+import { certificateMetrics, diskMetrics, nodeMetrics, type CertificateInUse } from '../metrics/node-metrics.js';
 import { loadPrometheus, ScrapedMetrics } from '../metrics/scraped-metrics.js';
 import { raftMetrics } from '../metrics/raft-metrics.js';
 import { schedulerMetrics } from '../metrics/scheduler-metrics.js';
@@ -14,6 +14,7 @@ import { allSchedules } from '../definitions/declared-schedules.js';
 /** Collects Prometheus metrics and serves them at /metrics. The route returns 501 if prom-client is missing. */
 export function metricsPart(
   findOutage: () => string | undefined,
+  dataDirectory: string,
   certificates: readonly CertificateInUse[] = [],
   maxTasks = DEFAULT_MAX_METRIC_TASKS,
 ): { readonly part: NodePart; readonly route: Route } {
@@ -24,6 +25,7 @@ export function metricsPart(
   library.collectDefaultMetrics({ register });
   const metrics = new ScrapedMetrics(library, register);
   certificateMetrics(metrics, certificates);
+  diskMetrics(metrics, dataDirectory);
   const raft = raftMetrics(metrics);
   const scheduler = schedulerMetrics(metrics, maxTasks);
   let client: SchedulerClient | undefined;

@@ -7,7 +7,7 @@ vi.mock('../packaging/package-files.js', () => ({
 }));
 
 it('without prom-client, the node still starts and /metrics says what to install', async () => {
-  const { part, route } = metricsPart(() => undefined);
+  const { part, route } = metricsPart(() => undefined, '.');
   expect(part).toEqual({});
   const asked = {
     named: {},

@@ -1,3 +1,4 @@
+import { diskSpaceOf } from '../../runtime/node/directory/space.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { askActor, readOpenBreakers } from '../client/node-queries.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
@@ -74,6 +75,12 @@ function remoteWorkerMetrics(metrics: ScrapedMetrics, node: RunningNode): void {
     'Slots of the remote workers whose sessions this node holds.',
     figure(slotsOf),
   );
+}
+
+export function diskMetrics(metrics: ScrapedMetrics, dataDirectory: string): void {
+  const disk = 'the file system that holds the data directory';
+  metrics.gauge('orrery_disk_free_bytes', `Free space on ${disk}.`, () => diskSpaceOf(dataDirectory).freeBytes);
+  metrics.gauge('orrery_disk_size_bytes', `The size of ${disk}.`, () => diskSpaceOf(dataDirectory).sizeBytes);
 }
 
 export type CertificateInUse = Pick<CertificateFiles, 'field' | 'endsMs'>;

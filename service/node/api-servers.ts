@@ -66,8 +66,8 @@ export function apiServerParts(
   };
   const site = siteAt(listen.port);
   const inUse = [peerCertificates, site.certificates].filter((files) => files !== undefined);
-  const metrics = metricsPart(findOutage, inUse, config.http.maxMetricTasks);
-  const { part, verbs } = verbsPart(status, findOutage);
+  const metrics = metricsPart(findOutage, config.dataDirectory, inUse, config.http.maxMetricTasks);
+  const { part, verbs } = verbsPart(status, findOutage, config.dataDirectory);
   const changes = changesPart(verbs);
   const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
   const workers = new WorkerPart(tokens, findOutage, log);
@@ -149,12 +149,13 @@ function gateOf(
 function verbsPart(
   status: () => NodeStatus,
   findOutage: () => string | undefined,
+  dataDirectory: string,
 ): { readonly part: NodePart; verbs(): ControlVerbs } {
   let verbs: ControlVerbs | undefined;
   return {
     part: {
       started(node) {
-        verbs = new ControlVerbs(node, status, findOutage);
+        verbs = new ControlVerbs(node, status, findOutage, dataDirectory);
       },
       close: async () => verbs?.close(),
     },

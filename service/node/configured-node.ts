@@ -1,4 +1,5 @@
 import { makeDirectory, startNode, type NodeOptions, type RunningNode } from '../../runtime/node/index.js';
+import { explainFullDisk } from '../../runtime/node/directory/space.js';
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { ArchivePart } from '../archive/archive-part.js';
@@ -168,9 +169,9 @@ async function startAssembled(
       halted(reason);
     },
   });
-  await startParts(node, parts);
+  await startParts(node, parts, config.dataDirectory);
   const reloader = new Reloader(config, parts);
-  const verbs = new ControlVerbs(node, () => status.status(), findOutage);
+  const verbs = new ControlVerbs(node, () => status.status(), findOutage, config.dataDirectory);
   return {
     node,
     reload: (changed) => reloader.reload(changed),
@@ -230,13 +231,13 @@ async function clusterPartsOf(
 }
 
 /** Starts the components in order. If one fails, all components and the node are closed. */
-async function startParts(node: RunningNode, parts: readonly NodePart[]): Promise<void> {
+async function startParts(node: RunningNode, parts: readonly NodePart[], dataDirectory: string): Promise<void> {
   try {
     for (const part of parts) await part.started?.(node);
   } catch (error) {
     endWork(parts);
     await close(node, parts);
-    throw error;
+    throw explainFullDisk(error, dataDirectory);
   }
 }
 

@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { SingleBar } from 'cli-progress';
 import { syncDirectory } from '../../../runtime/node/durable-files.js';
 import { readBackupFile } from '../../../service/backup/backup-file.js';
+import { findSpaceShortage } from '../../../service/backup/backup-space.js';
 import { ControlError } from '../../../service/control/control-client.js';
 import type { Download, RemoteClient } from '../../client/remote-client.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -15,7 +16,10 @@ export async function downloadBackup(client: RemoteClient, file: string): Promis
   const draftFile = `${file}.${randomBytes(4).toString('hex')}.part`;
   const draft = await open(draftFile, 'wx', 0o600);
   try {
-    await copy(await client.backup(), draft);
+    const download = await client.backup();
+    const shortage = findSpaceShortage(dirname(file), download.length);
+    if (shortage !== undefined) throw new ControlError(shortage, false);
+    await copy(download, draft);
     readBackupFile(draftFile);
     await rename(draftFile, file);
     syncDirectory(dirname(file));

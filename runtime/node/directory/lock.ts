@@ -1,8 +1,9 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { linkSync, readFileSync, renameSync, unlinkSync, utimesSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { linkSync, readFileSync, renameSync, statSync, unlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { openBeacon, removeBeacon } from './beacon.js';
 import { describeSelf, isFullHolder, isHeld, nameHolder, pause, readHolder, RENEWAL_MS } from './holder.js';
+import { explainFullDisk } from './space.js';
 import { makeDirectory } from '../durable-files.js';
 import { clearInterval, setInterval, wallClockMs } from '../real-time.js';
 
@@ -21,7 +22,8 @@ export class DirectoryInUseError extends Error {
 /**
  * Locks a data directory against other processes, including those in other containers, because two writers would
  * corrupt the log. A dead process's lock is taken over. Returns a function that releases the lock.
- * @param lost Called if another machine took the lock while this process was stalled. The caller must stop writing.
+ * @param lost Called if the directory was deleted, or another machine took the lock while this process was stalled.
+ *   The caller must stop writing.
  */
 export function lockDirectory(directory: string, lost: (reason: string) => void = () => undefined): () => void {
   makeDirectory(directory);
@@ -31,14 +33,15 @@ export function lockDirectory(directory: string, lost: (reason: string) => void 
   try {
     lock.take();
   } catch (error) {
+    lock.release();
     closeBeacon?.();
-    throw error;
+    throw explainFullDisk(error, directory);
   }
   const renewal = setInterval(() => {
-    const thief = lock.renew();
-    if (thief === undefined) return;
+    const reason = lock.renew();
+    if (reason === undefined) return;
     clearInterval(renewal);
-    lost(`${thief} has taken the data directory ${directory}, because this process stalled and did not renew its lock`);
+    lost(reason);
   }, RENEWAL_MS).unref();
   return () => {
     clearInterval(renewal);
@@ -62,6 +65,9 @@ class DirectoryLock {
   readonly #file: string;
   readonly #takeover: string;
   readonly #draft: string;
+  /** The process may change its working directory. */
+  readonly #path: string;
+  readonly #inode: number;
   /** The contents of locks whose holders are known to be dead. */
   readonly #dead = new Set<string>();
 
@@ -69,6 +75,8 @@ class DirectoryLock {
     private readonly directory: string,
     private readonly mine: string,
   ) {
+    this.#path = resolve(directory);
+    this.#inode = statSync(directory).ino;
     this.#file = join(directory, LOCK_FILE);
     this.#takeover = `${this.#file}.takeover`;
     this.#draft = `${this.#file}.draft-${randomUUID()}`;
@@ -84,19 +92,21 @@ class DirectoryLock {
       }
       pause(RETRY_AFTER_MS);
     }
-    this.release();
     throw new DirectoryInUseError(
       `cannot lock data directory ${this.directory}: other processes keep taking ${this.#file}; if none is running, remove ${this.#takeover}`,
     );
   }
 
-  /** Renews the lock. If it was lost, returns a description of the new holder. */
+  /** Renews the lock. If it was lost, returns the reason. */
   renew(): string | undefined {
     try {
       const holder = readOrNothing(this.#file);
+      if (holder === undefined && statSync(this.#path, { throwIfNoEntry: false })?.ino !== this.#inode)
+        return `the data directory ${this.directory} was deleted or moved; put it back, or treat it as a lost disk`;
       // The lock file may have been removed by hand.
       if (holder !== this.mine && !(holder === undefined && this.#create(this.#file))) {
-        return nameHolder(readHolder(holder ?? readOrNothing(this.#file) ?? ''));
+        const thief = nameHolder(readHolder(holder ?? readOrNothing(this.#file) ?? ''));
+        return `${thief} has taken the data directory ${this.directory}, because this process stalled and did not renew its lock`;
       }
       const now = new Date(wallClockMs());
       utimesSync(this.#file, now, now);
@@ -166,7 +176,12 @@ class DirectoryLock {
 
   /** Without the sync, a power failure could leave an empty `.lock.takeover`, which would block every later start. */
   #writeDraft(): void {
-    writeFileSync(this.#draft, this.mine, { flush: true });
+    try {
+      writeFileSync(this.#draft, this.mine, { flush: true });
+    } catch (error) {
+      removeIfPresent(this.#draft);
+      throw error;
+    }
   }
 
   /** Atomically creates a file that names this process. Returns false if the file already exists. */

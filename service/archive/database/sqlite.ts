@@ -1,13 +1,12 @@
-import { closeSync, mkdirSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type * as Sqlite from '@photostructure/sqlite';
+import { diskSpaceOf } from '../../../runtime/node/directory/space.js';
 import { requireInstalled } from '../../packaging/package-files.js';
 import { inTransaction, withoutNul, type Database, type SqlValue } from './sql.js';
 
 const PACKAGE = '@photostructure/sqlite';
 const STATEMENTS_MAX = 500;
-/** The archive leaves this much of the disk free, or a tenth of a small disk. The node halts if its log cannot grow. */
-const RESERVED_BYTES = 512_000_000;
 
 const SETTINGS = `
   PRAGMA auto_vacuum = INCREMENTAL;
@@ -80,8 +79,7 @@ export class SqliteDatabase implements Database {
   }
 
   requireSpace(): void {
-    const { bavail, blocks, bsize } = statfsSync(dirname(this.file));
-    const [free, reserved] = [bavail * bsize, Math.min(RESERVED_BYTES, (blocks * bsize) / 10)];
+    const { freeBytes: free, reservedBytes: reserved } = diskSpaceOf(dirname(this.file));
     if (free >= reserved) return;
     const megabytes = (bytes: number): number => Math.round(bytes / 1e6);
     throw new Error(

@@ -5,7 +5,7 @@ import { isNodeId } from '../../../runtime/actor/address.js';
 import { nodeName, type ControlRequestBody } from '../../control/control-protocol.js';
 import { missingHistoryIn } from '../../backup/take-backup.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
-import { BYTES_TYPE, jsonReply, plainText, retryLater, type Reply } from '../route.js';
+import { BYTES_TYPE, jsonReply, plainText, retryLater, unready, type Reply } from '../route.js';
 import { failureReply } from './responses.js';
 import { handedOverResponse, membersResponse, membersChangedResponse } from './response-schemas.js';
 import { getRoute, postRoute, type DescribedRoute } from './described-route.js';
@@ -69,6 +69,8 @@ export function backupRoute(verbs: () => ControlVerbs, dataDirectory: string): D
     role: 'admin',
     response: 'bytes',
     async handle() {
+      const { outage } = verbs().status();
+      if (outage !== undefined) return unready(plainText(503, outage));
       if (isInProgress) return retryLater(503, 'another backup is in progress');
       isInProgress = true;
       let download: Reply | undefined;
