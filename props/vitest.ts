@@ -25,11 +25,9 @@ import {
 import { conflictRows, explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
-import {
-  serversScenario,
-  type ServersDefinition,
-  type TestPlace,
-} from '../sim/process/inline-client/servers-scenario.js';
+import { ServersTest } from '../sim/hunt/servers-test.js';
+import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
+import type { ServersDefinition, TestPlace } from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';
 import { describeRuledOut } from '../sim/usage/findings.js';
 import { fromEventLoop } from '../sim/process/microtasks.js';
@@ -59,7 +57,7 @@ const SEEDS_VARIABLE = 'ORRERY_SEEDS';
  * shows that run and the commands that open it.
  */
 export function simulate(name: string, scenario: Scenario | ScenarioReference, options: SimulateOptions = {}): void {
-  declareTest(name, () => scenario, options);
+  declareTest(name, options, (place) => runTest(place, scenario, options, process.env[SEEDS_VARIABLE]));
 }
 
 const SERVERS_OPTIONS = [
@@ -94,20 +92,18 @@ export function simulateServers(
 ): void {
   const unknown = validateOptionNames(definition, SERVERS_OPTIONS);
   if (unknown !== undefined) throw new TypeError(`simulateServers: ${unknown}`);
-  declareTest(name, (place) => serversScenario(place, definition), definition);
+  declareTest(name, definition, (place) => {
+    const test = new ServersTest(place, definition);
+    return runTest(place, test.scenario, definition, process.env[SEEDS_VARIABLE], test);
+  });
 }
 
-function declareTest(
-  name: string,
-  scenarioAt: (place: TestPlace) => Scenario | ScenarioReference,
-  options: SimulateOptions,
-): void {
+function declareTest(name: string, options: SimulateOptions, run: (place: TestPlace) => Promise<void>): void {
   requireSupportedVitest();
   test(name, { timeout: options.timeoutMs ?? TIMEOUT_MS }, async ({ task }) => {
     const namesakes = testsIn(task.file).filter((other) => other.name === name);
     const index = namesakes.findIndex(({ id }) => id === task.id);
-    const place = { test: name, file: task.file.filepath, index };
-    await runTest(place, scenarioAt(place), options, process.env[SEEDS_VARIABLE]);
+    await run({ test: name, file: task.file.filepath, index });
   });
 }
 
@@ -152,14 +148,17 @@ async function runTest(
   given: Scenario | ScenarioReference,
   options: SimulateOptions,
   onlySeeds: string | undefined,
+  servers?: ServersTest,
 ): Promise<void> {
-  const seeds = onlySeeds === undefined ? {} : { seeds: parseSeedRange(onlySeeds) };
-  const exploration = await explore(given, { ...options, ...seeds });
+  const chosen = onlySeeds === undefined ? options : { ...options, seeds: parseSeedRange(onlySeeds) };
+  const exploration = await (servers?.explore(chosen) ?? explore(given, chosen));
   const scenario = await scenarioOf(given);
   const { failure, ruledOut = [], warnings = [] } = exploration;
   if (failure !== undefined) {
     const reference = 'module' in given ? given : undefined;
-    const shrunk = await fromEventLoop(() => shrink(scenario, failure, options));
+    const onRun = (runs: number): void =>
+      servers?.showProgress(`seed ${failure.result.seed} failed; minimising, run ${runs}`);
+    const shrunk = await fromEventLoop(() => shrink(scenario, failure, options, onRun));
     const failed = { ...place, scenario, reference, failure, shrunk, isGuarded: options.isGuarded ?? true };
     const commands = [...(await describeArtifact(failed, options.out ?? OUT)), `  rerun: ${rerunOf(failed)}`];
     const description = await fromEventLoop(() => describe(scenario, failure, shrunk));
@@ -221,6 +220,7 @@ function shrink(
   scenario: Scenario,
   { result, escapes }: GuardedResult,
   options: SimulateOptions,
+  onRun: (runs: number) => void,
 ): Minimiser | undefined {
   const runsMax = options.shrinkRuns ?? SHRINK_RUNS;
   const [violation] = result.violations;
@@ -232,7 +232,10 @@ function shrink(
   const minimiser = new Minimiser(scenario, { seed, setup, plan }, violation, { runsMax });
   // The choice of threads does not affect the result. Running all nodes in this thread is fastest.
   const placed = PlacedRun.inline(scenario, options.isGuarded ?? true);
-  const isFailing = runSearch(minimiser, ({ runCase, keepTrace }) => runCandidate(placed, runCase, keepTrace));
+  const isFailing = runSearch(minimiser, ({ runCase, keepTrace }) => {
+    onRun(minimiser.runs);
+    return runCandidate(placed, runCase, keepTrace);
+  });
   return isFailing ? minimiser : undefined;
 }
 
@@ -255,6 +258,7 @@ function describe(
   for (const violation of result.violations.slice(0, 3)) {
     lines.push(`  ${violation.property} ${describePlace(violation)}, ${violation.atMs} ms: ${violation.message}`);
   }
+  lines.push(...diffLines(result).map((line) => `    ${line}`));
   if (shrunk !== undefined) lines.push(...describeStory(scenario, shrunk), ...describeShrunk(result, shrunk));
   return lines;
 }

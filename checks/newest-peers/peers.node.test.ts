@@ -41,12 +41,14 @@ test('an inline client has the matchers of vitest 5', async () => {
     expect.extend({ toBeEven: (n) => ({ pass: n % 2 === 0, message: () => 'odd' }) });
     expect(2).toBeEven();
     assert.isTrue(true);
-    assert.isFunction(expect(1).toMatchSnapshot, 'the matchers of vitest 4 were loaded from a parent folder');`;
+    expect([1]).toEqual([expect.toBeOneOf([1, 2])]);
+    assert.isFunction(expect(1).matchSnapshot, 'the matchers of vitest 4 were loaded from a parent folder');`;
   expect(await violationOf(client)).toBeUndefined();
 });
 
 test.each([
   ['expect([201]).toContain(409)', /client\.test\.ts:3: AssertionError: expected \[ 201 \] to include 409/],
+  ['expect(new Promise((done) => setTimeout(done, 9, 1))).resolves.toBe(2)', /expected 1 to be 2/],
   ['expect(1).toMatchSnapshot()', /toMatchSnapshot/],
   ['expect.soft(1).toBe(2)', /expect\.soft\(\) is not available/],
 ])('%s fails the run', async (client, message) => {

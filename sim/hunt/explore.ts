@@ -14,6 +14,7 @@ import { PlacedRun, type GuardedResult } from '../placement/placed-run.js';
 import { validateScenario } from '../loading/validate-scenario.js';
 import type { SeedOutcome } from './outcomes/seed-outcome.js';
 import { countSeeds, type SeedRange } from './seed-range.js';
+import { hasPassed } from './spare-cores/shared-seeds.js';
 
 export interface ExploreOptions {
   /** A number of seeds, starting at 1, or a range. Default 100. */
@@ -56,11 +57,21 @@ export async function explore(
   scenario: Scenario | ScenarioReference,
   options: ExploreOptions = {},
 ): Promise<Exploration> {
-  const range = rangeOf(options.seeds ?? SEEDS);
+  const range = rangeOf(options.seeds);
   // When running from unbuilt sources, there is no worker module.
   if ('module' in scenario && existsSync(new URL('./worker.js', import.meta.url))) {
     return exploreWatched(scenario, range, options);
   }
+  return exploreHere(scenario, options, (seed, run) => run(seed));
+}
+
+/** Like `explore` in this thread. `outcomeOf` is called for each seed in order, and may get the outcome from elsewhere. */
+export async function exploreHere(
+  scenario: Scenario | ScenarioReference,
+  options: ExploreOptions,
+  outcomeOf: (seed: number, run: (seed: number) => Promise<GuardedResult>) => Promise<GuardedResult>,
+): Promise<Exploration> {
+  const range = rangeOf(options.seeds);
   const placed = await placedRunOf(scenario, options);
   const params = 'module' in scenario ? { params: scenario.params } : {};
   const plan = options.plan === undefined ? {} : { plan: options.plan };
@@ -68,12 +79,14 @@ export async function explore(
   const [faults, usage] = [new FaultTotals(), new Usage()];
   try {
     for (let seed = range.first; seed <= range.last; seed++) {
-      const outcome = await placed.run({ seed, ...params, ...plan }, { trackUsage: true });
+      const outcome = await outcomeOf(seed, (next) =>
+        placed.run({ seed: next, ...params, ...plan }, { trackUsage: true }),
+      );
       faults.add(outcome.result.faults);
       const { usage: facts = [], ...result } = outcome.result;
       usage.merge(facts);
       for (const [name, count] of Object.entries(outcome.result.reached)) reached[name] = (reached[name] ?? 0) + count;
-      if (outcome.result.verdict === 'failed' || outcome.escapes.length > 0) {
+      if (!hasPassed(outcome)) {
         const failure = { ...outcome, result };
         return { seedsRun: seed - range.first + 1, failure, reached, faults: faults.byKind(), ...NO_FINDINGS };
       }
@@ -120,7 +133,7 @@ function failureOf({ run, details }: SeedOutcome): GuardedResult | undefined {
   };
 }
 
-export function rangeOf(seeds: number | SeedRange): SeedRange {
+export function rangeOf(seeds: number | SeedRange = SEEDS): SeedRange {
   const range = typeof seeds === 'number' ? { first: 1, last: seeds } : seeds;
   const isRange = Number.isSafeInteger(range.first) && Number.isSafeInteger(range.last) && range.first >= 0;
   if (!isRange || range.last < range.first) {

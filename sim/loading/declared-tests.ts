@@ -7,6 +7,12 @@ type Declared = { readonly name: string; readonly scenario?: unknown } | { reado
 /** The tests and suites declared so far by the file or `describe` callback that is currently running. */
 let declared: Declared[] = [];
 const defined = new Set<Scenario>();
+let hasSkippedCode = false;
+
+/** Whether the file has used something that only works in vitest: a hook, an ordinary test, `expect` or `vi`. */
+export function needsRunner(): boolean {
+  return hasSkippedCode;
+}
 
 export function simulate(name: string, scenario: unknown): void {
   declared.push({ name, scenario });
@@ -27,21 +33,33 @@ export function scenario(definition: Scenario): Scenario {
 /** A stub that accepts any call and any property access. It replaces `expect`, `vi` and the test hooks. */
 const inert: unknown = new Proxy(() => undefined, {
   get: (_target, key) => (key === 'then' || typeof key === 'symbol' ? undefined : inert),
-  apply: () => inert,
+  apply() {
+    hasSkippedCode = true;
+    return inert;
+  },
 });
+
+/** Makes an object of each row of a table that is a template literal. Its first line names the columns. */
+function templateRows(header: string, cells: readonly unknown[]): readonly unknown[] {
+  const columns = header.trim().split('\n', 1)[0]!.replaceAll(' ', '').split('|');
+  return Array.from({ length: Math.floor(cells.length / columns.length) }, (_, row) =>
+    Object.fromEntries(columns.map((column, index) => [column, cells[row * columns.length + index]])),
+  );
+}
 
 /** Creates a stub for `describe` or `test` that supports modifiers such as `.only`, `.skipIf(…)` and `.each(…)`. */
 function chainable(declare: (args: readonly unknown[], row: readonly unknown[]) => void): unknown {
   const forRows =
-    (toArguments: (row: unknown) => readonly unknown[]) =>
-    (rows: readonly unknown[]) =>
+    (spreadsArrays: boolean) =>
+    (table: readonly unknown[], ...cells: unknown[]) =>
     (...args: unknown[]) => {
-      for (const row of rows) declare(args, toArguments(row));
+      const rows = cells.length === 0 ? table : templateRows(String(table[0]), cells);
+      const isSpread = spreadsArrays && rows.every((row) => Array.isArray(row));
+      for (const row of rows) declare(args, isSpread ? (row as unknown[]) : [row]);
     };
   const self: unknown = new Proxy((...args: unknown[]) => declare(args, []), {
     get(_target, key) {
-      if (key === 'each') return forRows((row) => (Array.isArray(row) ? (row as unknown[]) : [row]));
-      if (key === 'for') return forRows((row) => [row]);
+      if (key === 'each' || key === 'for') return forRows(key === 'each');
       if (key === 'skipIf' || key === 'runIf' || key === 'extend') return () => self;
       return key === 'then' ? undefined : self;
     },
@@ -53,7 +71,10 @@ const describe = chainable((args, row) => {
   const body = args.slice(1).find((arg): arg is (...row: unknown[]) => unknown => typeof arg === 'function');
   if (body !== undefined) declared.push({ suite: () => body(...row) });
 });
-const test = chainable(([name]) => declared.push({ name: String(name) }));
+const test = chainable(([name]) => {
+  hasSkippedCode = true;
+  declared.push({ name: String(name) });
+});
 
 const API: Readonly<Record<string, unknown>> = { describe, suite: describe, test, it: test };
 const INERT_GLOBALS = ['beforeAll', 'afterAll', 'beforeEach', 'afterEach', 'expect', 'vi'];

@@ -51,7 +51,8 @@ export function testFilePlugin(file: string, exportName: string): Plugin {
       (await import(url)).serversScenario(${place}, definition));`;
   const modules: Readonly<Record<string, string>> = {
     [TEST_ENTRY]: `import { findScenario } from ${standIn}; import ${testFile};
-      const found = await findScenario(...${key}); export { found as ${name} };`,
+      const found = await findScenario(...${key}); export { found as ${name} };
+      export { needsRunner } from ${standIn};`,
     vitest: `module.exports = require(${standIn}).vitest;`,
     'orrery/vitest': ofOrrery,
     'orrery/sim': `import { scenario as complete } from 'orrery/sim'; import { scenario as remember } from ${standIn};

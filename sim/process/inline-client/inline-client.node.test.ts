@@ -40,6 +40,7 @@ test('an inline client uses its file and expect, reaches both replicas, and is r
   );
   expect(one).toBe('');
   expect(two).toMatch(/count\.test\.ts:14: AssertionError: expected \[ 1, 1 \][^]*api-2 receives from client: GET/);
+  expect(two).toMatch(/- Expected\n +\+ Received\n[^]*- +2,\n +\+ +1,/);
   expect(waits).toContain('vi.waitFor() is not available');
   expect(stuck).toContain('the await at count.test.ts:19 can never finish');
   const replayed = run('dist/cli/main.js', 'replay', /artifact: (\S+)/.exec(two)![1]!);

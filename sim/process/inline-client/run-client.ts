@@ -1,17 +1,66 @@
 // Runs inside a simulated process. Loads a test file, and calls the client of one of its tests.
 import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
 import { findDeclared } from '../../loading/declared-tests.js';
+import { withDiff } from './assertion-diff.js';
 import type { ServersDefinition } from './servers-scenario.js';
-import { place, startClient } from './test-api.js';
+import { loadedAssertions, place, startClient } from './test-api.js';
 
-await import(pathToFileURL(place.file).href);
-const definition = (await findDeclared(place.test, place.index)) as ServersDefinition | undefined;
-if (definition === undefined) {
-  throw new Error(
-    `the test "${place.test}" was not declared when its file was loaded again; it must not depend on environment variables, time or chance`,
+const exit = process.exit.bind(process);
+let hasPassed = false;
+
+process.exit = (code = process.exitCode): never => {
+  if (Number(code ?? 0) !== 0) return exit(code);
+  const error = new Error(
+    'the client called process.exit() before its function returned, which could skip assertions; return instead',
   );
+  // The client may catch the error.
+  fail(error);
+  throw error;
+};
+process.on('exit', (code) => {
+  if (code === 0 && !hasPassed) process.exitCode = 1;
+});
+process.on('uncaughtExceptionMonitor', (error) => {
+  const diff = error instanceof Error ? loadedAssertions()?.diffOf(error) : undefined;
+  if (diff) Reflect.set(error, inspect.custom, () => withDiff(String(error.stack), diff));
+});
+
+/** Ends the process with an error. A handler that the test file or a logger has installed must not swallow it. */
+function fail(error: unknown): void {
+  process.removeAllListeners('uncaughtException');
+  process.nextTick(() => {
+    throw error;
+  });
 }
-startClient();
-await definition.client();
-// A test ends when its function returns, even if a socket or a timer is still open.
-process.exit();
+
+/**
+ * Ends the process, even if a socket or a timer is still open. Node reports unhandled rejections in order, so this waits
+ * for one of its own to learn of earlier ones. Waiting for an immediate would add a step to saved runs.
+ */
+function pass(): void {
+  const last = new Error('the client has returned');
+  process.prependListener('unhandledRejection', (reason) => {
+    if (reason !== last && process.listenerCount('unhandledRejection') === 1) throw reason;
+    hasPassed = reason === last;
+    if (hasPassed) exit();
+  });
+  process.nextTick(() => void Promise.reject(last));
+}
+
+try {
+  await import(pathToFileURL(place.file).href);
+  const definition = (await findDeclared(place.test, place.index)) as ServersDefinition | undefined;
+  if (definition === undefined) {
+    throw new Error(
+      `the test "${place.test}" was not declared when its file was loaded again; it must not depend on environment variables, time or chance`,
+    );
+  }
+  startClient();
+  await definition.client();
+  const unawaited = loadedAssertions()?.promises ?? [];
+  while (unawaited.length > 0) await Promise.all(unawaited.splice(0));
+  pass();
+} catch (error) {
+  fail(error);
+}

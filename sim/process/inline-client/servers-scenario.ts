@@ -97,6 +97,7 @@ function clientProcess({ file, test, index }: TestPlace): ActorSpec {
   return nodeProcess(file, {
     env: {
       NODE_OPTIONS: `--import ${new URL('./run-client.js', import.meta.url).href}`,
+      NO_COLOR: '1',
       ORRERY_TEST: JSON.stringify({ file, test, index, vitest }),
     },
     replaceModules: Object.fromEntries(TEST_MODULES.map((name) => [name, standIn])),

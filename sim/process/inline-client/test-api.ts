@@ -1,47 +1,26 @@
 // Runs inside a simulated process. Stands in for vitest and Orrery while an inline client's test file is loaded again.
-import { createRequire } from 'node:module';
 import { simulate, vitest } from '../../loading/declared-tests.js';
+import { Assertions } from './assertions.js';
 import type { TestPlace } from './servers-scenario.js';
-
-interface Chai {
-  readonly expect: ((value: unknown, message?: string) => unknown) & {
-    extend(expect: unknown, matchers: unknown): void;
-  };
-  readonly assert: object;
-  use(plugin: unknown): void;
-}
 
 export const place = JSON.parse(process.env['ORRERY_TEST']!) as TestPlace & { readonly vitest: string };
 let hasClientStarted = false;
-let assertions: Readonly<Record<'expect' | 'assert', object>> | undefined;
+let assertions: Assertions | undefined;
 
 export function startClient(): void {
   hasClientStarted = true;
 }
 
-/** Loads the chai of the user's vitest, with vitest's matchers. */
-function loadChai(): Chai {
-  const requireFromVitest = createRequire(place.vitest);
-  const { version } = requireFromVitest('./package.json') as { version: string };
-  // From version 5 the matchers are bundled into vitest itself. The name `vitest` would resolve to this stand-in.
-  if (Number.parseInt(version) >= 5) return (requireFromVitest('./dist/index.js') as { chai: Chai }).chai;
-  const matchers = requireFromVitest('@vitest/expect') as Record<string, unknown>;
-  const chai = (matchers['chai'] ?? requireFromVitest('chai')) as Chai;
-  for (const plugin of ['JestExtend', 'JestChaiExpect', 'JestAsymmetricMatchers']) chai.use(matchers[plugin]);
-  return chai;
+/** Undefined until the client has used `expect` or `assert`. */
+export function loadedAssertions(): Assertions | undefined {
+  return assertions;
 }
 
-/** Builds `expect` from vitest's own matchers. The complete `expect` only works inside vitest's runner. */
-function loadAssertions(): NonNullable<typeof assertions> {
-  const chai = loadChai();
-  const expect = Object.assign((value: unknown, message?: string) => chai.expect(value, message), chai.expect);
-  Object.assign(expect, {
-    extend: (added: unknown) => chai.expect.extend(expect, added),
-    ...Object.fromEntries(
-      ['soft', 'poll', 'assertions', 'hasAssertions'].map((name) => [name, unavailable(`expect.${name}`)]),
-    ),
-  });
-  return { expect, assert: chai.assert };
+function loadAssertions(): Assertions {
+  const loaded = new Assertions(place.vitest);
+  for (const name of ['soft', 'poll', 'assertions', 'hasAssertions'])
+    Reflect.set(loaded.expect, name, unavailable(`expect.${name}`));
+  return loaded;
 }
 
 /** Loading the matchers takes longer than a short seed, so it waits for their first use. */

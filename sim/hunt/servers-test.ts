@@ -1,0 +1,44 @@
+import { serversScenario, type ServersDefinition, type TestPlace } from '../process/inline-client/servers-scenario.js';
+import type { Scenario } from '../scenario.js';
+import { exploreHere, rangeOf, type Exploration, type ExploreOptions } from './explore.js';
+import { countSeeds } from './seed-range.js';
+import { SeedThreads } from './spare-cores/seed-threads.js';
+
+const PROGRESS_INTERVAL_MS = 5_000;
+
+/** Runs the seeds of one `simulateServers` test, and shows its progress. */
+export class ServersTest {
+  readonly scenario: Scenario;
+  private shownAtMs = performance.now();
+
+  constructor(
+    private readonly place: TestPlace,
+    private readonly definition: ServersDefinition,
+  ) {
+    this.scenario = serversScenario(place, definition);
+  }
+
+  async explore(options: ExploreOptions): Promise<Exploration> {
+    const { place, scenario } = this;
+    const range = rangeOf(options.seeds);
+    const hasOwnProperties = this.definition.properties !== undefined;
+    const threads = new SeedThreads({ place, scenario, range, plan: options.plan, hasOwnProperties });
+    try {
+      return await exploreHere(scenario, options, (seed, run) => {
+        const where = threads.count > 1 ? `, on ${threads.count} threads` : '';
+        this.showProgress(`${seed - range.first} of ${countSeeds(range)} seeds passed${where}`);
+        return threads.outcomeOf(seed, run);
+      });
+    } finally {
+      await threads.close();
+    }
+  }
+
+  /** Prints a line, unless the test has just started or has just printed one. */
+  showProgress(status: string): void {
+    if (performance.now() - this.shownAtMs < PROGRESS_INTERVAL_MS) return;
+    this.shownAtMs = performance.now();
+    // Vitest holds back the console's output while this thread is busy.
+    process.stderr.write(`${this.scenario.name}: ${status}\n`);
+  }
+}

@@ -1,0 +1,63 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { simulate, writeProject } from '../simulate.fixture.js';
+import { diffLines } from './assertion-diff.js';
+import { serversScenario } from './servers-scenario.js';
+
+function run(client: string, suite = 'describe', index = 0) {
+  const folder = writeProject({
+    'client.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { describe, expect } from 'vitest';
+      import { exit } from 'node:process'; import { setTimeout as sleep } from 'node:timers/promises';
+      ${suite}('suite', (row) => simulateServers('test', { servers: {}, async client() { ${client} } }));`,
+  });
+  const place = { file: join(folder, 'client.test.mjs'), test: 'test', index };
+  return simulate(serversScenario(place, { servers: {}, faults: 'none', client() {} }));
+}
+
+test.each([
+  ['expect(sleep(50, 1)).resolves.toBe(2)', /client\.test\.mjs:3: AssertionError: expected 1 to be 2/],
+  ['expect(sleep(50, 1)).rejects.toThrow()', /instead of rejecting/],
+  ['expect(new Promise(() => {})).resolves.toBe(1)', /can never finish/],
+  ['[1].forEach(async (one) => expect(await one).toBe(2))', /expected 1 to be 2/],
+  ['process.exit(0)', /client\.test\.mjs:3: .*before its function returned/],
+  ['try { exit(); } catch {}', /before its function returned/],
+  ['setTimeout(() => process.exit(), 5); await sleep(50)', /before its function returned/],
+  ['process.exitCode = 0; await new Promise(() => {})', /exited with code 1/],
+  [`process.on('uncaughtException', () => {}); expect(1).toBe(2)`, /expected 1 to be 2/],
+  ['expect(1).toBeOneOf([2, 3])', /to be one of/],
+  ['expect.unreachable()', /not to be reached/],
+  ['expect(1).toMatchInlineSnapshot()', /toMatchInlineSnapshot\(\) is not available/],
+])('a client fails with %s', async (client, message) => {
+  expect((await run(client)).violation).toMatch(message);
+});
+
+test('a client has every matcher of vitest, and may leave true assertions and timers behind', async () => {
+  const names = Object.getOwnPropertyNames(Object.getPrototypeOf(expect(1))).filter((name) => /^to[A-Z]/.test(name));
+  expect(names).toContain('toSatisfy');
+  const { violation } = await run(`expect(${JSON.stringify(names)}.filter((name) => !(name in expect(1)))).toEqual([]);
+    expect([1, 2]).toEqual([expect.toBeOneOf([1]), expect.not.toSatisfy((n) => n > 2)]);
+    await expect(sleep(5, 1)).resolves.toBe(2).catch(() => {});
+    expect.addEqualityTesters([(a, b) => (a === 'one' && b === 1) || undefined]);
+    expect(sleep(50, 'one')).resolves.toEqual(1);
+    setInterval(() => {}, 1000);`);
+  expect(violation).toBeUndefined();
+});
+
+test.each([
+  ['describe.each`\n a | b\n ${1} | ${2}\n ${3} | ${[4]}\n`', { a: 3, b: [4] }],
+  ['describe.for`\n a\n ${1}\n ${2}\n`', { a: 2 }],
+  ['describe.each([1, [2, 3]])', [2, 3]],
+  ['describe.each([[1], [2, 3]])', 2],
+])('a client gets its row of %j', async (suite, row) => {
+  expect((await run(`expect(row).toEqual(${JSON.stringify(row)})`, suite, 1)).violation).toBeUndefined();
+});
+
+test('a failed assertion has a diff of limited length', async () => {
+  const small = await run(
+    'expect({ id: 7, a: { b: { c: 1 } } }).toEqual({ id: expect.any(Number), a: { b: { c: 2 } } })',
+  );
+  const changed = diffLines(small.result).filter((line) => /^[-+]/.test(line));
+  expect(changed).toEqual(['- Expected', '+ Received', '-       "c": 2,', '+       "c": 1,']);
+  const large = await run('expect(Array(1000).fill(1)).toEqual([2])');
+  expect(diffLines(large.result).at(-1)).toMatch(/^and 8\d\d more lines/);
+});
