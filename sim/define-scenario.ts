@@ -43,9 +43,20 @@ export interface ScenarioDefinition extends Omit<Scenario, 'setup' | 'faults' | 
   readonly properties?: Properties;
 }
 
+/** The faults that only delay work. */
+export const DELAY_FAULTS: readonly string[] = Object.freeze([
+  'pause',
+  'slow-node',
+  'slow-disk',
+  'slow-link',
+  'latency-exponential',
+  'latency-bimodal',
+  'hold',
+]);
+
 /** These faults expose races without raising false alarms, because no request fails and no state is lost. */
 const DELAYS: SwarmOptions = Object.freeze({
-  faults: ['pause', 'slow-node', 'slow-disk', 'slow-link', 'latency-exponential', 'latency-bimodal', 'hold'],
+  faults: DELAY_FAULTS,
   maxDown: 1,
 });
 

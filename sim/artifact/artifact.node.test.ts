@@ -149,7 +149,7 @@ describe('an artifact', () => {
   });
 
   it('is rejected with a remedy if it is too new, of another format, or missing', () => {
-    expect(messageOf(() => parseArtifact(text.replace('"version": 2', '"version": 6'), 'a.json'))).toContain(
+    expect(messageOf(() => parseArtifact(text.replace('"version": 2', '"version": 7'), 'a.json'))).toContain(
       'use the orrery',
     );
     expect(messageOf(() => parseArtifact('{}', 'a.json'))).toContain('orrery hunt');

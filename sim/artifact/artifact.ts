@@ -20,10 +20,11 @@ import { writeAtomically } from './atomic-write.js';
 const FORMAT = 'orrery-artifact';
 /**
  * The newest version of the artifact format. Version 3 added `limits`, `isGuarded` and `setup.storage`, version 4 added
- * `plan.processes`, and version 5 `recordings`. An artifact gets the lowest version that has its fields, so that older
- * releases can read it.
+ * `plan.processes`, version 5 `recordings`, and version 6 `plan.processes.version`. An artifact gets the lowest
+ * version that has its fields, so that older releases can read it.
  */
-const VERSION = 5;
+const VERSION = 6;
+const VERSION_WITH_UNVERSIONED_PLAN = 5;
 const VERSION_WITHOUT_RECORDINGS = 4;
 const VERSION_WITHOUT_PROCESS_PLAN = 3;
 const VERSION_WITHOUT_SIZES_AND_LIMITS = 2;
@@ -177,7 +178,9 @@ export function formatArtifact(artifact: Artifact): string {
   const isPlain = limits === undefined && isGuarded === undefined && setup.storage === undefined;
   const older = isPlain ? VERSION_WITHOUT_SIZES_AND_LIMITS : VERSION_WITHOUT_PROCESS_PLAN;
   const unrecorded = artifact.plan.processes === undefined ? older : VERSION_WITHOUT_RECORDINGS;
-  const version = (artifact.recordings ?? artifact.minimised?.original.recordings) ? VERSION : unrecorded;
+  const recorded =
+    (artifact.recordings ?? artifact.minimised?.original.recordings) ? VERSION_WITH_UNVERSIONED_PLAN : unrecorded;
+  const version = artifact.plan.processes?.version === undefined ? recorded : VERSION;
   const unsigned = { format: FORMAT, version, checksum: NO_CHECKSUM, ...withStoredViolations(artifact) };
   const text = `${JSON.stringify(toJson(asPlain(unsigned)), null, 2)}\n`;
   return text.replace(NO_CHECKSUM, checksumOf(text));

@@ -8,10 +8,11 @@ import { PROCESS_ACTOR } from '../process/messages.js';
 import { ANY_V6 } from '../process/net/hosts.js';
 import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';
-import type { Database, MachineHost } from '../world/host/machine.js';
+import type { Database, MachineHost, PendingWork } from '../world/host/machine.js';
 import { InvalidRun } from '../world/inputs/prepared-run.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';
+import { jobSearch, NO_JOBS } from './job-search.js';
 import type { LockRecord } from './narration.js';
 import type { DatabaseParams } from './params.js';
 import { Recorder } from './recording.js';
@@ -52,6 +53,8 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   private settledUs = 0;
   private timer: Callback | undefined;
   private lockWaits: readonly string[] | undefined;
+  /** The simulator's own session, in which it last searched for jobs. */
+  private search: { readonly id: number; reply: string } | undefined;
 
   constructor(
     host: MachineHost,
@@ -124,6 +127,22 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     if (held === undefined) return;
     this.changed.add(held);
     host.send(addressOf(host.node, PROCESS_ACTOR), { type: 'system' });
+  }
+
+  searchForJobs(afterUs: number): void {
+    if (this.lastSessionId === 0) return;
+    const id = ++this.lastSessionId;
+    const afterMs = Math.floor((afterUs - this.runAheadUs + this.wallUs - this.nowUs) / 1000);
+    const bytes = jobSearch(this.params, afterMs)
+      .map((part) => part.toString('latin1'))
+      .join('');
+    this.search = { id, reply: '' };
+    this.inputs.push({ kind: 'open', id }, { kind: 'input', id, bytes });
+    this.host.send(addressOf(this.host.node, PROCESS_ACTOR), { type: 'system' });
+  }
+
+  override pendingWork(): PendingWork {
+    return { ...super.pendingWork(), mayHoldJobs: this.search?.reply.includes(NO_JOBS) === false };
   }
 
   query(statement: string, parameters: readonly unknown[]): unknown {
@@ -228,6 +247,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   private take(event: ServerEvent): void {
     if (event.kind === 'sync' && this.sessions.size > 0)
       return this.report({ type: 'file:sync', subject: 'its log', resource: `the log of ${this.host.node}` });
+    if (event.kind === 'output' && event.id === this.search?.id) this.search.reply += event.bytes;
     const session = this.sessions.get(event.id);
     if (session === undefined) return;
     this.changed.add(session);

@@ -84,6 +84,8 @@ export interface FaultPlan {
     readonly slow?: readonly ('thread-pool' | 'imports' | 'files' | 'sockets' | 'callbacks')[];
     /** Generates more faults during the run, at what the processes do. The result's plan lists those faults instead. */
     readonly aimsFaults?: boolean;
+    /** Every generated plan has it. Without it, a run starts and ends as in release 0.4.0, so that saved runs reproduce. */
+    readonly version?: 2;
   };
 }
 

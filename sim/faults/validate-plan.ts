@@ -38,7 +38,11 @@ const planType = t.object({
   maxDown: t.optional(t.int),
   maxDiskLost: t.optional(t.int),
   processes: t.optional(
-    t.object({ slow: t.optional(t.array(t.oneOf(...SLOW_KINDS))), aimsFaults: t.optional(t.bool) }),
+    t.object({
+      slow: t.optional(t.array(t.oneOf(...SLOW_KINDS))),
+      aimsFaults: t.optional(t.bool),
+      version: t.optional(t.int),
+    }),
   ),
 });
 const atTime = t.object({ ms: t.number });
@@ -73,6 +77,8 @@ export function findPlanFault(value: unknown, setup: Setup, context: PlanContext
   if (plan.maxDown !== undefined && plan.maxDown < 0) return `plan.maxDown: ${plan.maxDown} is negative; use 0 or more`;
   if (plan.maxDiskLost !== undefined && plan.maxDiskLost < 0)
     return `plan.maxDiskLost: ${plan.maxDiskLost} is negative; use 0 or more`;
+  const version: number = plan.processes?.version ?? 2;
+  if (version !== 2) return `plan.processes.version: ${version} is unknown; use 2 or omit it`;
   const nodes = new Set(setup.nodes.map(({ id }) => id));
   const names = new Set<string>();
   for (const [index, planned] of plan.faults.entries()) {

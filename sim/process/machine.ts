@@ -10,7 +10,7 @@ import type { MessageOf } from '../../runtime/schema/schema.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
 import type { TcpSegment } from '../network/tcp-segments.js';
-import type { Machine, MachineHost, PendingTimer } from '../world/host/machine.js';
+import type { Machine, MachineHost, PendingWork } from '../world/host/machine.js';
 import { EventLoop } from './event-loop.js';
 import { ProcessMessages, type ProcessParams } from './messages.js';
 import { requireWorkingDrain } from './microtasks.js';
@@ -50,7 +50,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   /** When the last data that a blocked process wrote to a socket leaves. */
   private delayedOutputUs = -1;
   /** The time of the run minus the node's clock. */
-  private runAheadUs = 0;
+  protected runAheadUs = 0;
   private readonly subjects = new Set<string>();
   /** The user's awaits that were unfinished when the process last exited. */
   private abandoned: readonly string[] = [];
@@ -219,10 +219,12 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     return places.length === 0 ? ['its process is idle'] : places.map((place) => `waiting at ${place}`);
   }
 
-  pendingTimers(): readonly PendingTimer[] {
-    return (this.process?.threads.members ?? [])
+  pendingWork(): PendingWork {
+    const history = this.device(TimerHistory);
+    const timers = (this.process?.threads.members ?? [])
       .flatMap(({ loop }) => (loop instanceof PhasedLoop ? loop.timers() : []))
-      .flatMap(([timer, dueUs]) => this.device(TimerHistory).pending(timer, dueUs + this.runAheadUs) ?? []);
+      .map(([timer, dueUs]) => history.pending(timer, dueUs + this.runAheadUs));
+    return { node: this.host.node, timers, ownCodeUs: history.ownCodeUs };
   }
 
   abandonedAwaits(): readonly string[] {
@@ -235,7 +237,8 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   private ended(params: ProcessParams, { code, signal, failure, isFatal, awaits = [], isStuck }: Ending): void {
-    this.abandoned = awaits;
+    // The client of `simulateServers` exits when its function returns, so an async helper may not have reached its checks.
+    this.abandoned = code === 0 && 'ORRERY_TEST' in params.env ? (this.process?.waits() ?? []) : awaits;
     this.process = undefined;
     this.observe({
       type: 'process-exited',

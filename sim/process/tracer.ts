@@ -3,6 +3,7 @@ import { types } from 'node:util';
 import type { RanLine } from '../world/host/machine.js';
 import { describeSite, NO_SITE, shortPath, sourceOfSite } from './modules/source-places.js';
 import type { Process } from './process.js';
+import { TimerHistory } from './timing/timer-history.js';
 import { Callers } from './tracing/callers.js';
 import { LineRecorder } from './tracing/line-recorder.js';
 import { isPending, PendingAwaits } from './tracing/pending-awaits.js';
@@ -33,6 +34,7 @@ export class CallbackTracer {
   private isWatched = false;
   /** The last promise that the main module produced outside any function, as `main().catch(…)` does. */
   private main: { readonly site: number; readonly promise: unknown } | undefined;
+  private hasRunOwnCode = false;
   private microtasks = 0;
   private iterations = 0;
 
@@ -43,6 +45,7 @@ export class CallbackTracer {
 
   start(resource: AsyncResource | undefined): void {
     const { host, isNarrated } = this.process.system;
+    this.hasRunOwnCode = false;
     this.microtasks = 0;
     this.iterations = 0;
     if (isNarrated) (this.recorder ??= new LineRecorder()).start(host.step(), resource);
@@ -51,6 +54,7 @@ export class CallbackTracer {
   }
 
   finish(): void {
+    if (this.hasRunOwnCode) this.process.system.device(TimerHistory).noteOwnCode();
     if (this.microtasks < MICROTASKS_MAX) return;
     const { then, constructor } = promisePrototype;
     void defineProperties(Promise.prototype, {
@@ -93,6 +97,7 @@ export class CallbackTracer {
   /** Called before each of the user's statements and functions. Returns true if a debugger should pause there. */
   line(site: number): boolean {
     this.lastSite = site;
+    this.hasRunOwnCode = true;
     if (!this.isWatched) return false;
     this.callers?.run(site);
     this.recording?.run(site);
@@ -119,6 +124,7 @@ export class CallbackTracer {
   /** Called when the user's code resumes after an `await`. `pause` runs a `debugger` statement on that line. */
   resumed<T>(site: number, value: T, pause: () => void): T {
     this.lastSite = site;
+    this.hasRunOwnCode = true;
     this.awaits.resume(site);
     if (!this.isWatched) return value;
     this.callers?.run(site);

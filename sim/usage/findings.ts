@@ -67,6 +67,10 @@ function warningsOfProcesses(usage: Usage): readonly string[] {
     ...sentence('connection', 'connections that no fault hit'),
     ...sentence('file', 'files that no fault hit'),
     ...sentence('unfired-timer', 'timers that were due after the end of a run (set healMs to wait for them)'),
+    ...sentence(
+      'periodic-timer',
+      'periodic work was still going on at the end of a run (set healMs to reach what it does later, such as an expiry)',
+    ),
     ...sentence('abandoned-await', 'awaits that had not finished when their process exited'),
   ];
 }

@@ -11,6 +11,7 @@ export type NameKind =
   | 'hit'
   | 'probe'
   | 'unfired-timer'
+  | 'periodic-timer'
   | 'abandoned-await';
 
 /**

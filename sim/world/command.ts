@@ -38,8 +38,8 @@ export type Command =
       readonly from: readonly number[];
       readonly to: readonly number[];
     }
-  /** Asks for the processes' pending timers in this window's report. */
-  | { readonly kind: 'list-timers' }
+  /** Asks for the processes' pending timers in this window's report. See also `Database.searchForJobs`. */
+  | { readonly kind: 'list-timers'; readonly searchAfterUs: number | undefined }
   /** Sent once, before all other commands. Lists the messages that trigger faults. */
   | { readonly kind: 'watch-messages'; readonly watches: readonly MessageWatch[] }
   | { readonly kind: 'database-fault'; readonly node: number; readonly fault: DatabaseFault }

@@ -283,6 +283,8 @@ export class Group implements NodeWorld {
       case 'lose-in-flight':
         return this.loseInFlight(command, startUs);
       case 'list-timers':
+        if (command.searchAfterUs !== undefined)
+          for (const index of this.hosts.keys()) this.databaseOf(index)?.searchForJobs(command.searchAfterUs);
         return;
       case 'watch-messages':
         this.watches = new MessageWatches(command.watches, this.hosts.length);
@@ -392,9 +394,9 @@ export class Group implements NodeWorld {
       sightings,
       departures,
       activities,
-      timers:
+      pending:
         commands.at(-1)?.kind === 'list-timers'
-          ? this.hosts.flatMap((host) => host?.machineHost?.machine?.pendingTimers() ?? [])
+          ? this.hosts.flatMap((host) => host?.machineHost?.machine?.pendingWork() ?? [])
           : undefined,
       isUntilStepReached: this.isTaken(untilStep),
     };

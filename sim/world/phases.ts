@@ -5,7 +5,7 @@ import type { PreparedRun } from './inputs/prepared-run.js';
 /** A run waits for the timers of processes for at most this many steps after its planned end. */
 const OVERTIME_STEPS = 10_000;
 /** Long enough for a daily job. */
-const OVERTIME_MAX_US = 25 * 3_600_000_000;
+export const OVERTIME_MAX_US = 25 * 3_600_000_000;
 
 /**
  * Decides when the phases of a run end. Their lengths are fixed, unless the scenario has processes and omits them.

@@ -5,17 +5,24 @@ import type { FaultLedger } from '../faults/fault-ledger.js';
 import { paletteOf } from '../faults/palette.js';
 import type { FaultPlan } from '../faults/plan.js';
 import type { Usage } from '../usage/usage.js';
-import type { PendingTimer } from './host/machine.js';
+import type { Command } from './command.js';
+import type { PendingTimer, PendingWork } from './host/machine.js';
+import { IdlePollers } from './idle-pollers.js';
 import type { PreparedRun } from './inputs/prepared-run.js';
 import type { Phases } from './phases.js';
 import type { WindowReport } from './report.js';
+
+/** How long a database gets to search for jobs. */
+const SEARCH_US = 20_000;
 
 /** Follows what the processes of a run do, starts the faults that are aimed at it, and keeps the run going until it is done. */
 export class ProcessWork {
   readonly hits: Hits;
   private readonly aimer: Aimer | undefined;
   private readonly runningClients: Set<string>;
+  private readonly pollers: IdlePollers | undefined;
   private timers: readonly PendingTimer[] = [];
+  private idleTimers: ReadonlySet<PendingTimer> = new Set();
 
   constructor(
     private readonly prepared: PreparedRun,
@@ -25,6 +32,7 @@ export class ProcessWork {
     const { scenario, setup, plan, seed } = prepared;
     const palette = plan.processes?.aimsFaults === true ? paletteOf(scenario, setup) : undefined;
     this.aimer = palette && new Aimer(palette, plan.faults, seed);
+    this.pollers = plan.processes?.version && new IdlePollers(prepared);
     this.hits = new Hits(setup);
     this.runningClients = new Set(setup.nodes.filter(({ role }) => role === 'client').map(({ id }) => id));
     ledger.onBegin = (fault) => this.hits.begin(fault);
@@ -34,11 +42,20 @@ export class ProcessWork {
   get plan(): FaultPlan {
     const { plan } = this.prepared;
     if (this.aimer === undefined) return plan;
-    return { ...plan, faults: [...plan.faults, ...this.aimer.faults], processes: { slow: plan.processes?.slow ?? [] } };
+    const { aimsFaults: _aimsFaults, ...processes } = { slow: [], ...plan.processes };
+    return { ...plan, faults: [...plan.faults, ...this.aimer.faults], processes };
   }
 
-  observe({ node, observation }: ObservedRecord): void {
-    if (observation.type === 'process-exited') this.runningClients.delete(node);
+  /** The command for the last window before the run would end. */
+  get listCommand(): Command {
+    return { kind: 'list-timers', searchAfterUs: this.pollers?.searchAfterUs };
+  }
+
+  observe({ node, observation, atUs }: ObservedRecord): void {
+    this.pollers?.noteChange(atUs);
+    if (observation.type !== 'process-exited') return;
+    const wasClient = this.runningClients.delete(node);
+    if (!wasClient || observation['code'] !== 0) this.pollers?.noteFailure();
   }
 
   take(reports: readonly WindowReport[], steps: number): void {
@@ -49,6 +66,7 @@ export class ProcessWork {
     for (const activity of activities.sort((a, b) => a.atUs - b.atUs || a.nodeIndex - b.nodeIndex)) {
       const { type, subject, nodeIndex, atUs } = activity;
       const startUs = (Math.floor(atUs / lookAheadUs) + 1) * lookAheadUs;
+      this.pollers?.noteActivity(activity);
       this.hits.add(activity, ledger.active);
       ledger.schedule.react(type, prepared.setup.nodes[nodeIndex]!.id, startUs, subject);
       // The aimer counts every activity that the schedule counts, so that its faults start at the same ones in a replay.
@@ -60,21 +78,38 @@ export class ProcessWork {
       if (fault !== undefined)
         ledger.schedule.addTriggered(fault, prepared.plan.faults.length + aimer!.faults.length - 1, startUs, nodeIndex);
     }
-    if (reports.every(({ timers }) => timers === undefined)) return;
-    this.timers = reports.flatMap(({ timers = [] }) => timers);
-    phases.waitFor(
-      this.timers.map(({ dueUs }) => dueUs),
-      steps,
-    );
+    if (reports.some(({ pending }) => pending !== undefined))
+      this.extendRun(
+        reports.flatMap(({ pending = [] }) => pending),
+        steps,
+      );
   }
 
   /** @param isWhole Whether the run went on to its end. */
   recordUsage(usage: Usage, isWhole: boolean): void {
     if (this.aimer !== undefined) this.hits.recordUsage(usage);
-    if (isWhole)
-      usage.addNames(
-        'unfired-timer',
-        this.timers.flatMap(({ name, isNew }) => (isNew ? name : [])),
-      );
+    if (!isWhole) return;
+    for (const timer of this.timers) {
+      const isPeriodic = timer.hasFired || this.idleTimers.has(timer);
+      if (isPeriodic && timer.period !== undefined) usage.addNames('periodic-timer', [timer.period]);
+      else if (timer.isNew) usage.addNames('unfired-timer', [timer.name]);
+    }
+  }
+
+  private extendRun(pending: readonly PendingWork[], steps: number): void {
+    const { pollers, phases, ledger } = this;
+    const idle =
+      pollers && this.runningClients.size === 0 ? pollers.idleTimers(pending, Object.keys(ledger.counts)) : [];
+    if (idle === undefined) {
+      phases.endUs += Math.max(SEARCH_US, this.prepared.timing.lookAheadUs);
+      return;
+    }
+    this.timers = pending.flatMap(({ timers }) => timers);
+    this.idleTimers = new Set(idle);
+    const awaited = this.timers.filter((timer) => !timer.isRoutine && !this.idleTimers.has(timer));
+    phases.waitFor(
+      awaited.map(({ dueUs }) => dueUs),
+      steps,
+    );
   }
 }

@@ -5,7 +5,7 @@ import type { PlacedRecord } from '../trace/trace-recorder.js';
 import type { Command } from './command.js';
 import type { Sighting } from './message-watches.js';
 import type { TurnFailure } from '../run.js';
-import type { PendingTimer } from './host/machine.js';
+import type { PendingWork } from './host/machine.js';
 import type { StepOf } from './inputs/step-address.js';
 
 /** A message in transit to a node in another thread. */
@@ -87,7 +87,7 @@ export interface WindowReport {
   readonly sightings: readonly Sighting[];
   readonly activities: readonly PlacedActivity[];
   /** The response to `list-timers`. */
-  readonly timers: readonly PendingTimer[] | undefined;
+  readonly pending: readonly PendingWork[] | undefined;
   /** Messages for nodes in other threads. */
   readonly departures: readonly Arrival[];
   /** Whether one of these nodes has taken `untilStep`. */

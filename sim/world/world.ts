@@ -129,7 +129,7 @@ export class World {
     else if (ledger.schedule.nextDueUs <= nowUs) this.phases.advanceLateFaults(ledger, nowUs);
     const due = ledger.takeCommands();
     const commands =
-      this.phases.waitsForTimers && window === this.endWindow - 1 ? [...due, { kind: 'list-timers' } as const] : due;
+      this.phases.waitsForTimers && window === this.endWindow - 1 ? [...due, this.work!.listCommand] : due;
     const { untilStep } = this;
     return { window, commands, limitWindow: this.nextFaultWindow(), stepsLeft: this.maxSteps - this.steps, untilStep };
   }
@@ -280,10 +280,10 @@ export class World {
     return this.isStopped ? this.progress.atMs : this.phases.endUs / 1000;
   }
 
-  private takeIn({ window, steps, timers, lastStep, isUntilStepReached }: WindowReport): void {
+  private takeIn({ window, steps, pending, lastStep, isUntilStepReached }: WindowReport): void {
     this.nextFreeWindow = Math.max(this.nextFreeWindow, window + 1);
     this.steps += steps;
-    if (steps > 0 || timers === undefined) this.busyWindows = this.nextFreeWindow;
+    if (steps > 0 || pending === undefined) this.busyWindows = this.nextFreeWindow;
     if (lastStep !== undefined && (this.lastStep === undefined || isLater(lastStep, this.lastStep)))
       this.lastStep = lastStep;
     if (isUntilStepReached) this.isStopped = true;

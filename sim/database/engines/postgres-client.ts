@@ -19,8 +19,7 @@ export class PostgresClient implements Client {
     user: string,
     database: string,
   ) {
-    const options = { user, database, client_encoding: 'UTF8', default_transaction_read_only: 'off' };
-    this.exchange(message('', int(PROTOCOL_VERSION, 4), ...Object.entries(options).flat(), ''));
+    this.exchange(startUp(user, database));
   }
 
   /** Returns the rows of the last statement that has any columns. */
@@ -62,6 +61,16 @@ export class PostgresClient implements Client {
 export function backendPidIn(bytes: string): number | undefined {
   const messages = bytes.startsWith('R') ? split(Buffer.from(bytes, 'latin1')) : [];
   return messages.find(({ type }) => type === 'K')?.body.readInt32BE();
+}
+
+/** The messages of a session that runs some SQL and ends. */
+export function postgresSession(user: string, database: string, sql: string): readonly Buffer[] {
+  return [startUp(user, database), message('Q', sql), message('X')];
+}
+
+function startUp(user: string, database: string): Buffer {
+  const options = { user, database, client_encoding: 'UTF8', default_transaction_read_only: 'off' };
+  return message('', int(PROTOCOL_VERSION, 4), ...Object.entries(options).flat(), '');
 }
 
 function int(value: number, byteCount: number): Buffer {

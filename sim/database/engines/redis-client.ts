@@ -9,9 +9,14 @@ export class RedisClient implements Client {
   /** @param command The first words, separated by spaces. */
   query(command: string, values: readonly (string | null)[]): unknown {
     const words = [...command.trim().split(/\s+/), ...values.map(String)];
-    const request = `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`;
-    return this.channel(Buffer.from(request), (received) => parse(received, 0)).value;
+    return this.channel(redisCommand(words), (received) => parse(received, 0)).value;
   }
+}
+
+export function redisCommand(words: readonly string[]): Buffer {
+  return Buffer.from(
+    `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`,
+  );
 }
 
 /** Returns undefined if the reply is incomplete. */

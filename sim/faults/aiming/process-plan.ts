@@ -36,7 +36,7 @@ export function processPlanOf(scenario: Scenario, setup: Setup): Pick<FaultPlan,
   const { faults } = scenario;
   const isQuiet =
     faults === 'none' || faults.maxFaults === 0 || (faults.faults?.length === 0 && !faults.alsoFaults?.length);
-  return { processes: isQuiet ? { slow: ALWAYS_SLOW } : { slow: SLOW_KINDS, aimsFaults: true } };
+  return { processes: { version: 2, ...(isQuiet ? { slow: ALWAYS_SLOW } : { slow: SLOW_KINDS, aimsFaults: true }) } };
 }
 
 /** Faults at random times rarely meet a process at work, so two seeds in three leave their budget to aimed faults. */

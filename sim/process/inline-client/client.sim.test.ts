@@ -11,7 +11,11 @@ function run(client: string, suite = 'describe', index = 0) {
       ${suite}('suite', (row) => simulateServers('test', { servers: {}, async client() { ${client} } }));`,
   });
   const place = { file: join(folder, 'client.test.mjs'), test: 'test', index };
-  return simulate(serversScenario(place, { servers: {}, faults: 'none', client() {} }));
+  return simulate(
+    serversScenario(place, { servers: {}, faults: 'none', client() {} }),
+    { seed: 1 },
+    { trackUsage: true },
+  );
 }
 
 test.each([
@@ -34,13 +38,15 @@ test.each([
 test('a client has every matcher of vitest, and may leave true assertions and timers behind', async () => {
   const names = Object.getOwnPropertyNames(Object.getPrototypeOf(expect(1))).filter((name) => /^to[A-Z]/.test(name));
   expect(names).toContain('toSatisfy');
-  const { violation } = await run(`expect(${JSON.stringify(names)}.filter((name) => !(name in expect(1)))).toEqual([]);
+  const { violation, result } =
+    await run(`expect(${JSON.stringify(names)}.filter((name) => !(name in expect(1)))).toEqual([]);
     expect([1, 2]).toEqual([expect.toBeOneOf([1]), expect.not.toSatisfy((n) => n > 2)]);
     await expect(sleep(5, 1)).resolves.toBe(2).catch(() => {});
     expect.addEqualityTesters([(a, b) => (a === 'one' && b === 1) || undefined]);
     expect(sleep(50, 'one')).resolves.toEqual(1);
     setInterval(() => {}, 1000);`);
   expect(violation).toBeUndefined();
+  expect(result.usage.join()).not.toContain('abandoned-await');
 });
 
 test.each([
@@ -60,4 +66,9 @@ test('a failed assertion has a diff of limited length', async () => {
   expect(changed).toEqual(['- Expected', '+ Received', '-       "c": 2,', '+       "c": 1,']);
   const large = await run('expect(Array(1000).fill(1)).toEqual([2])');
   expect(diffLines(large.result).at(-1)).toMatch(/^and 8\d\d more lines/);
+});
+
+test('a helper that was not awaited is reported', async () => {
+  const { result } = await run('[1].forEach(async (one) => expect(await sleep(50, one)).toBe(2))');
+  expect(result.usage).toContainEqual(expect.stringMatching(/^abandoned-await\tclient at .*client\.test\.mjs:3/));
 });

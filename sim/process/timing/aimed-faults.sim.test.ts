@@ -143,7 +143,19 @@ describe('the end of a run', () => {
     expect((await simulate(distant)).result.steps).toBeLessThan(1500);
     expect((await explore(distant, { seeds: 1 })).warnings).toEqual([
       expect.stringContaining('setTimeout(3600000) on server'),
+      expect.stringContaining('setInterval(100) on server'),
     ]);
+  });
+
+  test('warns that a sweep may have more to do, and reaches it with healMs', async () => {
+    const programs = {
+      server: `serve(() => {}); setInterval(() => assert(performance.now() < 900_000, 'expired'), 60_000).unref();`,
+      client: `fetch('http://server');`,
+    };
+    expect((await explore(cluster(programs, { faults: 'none' }), { seeds: 1 })).warnings).toEqual([
+      expect.stringMatching(/^periodic work .*healMs.*: "setInterval\(60000\) on server"$/),
+    ]);
+    expect(await failureOf(cluster(programs, { healMs: 1_000_000 }), 1)).toContain('expired');
   });
 });
 

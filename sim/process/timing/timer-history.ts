@@ -11,6 +11,8 @@ const FIRINGS_MAX = { repeating: 2, single: 10, client: 200 };
 
 /** Reports a node's timers as activities, and tells pending work from routine. Timers of similar length are one kind. */
 export class TimerHistory implements Device {
+  /** See `PendingWork.ownCodeUs`. */
+  ownCodeUs = 0;
   private readonly firings = new Map<number, number>();
 
   constructor(private readonly system: OperatingSystem) {}
@@ -32,13 +34,25 @@ export class TimerHistory implements Device {
     this.report('timer:fire', timer);
   }
 
-  /** Returns undefined if the run need not wait for the timer. */
-  pending(timer: Callback, dueUs: number): PendingTimer | undefined {
+  noteOwnCode(): void {
+    this.ownCodeUs = this.system.host.timeAfterUs(0);
+  }
+
+  pending(timer: Callback, dueUs: number): PendingTimer {
     const { isClient, node } = this.system.host;
     const count = this.firings.get(scaleMs(timer)) ?? 0;
     const use = isClient && timer.hasRef ? 'client' : timer.scheduleCount > 1 ? 'repeating' : 'single';
-    if (count >= FIRINGS_MAX[use]) return undefined;
-    return { name: `${timer.cause} on ${node}`, dueUs, isNew: count === 0 && timer.hasRef };
+    // Jitter must not give each run a name of its own.
+    const periodMs = Number((timer.delayUs / 1000).toPrecision(timer.scheduleCount > 1 ? 3 : 1));
+    return {
+      name: `${timer.cause} on ${node}`,
+      period: timer.cause.startsWith('set') ? `${timer.cause.replace(/\d+/, String(periodMs))} on ${node}` : undefined,
+      setUs: dueUs - timer.delayUs,
+      dueUs,
+      isNew: count === 0 && timer.hasRef,
+      hasFired: count > 0,
+      isRoutine: count >= FIRINGS_MAX[use],
+    };
   }
 
   private report(type: 'timer:set' | 'timer:fire', timer: Callback): void {

@@ -25,8 +25,8 @@ export interface Machine {
   wipeDisk(): void;
   /** Describes what the process is waiting for. */
   waits(): readonly string[];
-  /** The timers that the run should wait for before it ends. */
-  pendingTimers(): readonly PendingTimer[];
+  /** What the run may have to wait for before it ends. */
+  pendingWork(): PendingWork;
   /** The awaits that were unfinished when the process ran out of work and exited, as `node at file:line`. */
   abandonedAwaits(): readonly string[];
   /** Called when a fault resets the node's connections to these nodes. */
@@ -50,17 +50,35 @@ export interface Database extends FinalDatabase {
   /** Set if the run has no result, because it left its recording and there is no server. */
   readonly refusal: Error | undefined;
   inject(fault: DatabaseFault): void;
+  /** Starts a search for jobs that are waiting, or due after this time of the run. `pendingWork` has the result. */
+  searchForJobs(afterUs: number): void;
   /** Stops the server when the run has ended. */
   release(): void;
+}
+
+export interface PendingWork {
+  readonly node: NodeId;
+  readonly timers: readonly PendingTimer[];
+  /** When the node last ran code that is not in a package, in the time of the run. */
+  readonly ownCodeUs: number;
+  /** Set if a database's latest search for jobs has found one, has failed or has not finished. */
+  readonly mayHoldJobs?: boolean;
 }
 
 export interface PendingTimer {
   /** For example `setTimeout(60000) on api`. */
   readonly name: string;
+  /** The name with a rounded delay. Undefined for the timeout of a socket or signal, which is never periodic work. */
+  readonly period: string | undefined;
   /** In the time of the run. */
+  readonly setUs: number;
   readonly dueUs: number;
-  /** Whether no similar timer has fired. */
+  /** Whether it keeps its process running, and no similar timer has fired. */
   readonly isNew: boolean;
+  /** Whether a similar timer has fired. */
+  readonly hasFired: boolean;
+  /** Whether similar timers have fired so often that the run does not wait for this one. */
+  readonly isRoutine: boolean;
 }
 
 /** The services that the simulator provides to a machine. */
