@@ -113,11 +113,18 @@ describe('a workflow step', () => {
   it.each([
     ['has a default for the variable', 'echo "${ORRERY_RESULT_IDS:-none}"', {}, 'none\n'],
     ['reads the truncated result explicitly', 'echo "$ORRERY_REST_IDS"', {}, cut.output],
-    ['is a compensation', 'echo "$ORRERY_RESULT_IDS"', { taskId: 'run+ids+undo' }, '\n'],
+    ['compensates with either', 'echo "$ORRERY_RESULT_IDS$ORRERY_REST_IDS"', { taskId: 'run+ids+undo' }, cut.output],
   ])('runs after a truncated result if it %s', async (_how, command, fields, output) => {
     useShell();
     router.start(1, 'shell', { ...(after(shell(command), { ids: succeeded(cut) }) as object), ...fields });
     expect(await resultOf(1)).toMatchObject({ ok: true, value: { output } });
+  });
+
+  it('does not compensate without the result that it uses', async () => {
+    useShell();
+    const work = after(shell('echo "$ORRERY_RESULT_IDS"'), { ids: succeeded(cut) }) as object;
+    router.start(1, 'shell', { ...work, taskId: 'run+ids+undo' });
+    expect(await resultOf(1)).toMatchObject({ ok: false, error: expect.stringContaining('not started: ids') });
   });
 
   it('receives the failure reason of an earlier step', async () => {

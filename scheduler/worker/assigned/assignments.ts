@@ -21,6 +21,7 @@ import { abandon, attemptTimeMs, preempted } from '../attempt/machine.js';
 import { findAttempt, newAttempt, setPhase, type AttemptId } from '../attempt/state.js';
 import { machine, release } from './reports.js';
 import { slotsToAnnounce, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
+import { readStepResult, stepResultIn, stepWithoutResult, withStepResult } from './undo-results.js';
 import { attachInput, detachedBytesOf, INPUT_MISSING, inputIn, readInput } from '../../store/inputs.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
 
@@ -58,8 +59,9 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   // If the worker has lost its lease, older assignments may have been reclaimed. The checkpoint read also checks for
   // that.
   const mayBeStale = assignment.revision < (state.rejoinedRevision ?? Infinity);
-  if (mayBeStale || mayHaveLeftProgress(execution) || detachedBytesOf(execution) > 0)
-    readCheckpoint(context, state, { executionId, token });
+  const lacksResult = stepWithoutResult(execution) !== undefined;
+  if (mayBeStale || lacksResult || mayHaveLeftProgress(execution) || detachedBytesOf(execution) > 0)
+    readCheckpoint(context, state, attempt);
   else admit(context, state, attempt);
 }
 
@@ -83,11 +85,13 @@ export function adopt(
   return attempt;
 }
 
-function readCheckpoint(context: RunnerContext, state: RunnerState, { executionId, token }: AttemptId): void {
+function readCheckpoint(context: RunnerContext, state: RunnerState, { execution, token }: AssignedAttempt): void {
+  const { executionId } = execution;
   const reads = [
     { kind: 'get', key: openKey(executionId) } as const,
     readProgress(executionId),
     readInput(executionId),
+    ...readStepResult(execution),
   ];
   readStore(context, state.store, reads, { kind: 'checkpoint', executionId, token });
 }
@@ -95,8 +99,8 @@ function readCheckpoint(context: RunnerContext, state: RunnerState, { executionI
 export function checkpointRead(context: RunnerContext, state: RunnerState, id: AttemptId, outcome: Outcome): void {
   const attempt = findAttempt(state, id, 'acquiring');
   if (attempt === undefined) return;
-  if (outcome.kind === 'failed') return readCheckpoint(context, state, id);
-  const [open, left, input] = outcome.results.map(foundIn);
+  if (outcome.kind === 'failed') return readCheckpoint(context, state, attempt);
+  const [open, left, input, step] = outcome.results.map(foundIn);
   // If the run has changed since the assignment, this attempt no longer owns the run or its progress.
   if (open?.modRevision !== attempt.assignment.revision) return abandon(context, state, attempt);
   const progress = progressIn(left);
@@ -105,6 +109,7 @@ export function checkpointRead(context: RunnerContext, state: RunnerState, id: A
   const confirmed: SchedulerObservation = { type: 'attempt-confirmed', executionId, attempt: number, token: id.token };
   context.observe(confirmed);
   attempt.input = inputIn(input);
+  attempt.stepResult = stepResultIn(step);
   if (attempt.input === undefined && detachedBytesOf(attempt.execution) > 0) {
     const classes = [PERMANENT_FAILURE];
     return machine.fail(context, state, attempt, { ok: false, error: INPUT_MISSING, mayHaveHappened: false, classes });
@@ -140,8 +145,8 @@ export function startAssigned(
   const version = withProgress(startVersion(context, attempt.assignment), attempt.progress);
   const execution = leftMs < attempt.timeoutMs ? withTimeLeft(version, leftMs) : version;
   attempt.timeoutMs = Math.min(attempt.timeoutMs, leftMs);
-  machine.start(context, state, attempt, attachInput(execution, attempt.input));
-  attempt.input = undefined;
+  machine.start(context, state, attempt, withStepResult(attachInput(execution, attempt.input), attempt.stepResult));
+  attempt.input = attempt.stepResult = undefined;
   addStartDelays(state, execution, clusterMs(context, state));
 }
 

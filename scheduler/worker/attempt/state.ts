@@ -5,6 +5,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import type { KnowsTime } from '../../clock/cluster-time-user.js';
 import type { Execution, Progress } from '../../model/execution/records.js';
+import type { TypedResult } from '../../model/values/value-types.js';
 import type { Offer } from '../../model/routing/offer.js';
 import type { SchedulerOptions } from '../../options.js';
 import type { HoldsLeases } from './leases.js';
@@ -70,6 +71,8 @@ export interface Attempt {
   seenSequence?: number;
   /** For a durable run: the size of the records that this attempt has read and appended. */
   journalBytes?: number;
+  /** The large result of the step that the run compensates, from when it was read until the attempt starts. */
+  stepResult?: TypedResult | undefined;
 }
 
 export function newAttempt(execution: Execution, token: number): Attempt {

@@ -38,14 +38,15 @@ function failureVariables({ runId, endedMs, ...others }: RunFailure): Record<str
 /**
  * Returns an error message if a command uses `$ORRERY_RESULT_*` or `$ORRERY_ELEMENT` and that value was truncated or
  * not stored. Otherwise the command would silently run with missing data. There is no error for `${VAR:-default}`, in a
- * compensation, or after a failed step.
+ * compensation that also uses `$ORRERY_REST_*`, or in a step that follows a failed step.
  */
 export function findMissingResult(
   { taskId, stepsBefore = {}, element }: WorkInput,
   source: string,
 ): string | undefined {
   const ends = Object.entries(stepsBefore);
-  if (isUndoId(taskId) || ends.some(([, { state }]) => state !== 'SUCCEEDED' && state !== 'SKIPPED')) return undefined;
+  const followsFailure = ends.some(([, { state }]) => state !== 'SUCCEEDED' && state !== 'SKIPPED');
+  if (isUndoId(taskId) ? source.includes('ORRERY_REST_') : followsFailure) return undefined;
   const named = new Set(source.match(/\bORRERY_(?:RESULT_\w+|ELEMENT)\b(?!:?[-+=])/g));
   const needed = [
     ...(element !== undefined && named.has('ORRERY_ELEMENT')

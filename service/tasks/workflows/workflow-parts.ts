@@ -13,7 +13,7 @@ import {
   type StoredValue,
 } from '../../../scheduler/model/index.js';
 import type { FunctionContext, TaskFunction } from '../../executors/function/function-executor.js';
-import { TaskRejected } from '../errors.js';
+import { PermanentFailure, TaskRejected } from '../errors.js';
 import { taskContextOf } from '../handler.js';
 import { checkedOptions, definitionOf, requireKnown, retryOver, type TaskOptions } from '../task-options.js';
 import type { RunLevelOption, StepOptions } from './workflow-types.js';
@@ -72,12 +72,21 @@ function optionsOfUndo({ heartbeatMs: _heartbeatMs, ...ofStep }: TaskOptions, ow
   return { ...ofStep, ...own, retry: retryOver(retryOver(DEFAULT_RETRY, ofStep.retry), own.retry) };
 }
 
+/** Whether a function certainly ignores its second argument. Its `length` would miss default and rest parameters. */
+function takesOnlyInput(source: string): boolean {
+  const atMostOneParameter = /^[\w$\s]*(?:=>|\(\s*(?:[\w$]*|\{[\w$\s,:]*\})\s*\))/;
+  return atMostOneParameter.test(source) && !/\barguments\b|\[native code\]/.test(source);
+}
+
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
   const { undo, undoOptions = {}, ...taskOptions } = checkedOfStep(options);
   const undoWork: TaskFunction = (input, context) => {
     const { [id]: own } = context.steps;
-    const returned = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
+    const notKept = own && findNotKept(own.result);
+    if (notKept !== undefined && !takesOnlyInput(String(undo)))
+      throw new PermanentFailure(`not started: undo needs the result of step ${id}, which was not kept: ${notKept}`);
+    const returned = own?.state === 'SUCCEEDED' && notKept === undefined ? own.result : undefined;
     return undo?.(input as never, returned as never, taskContextOf(context, undo));
   };
   return {

@@ -60,8 +60,9 @@ export interface EachOptions extends Omit<TaskOptions, RunLevelOption> {
 export interface StepOptions<Input, Returned> extends Omit<TaskOptions, RunLevelOption> {
   /**
    * Reverses the step's effect if the workflow run does not succeed. This compensation runs after all later steps have
-   * been compensated. `returned` is the step's result, or undefined if it was too large or the step's outcome is
-   * unknown. A compensation is retried, so it must be idempotent, and it must succeed when the step had no effect.
+   * been compensated. `returned` is the step's result, or undefined if the step's outcome is unknown. If the result
+   * was not kept, a function with that parameter is not called, and the compensation fails.
+   * A compensation is retried, so it must be idempotent, and it must succeed when the step had no effect.
    */
   readonly undo?: (input: Input, returned: Returned | undefined, context: HandlerContext) => unknown;
   /**

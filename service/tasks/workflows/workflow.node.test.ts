@@ -210,3 +210,29 @@ test('the priority, limit and route of a workflow apply to its schedules, and ar
     { ...options, priority: 2, route: { labels: ['eu'], queue: 'slow' } },
   ]);
 });
+
+async function failAfter(result: unknown, undo: (...given: unknown[]) => unknown): Promise<string> {
+  const saga = scheduler
+    .workflow('saga')
+    .step('book', [], () => result, { undo })
+    .step('pay', ['book'], () => Promise.reject(new Error('declined')), { retry: { maxAttempts: 1 } });
+  await scheduler.start();
+  return (await saga.submit(null)).result().then(String, String);
+}
+
+test('undo gets a result that is too large to pass to other steps', async () => {
+  const booking = { at: new Date(0), ticket: 'x'.repeat(400_000) };
+  const undone: unknown[] = [];
+  expect(await failAfter(booking, (_input, returned) => void undone.push(returned))).not.toContain('undo of book');
+  expect(undone).toEqual([booking]);
+});
+
+test.each<[string, (...given: unknown[]) => unknown, boolean]>([
+  ['a parameter', (_input, returned) => returned, true],
+  ['a default parameter', (_input, returned = {}) => returned, true],
+  ['a rest parameter', (...given) => given, true],
+  ['only the input', async (input) => input, false],
+])('without the result, undo fails unless it cannot need it: %s', async (_, undo, fails) => {
+  const error = await failAfter({ release: () => undefined }, undo);
+  expect(error.includes('undo needs the result of step book')).toBe(fails);
+});
