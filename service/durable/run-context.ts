@@ -81,7 +81,8 @@ export function runContextOf(
     },
     continueAsNew(input) {
       requireOutsideStep('continueAsNew');
-      const stored = input === undefined ? ABSENT_INPUT : encodeValue(input, 'input', LIMITS.inputDepth);
+      const stored =
+        input === undefined ? ABSENT_INPUT : encodeValue(input, 'input', LIMITS.inputDepth, { notesUndefined: true });
       attachment.port.requireInput?.(stored);
       host.continueAsNew(stored);
       return new Promise(() => undefined);
@@ -164,8 +165,8 @@ function callRequest(
 function copyOf(input: unknown): unknown {
   if (typeof input !== 'object') return input;
   try {
-    const { value, types } = encodeValue(input, 'input', LIMITS.inputDepth);
-    return decodeValue(value, types);
+    const { value, types } = encodeValue(input, 'input', LIMITS.inputDepth, { notesUndefined: true });
+    return decodeValue(value, types, true);
   } catch {
     // The creation of the child reports the error, and records it.
     return input;

@@ -3,7 +3,7 @@ import { ABSENT_INPUT, LIMITS, storedValue, type StoredValue, type WorkInput } f
 import { WORK } from '../executors/function/context-keys.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { decodeValue } from '../values/decode.js';
-import { encodeValue, pathOf, UnstorableValue } from '../values/encode.js';
+import { encodeValue, pathOf, UnstorableValue, type EncodeOptions } from '../values/encode.js';
 import { PermanentFailure, TaskRejected } from './errors.js';
 
 /** An option that validates the input of a task or workflow, and determines the input's TypeScript type. */
@@ -19,9 +19,9 @@ export interface SchemaOption<Schema extends StandardSchemaV1> {
 const ISSUES_SHOWN = 10;
 
 /** Copies the input into its stored form. Throws TaskRejected if it cannot be stored. */
-export function storedInput(input: unknown, name = 'input', isOpaque = false): StoredValue {
+export function storedInput(input: unknown, name = 'input', options: EncodeOptions = {}): StoredValue {
   try {
-    return encodeValue(input, name, LIMITS.inputDepth, { isOpaque });
+    return encodeValue(input, name, LIMITS.inputDepth, options);
   } catch (error) {
     throw error instanceof UnstorableValue ? new TaskRejected(error.message) : error;
   }
@@ -43,8 +43,11 @@ export async function validInput(
   input: unknown,
   isOpaque = false,
 ): Promise<StoredValue> {
-  const stored = schema !== undefined && input === undefined ? ABSENT_INPUT : storedInput(input, 'input', isOpaque);
-  const issues = schema && (await parseInput(schema, decodeValue(stored.value, stored.types), stored.types)).issues;
+  const stored =
+    schema !== undefined && input === undefined
+      ? ABSENT_INPUT
+      : storedInput(input, 'input', { isOpaque, notesUndefined: true });
+  const issues = schema && (await parseInput(schema, decodeValue(stored.value, stored.types), stored)).issues;
   if (issues !== undefined) throw new TaskRejected(`${name}: ${describe(issues)}`, { cause: issues });
   return stored;
 }
@@ -53,7 +56,7 @@ export async function validInput(
 export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
   if (schema === undefined) return work;
   return async (input, context) => {
-    const parsed = await parseInput(schema, input, inputOfWork(context[WORK]).types);
+    const parsed = await parseInput(schema, input, inputOfWork(context[WORK]));
     if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
     return work(parsed.value as never, context);
   };
@@ -69,17 +72,28 @@ export function invalidInput(issues: readonly StandardSchemaV1.Issue[]): Permane
   return new PermanentFailure(describe(issues), { cause: issues });
 }
 
-/** Null and undefined are both stored as null. If the schema rejects the one that `types` names, this tries the other. */
+/**
+ * Parses the decoded input. Storing it has turned undefined into null, and dropped undefined fields. If the schema
+ * rejects the input, this tries the other of null and undefined, or puts those fields back.
+ */
 export async function parseInput(
   schema: StandardSchemaV1,
   input: unknown,
-  types: StoredValue['types'],
+  { value, types }: StoredValue,
 ): Promise<StandardSchemaV1.Result<unknown>> {
   const isAbsent = input === null && types === ABSENT_INPUT.types;
   const parsed = await schema['~standard'].validate(isAbsent ? undefined : input);
-  if (parsed.issues === undefined || input !== null) return parsed;
+  if (parsed.issues === undefined) return parsed;
+  if (input !== null)
+    return namesAbsent(types) ? schema['~standard'].validate(decodeValue(value, types, true)) : parsed;
   const other = await schema['~standard'].validate(isAbsent ? null : undefined);
   return other.issues === undefined ? other : parsed;
+}
+
+function namesAbsent(types: StoredValue['types']): boolean {
+  return typeof types === 'object' && types !== null
+    ? Object.values(types).some(namesAbsent)
+    : types === ABSENT_INPUT.types;
 }
 
 function describe(issues: readonly StandardSchemaV1.Issue[]): string {

@@ -18,8 +18,6 @@ export interface SubmittingClient {
   /** Sends a request, and retries while the cluster is unavailable. Never rejects. */
   ask(request: SchedulerRequest): Promise<SchedulerReply>;
   nextSubmissionId(): string;
-  /** True if the node is in this process, and so takes an input in its opaque form. */
-  readonly takesOpaqueInputs?: boolean;
   /** The namespace that the client's token is confined to, if the client has asked the cluster. */
   readonly namespace?: string | undefined;
 }
@@ -65,7 +63,7 @@ export async function retryRun(
   executionId: string,
   { input, fromFailedStep = false }: { readonly input?: unknown; readonly fromFailedStep?: boolean },
 ): Promise<string> {
-  const stored = input === undefined ? undefined : storedInput(input);
+  const stored = input === undefined ? undefined : storedInput(input, 'input', { notesUndefined: true });
   const changes = stored && { input: stored.value, ...(stored.types !== undefined && { inputTypes: stored.types }) };
   const request = {
     type: 'retry-run',

@@ -81,9 +81,11 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
       const task = definitionOf(this.name, this.name, stored, schedule, ownOptions, options.key);
       return this.#withKind(routedAs(task, options));
     };
-    return this.schema === undefined
-      ? define(input === undefined && this.kind === undefined ? ABSENT_INPUT : storedInput(input, 'input', isOpaque))
-      : validInput(this.name, this.schema, input, isOpaque).then(define);
+    if (this.schema !== undefined) return validInput(this.name, this.schema, input, isOpaque).then(define);
+    const notesUndefined = this.kind === undefined;
+    return define(
+      input === undefined && notesUndefined ? ABSENT_INPUT : storedInput(input, 'input', { isOpaque, notesUndefined }),
+    );
   }
 
   /**
@@ -98,7 +100,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
    */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result, Signals>> {
     const { transaction } = options;
-    const isOpaque = (transaction ?? this.fanOut) === undefined && this.submitter.client().takesOpaqueInputs === true;
+    const isOpaque = (transaction ?? this.fanOut) === undefined;
     const defined = this.#define(input, options, isOpaque);
     const task = 'then' in defined ? await defined : defined;
     if (transaction !== undefined) return (await submitInTransaction<Result>(this.submitter, transaction, [task]))[0]!;

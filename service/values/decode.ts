@@ -1,5 +1,6 @@
 import { copyPlain, type Plain, type PlainObject } from '../../runtime/schema/data.js';
 import {
+  ABSENT_INPUT,
   formOf,
   ownTypesOf,
   parsedText,
@@ -11,14 +12,15 @@ import {
 /**
  * Restores a value stored by `encodeValue`, as a deep copy. A type annotation that does not fit its value, as in a
  * hand-written record, is ignored.
+ * @param hasUndefined Whether to restore the fields that the option `notesUndefined` has recorded.
  */
-export function decodeValue(value: Plain, types: ValueTypes | undefined): unknown {
+export function decodeValue(value: Plain, types: ValueTypes | undefined, hasUndefined = false): unknown {
   const form = formOf(types);
   if (form !== undefined) {
     const own = ownTypesOf(types);
-    if (form !== 'json') return decodeValue(value, own);
+    if (form !== 'json') return decodeValue(value, own, hasUndefined);
     // Parsing makes the copy.
-    return own === undefined ? parsedText(value) : decodeValue(parsedText(value), own);
+    return own === undefined ? parsedText(value) : decodeValue(parsedText(value), own, hasUndefined);
   }
   if (typeof types === 'string') return decodeLeaf(value, types);
   if (types === undefined || typeof value !== 'object' || value === null || value instanceof Uint8Array) {
@@ -26,9 +28,12 @@ export function decodeValue(value: Plain, types: ValueTypes | undefined): unknow
   }
   if (!Array.isArray(value)) {
     const fields = Object.entries(value as PlainObject);
-    return Object.fromEntries(fields.map(([name, field]) => [name, decodeValue(field, typesAt(types, name))]));
+    const decoded = fields.map(([name, field]) => [name, decodeValue(field, typesAt(types, name), hasUndefined)]);
+    for (const [name, type] of hasUndefined ? Object.entries(types ?? {}) : [])
+      if (type === ABSENT_INPUT.types && !Object.hasOwn(value, name)) decoded.push([name, undefined]);
+    return Object.fromEntries(decoded);
   }
-  const list = value.map((element: Plain, index) => decodeValue(element, typesAt(types, index)));
+  const list = value.map((element: Plain, index) => decodeValue(element, typesAt(types, index), hasUndefined));
   const container = typesAt(types, 'container');
   if (container === 'Map' && list.every(Array.isArray)) return new Map(list as [unknown, unknown][]);
   return container === 'Set' ? new Set(list) : list;

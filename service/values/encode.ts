@@ -1,5 +1,6 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import {
+  ABSENT_INPUT,
   LIMITS,
   opaqueValue,
   storedValue,
@@ -29,6 +30,8 @@ export interface EncodeOptions {
   readonly trimsInstances?: boolean;
   /** If true, the result may be in the opaque form (`scheduler/model/values/opaque.ts`). */
   readonly isOpaque?: boolean;
+  /** If true, the types name the undefined fields, unless that exceeds the limit. A schema may require them. */
+  readonly notesUndefined?: boolean;
 }
 
 /** The sizes that `plainSizeBytes` counts. */
@@ -49,7 +52,13 @@ const REFUSAL_BYTES = 100;
  * is too large.
  */
 export function encodeValue(given: unknown, name: string, depthMax: number, options: EncodeOptions = {}): StoredValue {
-  const encoder = new Encoder(name, depthMax, options.bytesMax ?? LIMITS.valueBytes, options.trimsInstances === true);
+  const encoder = new Encoder(
+    name,
+    depthMax,
+    options.bytesMax ?? LIMITS.valueBytes,
+    options.trimsInstances === true,
+    options.notesUndefined === true,
+  );
   try {
     const value = encoder.encode(given);
     if (value === undefined) return { value: null };
@@ -57,6 +66,8 @@ export function encodeValue(given: unknown, name: string, depthMax: number, opti
     if (types !== undefined) encoder.count(CONTAINER_BYTES + plainSizeBytes(types));
     return options.isOpaque === true ? opaqueValue(storedValue(value, types), encoder) : storedValue(value, types);
   } catch (error) {
+    if (error instanceof ValueTooLarge && options.notesUndefined === true)
+      return encodeValue(given, name, depthMax, { ...options, notesUndefined: false });
     // Getters, proxies and toJSON run the application's code.
     throw error instanceof UnstorableValue ? error : encoder.refusal(`reading it threw: ${messageOf(error)}`);
   }
@@ -76,6 +87,7 @@ class Encoder implements Measure {
     private readonly depthMax: number,
     private readonly bytesMax: number,
     private readonly trimsInstances: boolean,
+    private readonly notesUndefined: boolean,
   ) {}
 
   encode(value: unknown, usesToJson = true): Plain | undefined {
@@ -225,6 +237,7 @@ class Encoder implements Measure {
     if (name === '__proto__' || !name.isWellFormed()) throw this.refusal('cannot be the name of a field; use a Map');
     const field = this.encode((object as Record<string, unknown>)[name]);
     if (field !== undefined) this.count(1 + 2 * name.length);
+    else if (this.notesUndefined) this.types = ABSENT_INPUT.types;
     return field;
   }
 

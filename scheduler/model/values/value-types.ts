@@ -20,7 +20,10 @@ export type StoredValue = { readonly value: Plain; readonly types?: ValueTypes }
 /** The result of a run or a step. */
 export type TypedResult = { readonly result: Plain; readonly resultTypes?: ValueTypes };
 
-/** An input that was left out. It decodes as null, and only a schema tells the two apart. */
+/**
+ * An input that was left out. It decodes as null, and only a schema tells the two apart. An undefined field of an input
+ * can have the same type, and no value.
+ */
 export const ABSENT_INPUT = Object.freeze({ value: null, types: 'Absent' });
 
 export function storedValue(value: Plain, types: ValueTypes | undefined): StoredValue {

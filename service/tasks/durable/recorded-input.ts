@@ -26,7 +26,7 @@ const UNCHANGED = '';
 interface Snapshot {
   /** The output as the codec returns it. */
   readonly data: unknown;
-  /** False if the codec has changed or dropped a part. */
+  /** False if the codec has changed or dropped a part other than an undefined field. */
   readonly isWhole: boolean;
 }
 
@@ -43,7 +43,7 @@ export async function stableInput(
   journal: readonly JournalRecord[],
 ): Promise<{ readonly input: unknown; readonly records: readonly JournalRecord[] }> {
   const raw = (): unknown => decodeValue(given.value, given.types);
-  const parse = (): ReturnType<typeof parseInput> => parseInput(schema, raw(), given.types);
+  const parse = (): ReturnType<typeof parseInput> => parseInput(schema, raw(), given);
   const recorded = snapshotIn(journal, raw);
   const parsed = await parse();
   if (recorded !== undefined && inputChanges(journal, given).at(-1) === true) {
@@ -119,9 +119,14 @@ function isPlainObject(value: unknown): value is Record<string, unknown> {
 
 function snapshotOf(value: unknown, parents: readonly unknown[] = []): Snapshot {
   try {
-    const stored = encodeValue(value, 'input', LIMITS.inputDepth - parents.length, OUTPUT_LIMIT);
+    const stored = encodeValue(value, 'input', LIMITS.inputDepth - parents.length, {
+      ...OUTPUT_LIMIT,
+      notesUndefined: true,
+    });
     const data = value === undefined ? undefined : decodeValue(stored.value, stored.types);
-    return { data, isWhole: isDeepStrictEqual(data, value) };
+    const isWhole =
+      isDeepStrictEqual(data, value) || isDeepStrictEqual(decodeValue(stored.value, stored.types, true), value);
+    return { data, isWhole };
   } catch {
     if (parents.includes(value) || parents.length >= LIMITS.inputDepth) return { data: undefined, isWhole: false };
     const dataOf = (part: unknown): unknown => snapshotOf(part, [...parents, value]).data;
@@ -141,8 +146,8 @@ function pinned(recorded: unknown, fresh: unknown, path: readonly PropertyKey[])
     return Object.fromEntries([...names].map((name) => [name, pinned(recorded[name], fresh[name], [...path, name])]));
   }
   const { data, isWhole } = snapshotOf(fresh);
-  if (isWhole) return recorded;
   if (isDeepStrictEqual(data, recorded)) return fresh;
+  if (isWhole) return recorded;
   throw new PermanentFailure(
     `${pathOf('input', path)}: the schema creates a different class instance each time, which a replay cannot restore; let it return plain data`,
   );

@@ -29,7 +29,6 @@ const PENDING_REQUESTS_MS = 500;
 
 /** A node in this process. It holds the data or is a member of the cluster, and runs the handlers. */
 export class EmbeddedBackend implements Backend {
-  readonly takesOpaqueInputs = true;
   readonly coordinator: string;
   readonly #started: Promise<void>;
   #node!: ConfiguredNode;
