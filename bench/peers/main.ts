@@ -8,7 +8,7 @@ import { measurePayloads, measureRound, measureSteps, measureSustained, type Fig
 import { Place } from './place.js';
 import { plotResults } from './plot.js';
 import { formatResults } from './results.js';
-import { otherBuild, SYSTEMS, type System } from './systems.js';
+import { isInstalled, otherBuild, SYSTEMS, type System } from './systems.js';
 
 const STEPS_FOR_MS = 3500;
 const IDS = SYSTEMS.map(({ id }) => id);
@@ -42,11 +42,7 @@ function chosenSystems(): readonly System[] {
   const ids = values.only.split(',');
   const unknown = ids.find((id) => !IDS.includes(id));
   if (unknown !== undefined) throw new RangeError(`--only: "${unknown}" is not a system; use ${IDS.join(', ')}`);
-  return SYSTEMS.filter(({ id, isDurable }) => ids.includes(id) && (isDurable ?? !values.durable)).filter((system) => {
-    const missing = system.findMissing?.();
-    if (missing !== undefined) console.error(`skipped ${system.title}: ${missing}`);
-    return missing === undefined;
-  });
+  return SYSTEMS.filter(({ id, isDurable }) => ids.includes(id) && (isDurable ?? !values.durable)).filter(isInstalled);
 }
 
 /** Measures a fresh instance of the system. A failure sets the exit code, and the other measurements continue. */

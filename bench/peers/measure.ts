@@ -35,9 +35,9 @@ type Mode = Omit<Load, 'count'>;
 
 const SINGLY = { perCall: 1, inFlight: 200 };
 const IN_BULK = { perCall: 1000, inFlight: 1 };
-const SMALL = { ...SINGLY, inputBytes: 1_000 };
-const LARGE = { perCall: 1, inFlight: 50, inputBytes: 50_000 };
-const LARGE_SHARE = 1 / 5;
+export const SMALL = { ...SINGLY, inputBytes: 1_000 };
+export const LARGE = { perCall: 1, inFlight: 50, inputBytes: 50_000 };
+export const LARGE_SHARE = 1 / 5;
 const RUNS_IN_FLIGHT = 100;
 const STEADY_PER_SECOND = 300;
 /** A latency figure takes this share of a throughput figure's tasks. For 20,000 tasks it takes 3.3 s. */
@@ -113,7 +113,7 @@ function busyMs(): number {
 }
 
 /** Makes a system's application processes submit tasks, and waits for the tasks to start. */
-class Driver {
+export class Driver {
   #started = 0;
 
   private constructor(

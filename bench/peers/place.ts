@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -12,6 +12,7 @@ const TIMEOUT_MS = 120_000;
 const POLL_MS = 25;
 const STOP_MS = 10_000;
 const OUTPUT_KEPT = 2000;
+const CLOCK_TICK_MS = 10;
 
 /** Executes one command in an application process. Await it before you send the next one. */
 export type Application = <Name extends keyof Commands>(
@@ -52,6 +53,14 @@ export class Place {
         .finally(() => clearTimeout(timeout))) as [[never]];
       return result;
     };
+  }
+
+  /** The CPU time of the processes so far, with all their threads and their finished children. Linux only. */
+  cpuMs(): number {
+    const ticks = this.#children.flatMap(({ child }) =>
+      readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 15),
+    );
+    return CLOCK_TICK_MS * ticks.reduce((sum, field) => sum + Number(field), 0);
   }
 
   /** Polls until `isTrue` holds. */

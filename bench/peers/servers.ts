@@ -64,6 +64,7 @@ export async function startEtcd(place: Place): Promise<string> {
 /** Starts `orrery node` as a cluster of one, with a token for each role that an application can have. */
 export async function startOrreryServer(
   place: Place,
+  program = ORRERY,
 ): Promise<{ readonly url: string; readonly tokens: Readonly<Record<(typeof ROLES)[number], string>> }> {
   const tokens = { producer: generateToken(), worker: generateToken(), 'worker+producer': generateToken() };
   const created = new Date().toISOString();
@@ -76,7 +77,7 @@ export async function startOrreryServer(
   writeTokenList(join(place.folder, 'tokens.json'), listed);
   const listen = `${HOST}:${await freePort()}`;
   const [config = ''] = await writeCluster(place, 1, { http: { listen, tokens: 'tokens.json' } });
-  place.run(process.execPath, [...process.execArgv, ORRERY, 'node', '--config', config]);
+  place.run(process.execPath, [...process.execArgv, program, 'node', '--config', config]);
   const url = `http://${listen}`;
   await place.until(
     'the node is ready',

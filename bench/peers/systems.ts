@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { findPostgresql } from '../../service/guards/servers.fixture.js';
 import { requirePeer, type Role } from './libraries.js';
 import type { Place } from './place.js';
@@ -71,14 +71,8 @@ export const SYSTEMS: readonly System[] = [
   {
     id: 'orrery-remote',
     title: 'Orrery, remote worker',
-    peers: ['bullmq-remote'],
-    async start(place) {
-      const { url, tokens } = await startOrreryServer(place);
-      return [
-        { library: 'orrery', settings: { url, token: tokens.producer }, slots: 0 },
-        { library: 'orrery', settings: { url, token: tokens.worker }, slots: SLOTS },
-      ];
-    },
+    peers: ['bullmq-remote', 'other-remote-build'],
+    start: startRemote,
   },
   {
     id: 'orrery-steps',
@@ -107,11 +101,38 @@ export const SYSTEMS: readonly System[] = [
   },
 ];
 
+/** Prints the reason if the system has to be skipped. */
+export function isInstalled(system: System): boolean {
+  const missing = system.findMissing?.();
+  if (missing !== undefined) console.error(`skipped ${system.title}: ${missing}`);
+  return missing === undefined;
+}
+
 /** One node of another built clone, such as the last release. */
 export function otherBuild(clone: string): System {
-  const module = pathToFileURL(join(clone, 'dist/service/tasks/index.js')).href;
+  const module = libraryOf(clone);
   const start: System['start'] = async (place) => (await startEmbedded(place)).map((role) => ({ ...role, module }));
   return { id: 'other-build', title: 'Orrery, other build', peers: [], start };
+}
+
+/** The member, producer and worker of another built clone. */
+export function otherRemoteBuild(clone: string): System {
+  const module = libraryOf(clone);
+  const start: System['start'] = async (place) =>
+    (await startRemote(place, resolve(clone, 'dist/cli/main.js'))).map((role) => ({ ...role, module }));
+  return { id: 'other-remote-build', title: 'Orrery, other build', peers: [], start };
+}
+
+function libraryOf(clone: string): string {
+  return pathToFileURL(join(clone, 'dist/service/tasks/index.js')).href;
+}
+
+async function startRemote(place: Place, program?: string): Promise<readonly Role[]> {
+  const { url, tokens } = await startOrreryServer(place, program);
+  return [
+    { library: 'orrery', settings: { url, token: tokens.producer }, slots: 0 },
+    { library: 'orrery', settings: { url, token: tokens.worker }, slots: SLOTS },
+  ];
 }
 
 async function startEmbedded({ folder }: Place): Promise<readonly Role[]> {
