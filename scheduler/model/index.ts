@@ -122,7 +122,6 @@ export { waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export {
   bytesOfValue,
-  expandedResult,
   expandedRun,
   expandedValue,
   formOf,

@@ -1,3 +1,4 @@
+import { formOf } from '../model/values/opaque.js';
 import { jsonLength } from '../model/values/value-types.js';
 import { SESSION_LIMITS } from './limits.js';
 import type { RemoteProgress, RemoteResult, SessionHandle, WorkerRequest } from './protocol.js';
@@ -49,8 +50,9 @@ export function sendReport(port: RemoteWorkerPort, worker: RemoteWorker, handle:
     worker.unsent.delete(workId);
     const attempt = worker.attempts.get(workId);
     if (attempt?.result) {
-      const { value = null, progress: last = null, error = '' } = attempt.result;
-      length += jsonLength(value) + jsonLength(last) + error.length;
+      const { value = null, types, progress: last = null, error = '' } = attempt.result;
+      length += formOf(types) === 'json' ? (value as string).length : jsonLength(value);
+      length += jsonLength(last) + error.length;
       results.push(attempt.result);
       workIds.push(workId);
     } else if (attempt?.progress) {

@@ -14,7 +14,7 @@ import { sessionContext } from './session-context.js';
 import { refuse, respond, type Session, type SessionsContext } from './state.js';
 import { VERSION_13 } from '../model/cluster-versions.js';
 import { hasReached } from '../upgrade/cluster-version.js';
-import { bytesOfValue, formOf, opaqueValue } from '../model/values/opaque.js';
+import { bytesOfValue, expandedValue, formOf, opaqueValue } from '../model/values/opaque.js';
 
 /** Passes a worker's progress and results to its attempts. Results for other attempts are ignored. */
 export function report(
@@ -51,6 +51,16 @@ export function report(
   }
   if (attempts.length === 0) respond(context, replyTo, { type: 'reported', stored: [] });
   else reports.push({ replyTo, attempts });
+}
+
+/** Below cluster version 14, the member that holds the session may not know opaque results. */
+export function withExpandedResults(request: WorkerRequest): WorkerRequest {
+  if (request.type !== 'report') return request;
+  const results = request.results.map((result) => {
+    const { value = null, types, ...rest } = result;
+    return formOf(types) === undefined ? result : { ...rest, ...expandedValue(storedValue(value, types)) };
+  });
+  return { ...request, results };
 }
 
 /** The worker forgets an attempt when it gets the response, so the response must wait until the result is stored. */
@@ -109,7 +119,9 @@ function attemptResultOf(result: RemoteResult, keepsLargeValues: boolean): Attem
 }
 
 function opaqueResult(value: Plain, types: Plain | undefined): StoredValue | undefined {
-  const result = storedValue(value, formOf(types) === undefined ? types : undefined);
+  const form = formOf(types);
+  const isKnownForm = form === undefined || (form === 'json' && typeof value === 'string');
+  const result = storedValue(value, isKnownForm ? types : undefined);
   const isValid = isStorable(value) && isStorable(types ?? null) && bytesOfValue(result) <= LIMITS.valueBytes;
   return isValid ? opaqueValue(result) : undefined;
 }

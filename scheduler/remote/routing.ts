@@ -1,5 +1,5 @@
 import { addressOf, isNodeId, type Address } from '../../runtime/actor/address.js';
-import { VERSION_12 } from '../model/cluster-versions.js';
+import { VERSION_12, VERSION_14 } from '../model/cluster-versions.js';
 import { SESSIONS_ACTOR } from '../model/worker-messages.js';
 import type { WorkerRequest } from '../remote-client/protocol.js';
 import { hasReached, isVersionKnown, knownVersion } from '../upgrade/cluster-version.js';
@@ -7,7 +7,7 @@ import { advance } from './advance.js';
 import { markAbsent, poll } from './commands.js';
 import { connect, endedMessage, isOwner } from './connect.js';
 import { endOverdueAttempts, heartbeat } from './heartbeats.js';
-import { report } from './reports.js';
+import { report, withExpandedResults } from './reports.js';
 import { responseTimeoutMs, type SessionRequest } from './requests.js';
 import { askTag, findSession, refuse, type SessionsContext, type SessionsState } from './state.js';
 import { validateRequest } from './validation.js';
@@ -24,19 +24,20 @@ export function routeRequest(
   state: SessionsState,
   message: MessageOfType<'worker-request'>,
 ): void {
-  const { type: _type, request, ...token } = message;
+  const { type: _type, request: given, ...token } = message;
   const replyTo = context.replyTo();
-  const error = validateRequest(request);
+  const error = validateRequest(given);
   if (error !== undefined) return refuse(context, replyTo, 'invalid', error);
   if (!state.options.assigns) return refuse(context, replyTo, 'unsupported', NO_DISPATCHER);
   // A new cluster also starts at an older version, so the worker should retry.
   if (!hasReached(state.store, VERSION_12)) return refuse(context, replyTo, 'unavailable', whyTooOld(context, state));
+  const request = hasReached(state.store, VERSION_14) ? given : withExpandedResults(given);
   if (request.type === 'open' || request.type === 'resume')
     return connect(context, state, { ...token, replyTo }, request);
   const { member } = request;
   if (member !== context.node) {
     const tag = askTag.make({ for: 'forward', replyTo, member });
-    return void context.ask(sessionsOn(member), message, { timeoutMs: forwardTimeoutMs(request), tag });
+    return void context.ask(sessionsOn(member), { ...message, request }, { timeoutMs: forwardTimeoutMs(request), tag });
   }
   const session = findSession(state, request);
   if (session === undefined || session.connecting !== null || !isOwner(session.record, token)) {

@@ -113,3 +113,21 @@ test.each([true, false])('a resume renews the lease only with a heartbeat (%s)',
 test('a member does not invite heartbeats in resumes while older members may reject them', () => {
   expect(new Member(12).request(OPEN)).not.toHaveProperty('isRenewed');
 });
+
+test.each([12, 13, 14])(
+  'a session has opaque inputs only from version 14, and takes opaque results at %i',
+  (version) => {
+    const member = new Member(version);
+    const handle = member.open();
+    const input = { text: 'x'.repeat(300) };
+    const task = { ...taskOf('mail'), executor: { kind: 'function', name: 'mail', input } };
+    member.ask('n1/scheduler', { type: 'submit', submissionId: '1', task } as Message);
+    member.passMs(200, 5);
+    const { commands } = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
+    const { executionId, fencingToken, executor } = commands[0].work;
+    expect(executor.input).toEqual(version < 14 ? input : JSON.stringify(input));
+    const result = { executionId, fencingToken, ok: true, value: '["1"]', types: ['json', { 0: 'BigInt' }] };
+    member.request({ type: 'report', ...handle, results: [result] });
+    expect(member.show()).toMatchObject({ execution: { result: ['1'], resultTypes: { 0: 'BigInt' } } });
+  },
+);

@@ -32,7 +32,7 @@ import { isCursor } from '../run-logs/cursor.js';
 import { LOG_LIMITS, type LogPage } from '../run-logs/lines.js';
 import { REQUESTS, rowOf, type FieldTypes, type Verb } from '../client/request-table.js';
 import type { Caller } from '../client/roles.js';
-import { decodeLine } from './wire.js';
+import { decodeOpaqueLine } from './opaque-lines.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { TaskStatsPage, WithGaps } from '../client/node-archive.js';
@@ -204,7 +204,7 @@ export function parseStreamRequest(line: string): StreamRequest | InvalidRequest
 function parseLine<Request>(schema: z.ZodType<Request>, line: string): Request | InvalidRequest {
   let value: unknown;
   try {
-    value = decodeLine(line);
+    value = decodeOpaqueLine(line);
   } catch (error) {
     return { id: null, fault: (error as Error).message };
   }

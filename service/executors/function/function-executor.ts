@@ -109,7 +109,7 @@ export interface FunctionHost {
   keepsTypes(): boolean;
   /**
    * How the cluster takes results: `opaque` from version 13, and `short` before that and on gossip. A remote worker
-   * leaves both to its member.
+   * always uses `opaque`, and its member converts the result.
    */
   resultForm?(): 'opaque' | 'short' | undefined;
   resultNotKept(work: WorkInput, reason: string): void;

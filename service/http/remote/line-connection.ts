@@ -39,6 +39,7 @@ export abstract class LineConnection extends Duplex implements Connection {
   constructor(
     protected readonly pool: ConnectionPool,
     protected readonly caller: Caller,
+    private readonly encode: (message: object) => string = encodeLine,
   ) {
     super();
     pool.add(this);
@@ -119,7 +120,7 @@ export abstract class LineConnection extends Duplex implements Connection {
   }
 
   protected send(message: object): void {
-    if (!this.#isClosing) this.#append(encodeLine(message));
+    if (!this.#isClosing) this.#append(this.encode(message));
   }
 
   /** Keeps the connection alive, or ends it if it owes no more responses. */

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { ANY_ROLE } from '../../client/roles.js';
+import { responseEncoderOf } from '../../control/opaque-lines.js';
 import { LINES_TYPE, MAX_BATCH_LINES, REQUESTS_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
@@ -65,7 +66,7 @@ export class ProducerPart implements NodePart, RequestServices {
   #requestConnection({ caller, peer, headers }: RouteRequest): RequestConnection {
     const [, seconds] = /\bwait=(\d{1,4})\b/.exec(String(headers['prefer'])) ?? [];
     const waitMs = seconds === undefined ? undefined : 1000 * Number(seconds);
-    return new RequestConnection(this, caller, { from: peer, path: REQUESTS_PATH }, waitMs);
+    return new RequestConnection(this, caller, { from: peer, path: REQUESTS_PATH }, responseEncoderOf(headers), waitMs);
   }
 
   #serveBatch(asked: RouteRequest): Reply {

@@ -1,5 +1,5 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
-import { expandedResult, withInput, type Execution } from '../../../scheduler/model/index.js';
+import { withInput, type Execution } from '../../../scheduler/model/index.js';
 import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { rowOf } from '../../client/request-table.js';
@@ -56,9 +56,10 @@ export class RequestConnection extends LineConnection {
     private readonly services: RequestServices,
     caller: Caller,
     private readonly source: { readonly from: string; readonly path: string },
+    encode: (message: object) => string,
     waitMs?: number,
   ) {
-    super(services.pool, caller);
+    super(services.pool, caller, encode);
     if (waitMs !== undefined) this.#endPollIn(waitMs, 'waiting');
     this.once('close', () => {
       clearTimeout(this.#pollTimer);
@@ -222,6 +223,6 @@ function isSubmission(request: StreamRequest): request is RequestOf<'submit' | '
 /** A run that succeeded and has no steps is reported without its record. No caller needs the input. */
 function resultOf(execution: Execution | null): object {
   if (execution?.state === 'SUCCEEDED' && execution.steps === undefined)
-    return { type: 'succeeded', ...expandedResult(execution) };
+    return { type: 'succeeded', result: execution.result, resultTypes: execution.resultTypes };
   return { type: 'shown', execution: execution && { ...execution, task: withInput(execution.task, { value: null }) } };
 }

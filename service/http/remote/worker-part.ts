@@ -9,7 +9,8 @@ import {
   type SessionRequest,
 } from '../../../scheduler/remote/index.js';
 import type { WorkerRequest, WorkerResponse } from '../../../scheduler/remote-client/index.js';
-import { decodeLine, encodeLine, WORKER_PATH } from '../../control/wire.js';
+import { decodeOpaqueLine, responseEncoderOf } from '../../control/opaque-lines.js';
+import { WORKER_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
 import { audit } from '../access/audit.js';
@@ -69,7 +70,7 @@ export class WorkerPart implements NodePart {
     if (typeof request === 'string') return plainText(400, request.slice(0, QUOTED_LENGTH));
     const outage = this.#client === undefined ? STOPPING : this.findOutage();
     if (outage !== undefined) {
-      const refusal = replyWith(unavailable(outage));
+      const refusal = replyWith(unavailable(outage), asked);
       // Another member would only forward a request of this member's session, so its worker has to resume.
       return 'member' in request && request.member === this.#member ? refusal : unready(refusal);
     }
@@ -80,7 +81,7 @@ export class WorkerPart implements NodePart {
       const source = { from: asked.peer, path: WORKER_PATH, status: 200 };
       audit(this.log, asked.caller, source, { verb: 'open', session: response.session });
     }
-    return replyWith(response);
+    return replyWith(response, asked);
   }
 
   #ask(request: WorkerRequest, { caller, exchange }: RouteRequest): Promise<WorkerResponse> {
@@ -128,7 +129,7 @@ export class WorkerPart implements NodePart {
 function parseWorkerRequest(body: string): WorkerRequest | string {
   let value: unknown;
   try {
-    value = decodeLine(body);
+    value = decodeOpaqueLine(body);
   } catch (error) {
     return (error as Error).message;
   }
@@ -145,8 +146,8 @@ function responseIn(message: Message): WorkerResponse {
   );
 }
 
-function replyWith(response: WorkerResponse): Reply {
-  return { status: 200, type: 'application/json', body: `${encodeLine(response)}\n` };
+function replyWith(response: WorkerResponse, { headers }: RouteRequest): Reply {
+  return { status: 200, type: 'application/json', body: `${responseEncoderOf(headers)(response)}\n` };
 }
 
 function unavailable(message: string): WorkerResponse {

@@ -1,5 +1,6 @@
 import { isFromMember, UNREADY_HEADER, type HeaderReader } from '../../control/member-headers.js';
-import { decodeLine, type Refusal } from '../../control/wire.js';
+import { decodeOpaqueLine } from '../../control/opaque-lines.js';
+import type { Refusal } from '../../control/wire.js';
 import type { Cluster } from './settings.js';
 import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Transport } from './transport.js';
 
@@ -184,7 +185,7 @@ export class MemberRequest implements Receiver {
     if (line === '') return;
     let message: unknown;
     try {
-      message = decodeLine(line);
+      message = decodeOpaqueLine(line);
     } catch {
       // This is reported below, like any other value that is not a message.
     }

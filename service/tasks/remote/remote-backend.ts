@@ -1,11 +1,10 @@
 import { ignoreFakeTimers, performance, setImmediate } from '../../../runtime/node/real-time.js';
-import { functionType } from '../../../scheduler/model/index.js';
+import { functionType, isTerminal } from '../../../scheduler/model/index.js';
 import type { StoredResult } from '../../../scheduler/remote-client/index.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import type { SchedulerReply } from '../../client/scheduler-client.js';
 import { askTraced } from '../../client/traced-request.js';
 import { FunctionExecutor } from '../../executors/function/function-executor.js';
-import { JournalLink } from '../../executors/function/journal-link.js';
 import { FailureLog } from '../../log/failure-log.js';
 import type { Log } from '../../log/log.js';
 import { decodeValue } from '../../values/decode.js';
@@ -13,6 +12,7 @@ import type { Backend, BackendOwner } from '../backend/backend.js';
 import type { AttemptDetails } from '../events.js';
 import { nodeClock } from '../backend/node-clock.js';
 import { COMMON_SETTINGS, REMOTE_SETTINGS, type RemoteSettings, type SchedulerSettings } from '../settings.js';
+import { CachingJournalLink } from './journal-cache.js';
 import { NodeTransport } from './node-transport.js';
 import { RemoteConnection } from './remote-connection.js';
 import { RequestQueue } from './request-queue.js';
@@ -30,6 +30,7 @@ const WARN_EVERY_MS = 30_000;
 export class RemoteBackend extends RemoteConnection implements Backend {
   coordinator = '';
   readonly #failures: FailureLog;
+  readonly #journal = new CachingJournalLink((call, work) => this.#session?.callJournal(call, work));
   #session: WorkerSession | undefined;
   #isAnnouncing = false;
   #isClosing = false;
@@ -87,6 +88,7 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     await waitUntil(() => queue.requestCount === 0, untilMs - performance.now());
     queue.close();
     this.transport.close();
+    this.#journal.clear();
     this.#failures.close();
   }
 
@@ -96,9 +98,10 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     if (this.#isClosing || owner.functions.size === 0 || settings.slots === 0) return;
     if (this.#session !== undefined) return this.#session.typesAdded();
     const failures = this.#failures;
-    const journal = new JournalLink((call, work) => this.#session?.callJournal(call, work));
+    const journal = this.#journal;
     const executor = new FunctionExecutor(owner.functions, '', () => 0, {
       keepsTypes: () => true,
+      resultForm: () => 'opaque',
       resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
       durable: { journal, abortGraceMs: settings.abortGraceMs, warn: failures.warn.bind(failures) },
     });
@@ -116,6 +119,7 @@ export class RemoteBackend extends RemoteConnection implements Backend {
   }
 
   #emit({ executionId: runId, attempt, outcome, state }: StoredResult, ended: RemoteAttempt): void {
+    if (isTerminal(state)) this.#journal.evict(runId);
     const read = (): Promise<AttemptDetails> => Promise.resolve(detailsOf(ended));
     this.owner.events.stored({ runId, attempt, outcome }, state, read);
   }

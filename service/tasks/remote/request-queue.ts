@@ -1,5 +1,6 @@
 import { failOver, newFailover, skipBusyAddresses, type Failover } from '../../../scheduler/remote-client/index.js';
-import { encodeLine, KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH } from '../../control/wire.js';
+import { encodeOpaqueLine, OPAQUE_VALUES } from '../../control/opaque-lines.js';
+import { KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH } from '../../control/wire.js';
 import type { RequestKind } from '../../client/request-table.js';
 import type { Clock } from '../clock.js';
 import { UNKNOWN_OUTCOME_TIMEOUTS } from '../requests.js';
@@ -55,7 +56,8 @@ const SMALL_BATCH_TICKS = 60_000 / TICK_MS;
 const WRONG_ADDRESS_TICKS = 5_000 / TICK_MS;
 /** A member starts each response within 50 ms, so a longer gap has another cause: a proxy's buffer, or overload. */
 const GAP_TICKS = 300 / TICK_MS;
-const LONG_POLL = Object.freeze({ prefer: `wait=${KEEP_ALIVE_MS / 1000}` });
+const LONG_POLL = Object.freeze({ prefer: `wait=${KEEP_ALIVE_MS / 1000}, ${OPAQUE_VALUES}` });
+const STREAMED = Object.freeze({ prefer: OPAQUE_VALUES });
 /** Watches that have been open for this long are merged, so that slow runs do not need a connection each. */
 const MERGE_TICKS = 2_000 / TICK_MS;
 const LINGER_MS_MAX = 100;
@@ -108,7 +110,7 @@ export class RequestQueue {
       return Promise.resolve({ ok: false, error: 'the connection is closed', mayHaveHappened: false });
     return new Promise((resolve) => {
       const id = ++this.#lastId;
-      const line = encodeLine({ id, ...request });
+      const line = encodeOpaqueLine({ id, ...request });
       const tries = new Tries(kind, this.cluster.urls.length);
       this.#openCount++;
       if (kind === 'watch') this.#watchCount++;
@@ -175,7 +177,8 @@ export class RequestQueue {
     const address = this.#failover.current;
     const isLongPoll = lane === this.#watches && !this.#isStreamed;
     const target = { transport, cluster, address, path: REQUESTS_PATH, contentType: LINES_TYPE };
-    const request = new MemberRequest(isLongPoll ? { ...target, headers: LONG_POLL } : target, body, {
+    const headers = isLongPoll ? LONG_POLL : STREAMED;
+    const request = new MemberRequest(lane === this.#watches ? { ...target, headers } : target, body, {
       message: (message) => this.#receive(batch, message),
       end: (failure) => this.#end(batch, failure),
     });

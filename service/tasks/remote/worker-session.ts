@@ -25,7 +25,8 @@ import {
   type WorkerRequest,
   type WorkerResponse,
 } from '../../../scheduler/remote-client/index.js';
-import { encodeLine, WORKER_PATH } from '../../control/wire.js';
+import { encodeOpaqueLine, OPAQUE_VALUES } from '../../control/opaque-lines.js';
+import { WORKER_PATH } from '../../control/wire.js';
 import type { Executor } from '../../executors/executor.js';
 import type { ClusterLink } from '../../executors/supervised-attempt.js';
 import { traced } from '../../executors/traced-executor.js';
@@ -73,6 +74,7 @@ const UNRESPONSIVE_MS = 500;
 const LOGS_MS = 1_000;
 /** An abandoned request stays open for at most this long. */
 const ABANDONED_MS = 15_000;
+const HEADERS = Object.freeze({ prefer: OPAQUE_VALUES });
 
 /** Runs the session state machine on real timers and HTTP, and passes its attempts to the executors. */
 export class WorkerSession implements RemoteWorkerPort {
@@ -179,9 +181,17 @@ export class WorkerSession implements RemoteWorkerPort {
     this.#address = address;
     // A failed poll is the first sign that the session's member has died, so it leads to a resume.
     const isRepeatable = 'member' in request && request.type !== 'poll';
-    const target = { transport, cluster, address, path: WORKER_PATH, contentType: 'application/json', isRepeatable };
+    const target = {
+      transport,
+      cluster,
+      address,
+      path: WORKER_PATH,
+      contentType: 'application/json',
+      headers: HEADERS,
+      isRepeatable,
+    };
     let response: WorkerResponse | undefined;
-    const sent = new MemberRequest(target, encodeLine(request), {
+    const sent = new MemberRequest(target, encodeOpaqueLine(request), {
       message: (message) => (response = responseTo(request, message)) !== undefined,
       end: (failure) => {
         this.#requests.delete(requestId);
