@@ -168,22 +168,6 @@ describe('failures', () => {
     expect(violation).toContain('main.mjs:2); ');
   });
 
-  test('a native addon is refused unless its package falls back to JavaScript', async () => {
-    const packages = {
-      'node_modules/native/index.js': `module.exports = require('./addon.node');`,
-      'node_modules/native/addon.node': '',
-      'node_modules/optional/index.js': `try { require('native'); } catch { console.log('fallback'); }`,
-    };
-    const { lines, violation } = await simulateProgram({
-      'main.cjs': `require('optional');\ntry { require('native'); } catch {}`,
-      ...packages,
-    });
-    expect(lines).toEqual(['fallback']);
-    expect(violation).toMatch(
-      /the native addon addon.node of the package native cannot be simulated \(\S+main.cjs:2\)/,
-    );
-  });
-
   test('a real timer that gets past the simulated APIs is reported', async () => {
     const key = Symbol.for('real timer');
     Reflect.set(Math, key, setImmediate);

@@ -76,10 +76,35 @@ export interface Ending {
 export interface Modules {
   /** The files that have been loaded, in order. */
   readonly files: readonly string[];
-  readonly commonJs: { readonly Module: object; readonly main: object | undefined };
+  readonly commonJs: { readonly Module: object; readonly main: object | undefined; readonly mainFile: string };
   /** Evaluates the source, or else the file. */
   runMain(file: string, source?: string): void;
-  loadAddon(file: string): never;
+  /** Returns the exports of a native addon. */
+  loadAddon(file: string): object;
+  /** Makes the process behave as if it had a TypeScript loader such as tsx. */
+  registerTypeScript(): void;
+}
+
+/** Something that cannot be simulated. `Process.refuse` describes the first three fields. */
+export interface Obstacle {
+  readonly what: string;
+  readonly remedy: string;
+  readonly blamesCaller?: boolean;
+  /** Whether the call only asks for information, so that it may also be a probe after its package has loaded. */
+  readonly isHarmless?: boolean;
+}
+
+/** The obstacles that one process has met. */
+export interface Obstacles {
+  /** Whether the module that is being evaluated belongs to a package, and is not the main module. */
+  readonly isLoadingPackage: boolean;
+  readonly isPackageCalling: boolean;
+  /** The errors of probes that the program must look at before the callback ends. */
+  readonly unseenErrors: Set<Error>;
+  /** Like `Process.refuse`. While modules load, it returns a placeholder, so that the run can find further obstacles. */
+  meet(obstacle: Obstacle): object;
+  /** Records a probe, and returns the error to pass to the package. */
+  probe(obstacle: Obstacle): Error;
 }
 
 /** What sets a worker thread apart from the main thread. */
@@ -106,6 +131,7 @@ export interface Process {
   readonly isAlive: boolean;
   cwd: string;
   readonly modules: Modules;
+  readonly obstacles: Obstacles;
   /** Undefined in the main thread. */
   readonly thread: Thread | undefined;
   /** The time since the process started. Each call counts as a little work, so that a busy wait ends. */
@@ -133,9 +159,9 @@ export interface Process {
   signal(name: string): void;
   /**
    * Fails the run because the program used something that cannot be simulated, and throws. The report gives the user's
-   * file and line.
+   * file and line. A package that is loading and catches errors only gets an error.
    * @param what The API as the user wrote it, such as `child_process.spawn()`.
-   * @param blamesCaller Whether to suggest replacing the package that made the call. Default true.
+   * @param blamesCaller Whether the calling package is the cause, and not the configuration. Default true.
    */
   refuse(what: string, remedy: string, blamesCaller?: boolean): never;
   /** Registers a function that releases something outside the process's heap. It is called however the process ends. */

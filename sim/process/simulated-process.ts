@@ -16,9 +16,9 @@ import type { ProcessParams } from './messages.js';
 import { drainMicrotasks, requireWorkingDrain } from './microtasks.js';
 import { ModuleLoader } from './modules/loader.js';
 import { packageFolderOf } from './modules/packages.js';
-import { replacementRemedy } from './modules/replaced-modules.js';
-import { packageIn, userPlaceIn } from './modules/source-places.js';
+import { userPlaceIn } from './modules/source-places.js';
 import { keepWarm } from './modules/warm-code.js';
+import { ProcessObstacles } from './obstacles/obstacles.js';
 import type { Ending, OperatingSystem, Process, Thread } from './process.js';
 import { isRealResource, ResourceWatch } from './resource-watch.js';
 import { groupOf, type ThreadGroup } from './threads/thread-group.js';
@@ -52,7 +52,11 @@ export class SimulatedProcess implements Process {
   private readonly globals = this.local(Globals);
   private readonly shared = this.local(SharedObjects);
   private readonly tracer = new CallbackTracer(this, (what) => this.stopEndlessLoop(what));
-  readonly modules = new ModuleLoader(this, this.tracer);
+  readonly obstacles: ProcessObstacles = new ProcessObstacles(this, {
+    currentPlace: () => this.currentPlace(),
+    stop: () => this.stopAtObstacle(),
+  });
+  readonly modules: ModuleLoader = new ModuleLoader(this, this.tracer, this.obstacles);
   private readonly builtins = new Map<string, unknown>();
   private readonly releases: (() => void)[] = [];
   private ending: Ending | undefined;
@@ -173,6 +177,7 @@ export class SimulatedProcess implements Process {
   }
 
   print(stream: 'stdout' | 'stderr', text: string): void {
+    if (this.obstacles.hasUse) return;
     if (this.isAlive && this.thread !== undefined) return this.thread.print(stream, text);
     if (!this.isAlive || !this.system.isNarrated) return;
     const shown = this.local(StackTraces).forReport(text);
@@ -186,13 +191,14 @@ export class SimulatedProcess implements Process {
   }
 
   exit(code: number): never {
+    this.obstacles.exiting();
     this.exitWith(code, `the process exited with code ${code} at ${this.currentPlace()}`);
     throw new ProcessEnded();
   }
 
   refuse(what: string, remedy: string, blamesCaller = true): never {
-    this.failUnsupported(`${what} cannot be simulated (${this.currentPlace()}); ${remedy}`, blamesCaller);
-    throw new ProcessEnded();
+    this.obstacles.meet({ what, remedy, blamesCaller });
+    return this.stopAtObstacle();
   }
 
   onDispose(release: () => void): void {
@@ -200,6 +206,7 @@ export class SimulatedProcess implements Process {
   }
 
   end(ending: Ending): void {
+    if (ending.failure?.property !== 'process-unsupported') this.failIfObstructed();
     if (this.ending !== undefined) return;
     this.ending = ending;
     this.isAlive = false;
@@ -220,9 +227,11 @@ export class SimulatedProcess implements Process {
   created(resourceType: string, resource: object): void {
     this.tracer.created(resource);
     if (!this.isAlive || !isRealResource(resourceType)) return;
-    this.failUnsupported(
-      `a call at ${this.currentPlace()} started a real asynchronous operation (${resourceType}), which cannot be simulated; replace that call in the simulation`,
+    this.obstacles.addUse(
+      resourceType,
+      `a call at ${this.currentPlace()} started a real asynchronous operation (${resourceType}), which cannot be simulated; replace that call in the simulation${this.obstacles.callerRemedy()}`,
     );
+    this.failIfObstructed();
   }
 
   private get main(): SimulatedProcess {
@@ -242,6 +251,7 @@ export class SimulatedProcess implements Process {
     resource.runInAsyncScope(this.attempt, this, callback);
     if (this.thread === undefined) drainMicrotasks();
     else this.thread.drain();
+    this.failIfObstructed();
   }
 
   private exitIfIdle(): void {
@@ -265,6 +275,7 @@ export class SimulatedProcess implements Process {
     const { object } = this;
     this.attempt(() => {
       if (event === 'uncaughtException') throw args[0];
+      if (event === 'unhandledRejection') this.obstacles.unhandled(args[0]);
       if (event === 'uncaughtExceptionMonitor' || object.emit(event, ...args)) return;
       if (event === 'unhandledRejection') this.uncaught(args[0], event);
     });
@@ -272,6 +283,8 @@ export class SimulatedProcess implements Process {
   }
 
   private uncaught(error: unknown, origin: 'uncaughtException' | 'unhandledRejection'): void {
+    this.obstacles.unhandled(error);
+    this.failIfObstructed();
     if (!this.isAlive) return;
     const { object } = this;
     try {
@@ -305,7 +318,7 @@ export class SimulatedProcess implements Process {
   }
 
   private observe(observation: Observation): void {
-    if (!this.isAlive) return;
+    if (!this.isAlive || this.obstacles.hasUse) return;
     const fields = Object.entries(observation ?? {}).filter(([, value]) => value !== undefined);
     const defined = Object.fromEntries(fields) as Observation;
     const problem =
@@ -328,12 +341,19 @@ export class SimulatedProcess implements Process {
     if (code === 0) return this.end({ code, signal: null });
     // Restarting a program that cannot even start would make a run pass without running it.
     const isFatal = this.callbackCount === 1;
+    const suspect = [...this.obstacles.suspects.keys()].at(-1);
+    if (suspect !== undefined) text = `after ${suspect} could not be simulated: ${text}`;
     this.end({ code, signal: null, failure: { property: 'process-failed', text, place }, isFatal });
   }
 
-  private failUnsupported(text: string, blamesCaller = true): void {
-    const caller = blamesCaller ? packageIn(this.local(StackTraces).current()) : undefined;
-    this.failRun('process-unsupported', caller === undefined ? text : `${text}, or ${replacementRemedy(caller)}`);
+  private failIfObstructed(): void {
+    this.obstacles.checkUnseenErrors();
+    if (this.isAlive && this.obstacles.hasUse) this.failRun('process-unsupported', this.obstacles.report());
+  }
+
+  private stopAtObstacle(): never {
+    this.failIfObstructed();
+    throw new ProcessEnded();
   }
 
   private failRun(property: string, text: string): void {

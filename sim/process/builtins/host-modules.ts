@@ -29,9 +29,9 @@ export function patchedModule(name: string, replacements: object): Exports {
 }
 
 /** Returns a function that refuses to run. It can also be called with `new`, or be extended. */
-export function refusedFunction(process: Process, what: string, remedy: string): () => never {
-  return function (): never {
-    return process.refuse(what, remedy);
+export function refusedFunction(process: Process, what: string, remedy: string): () => object {
+  return function (): object {
+    return process.obstacles.meet({ what, remedy });
   };
 }
 

@@ -17,8 +17,10 @@ import type * as Http2 from '../http2/index.js';
 import { ATOMICS } from '../threads/atomics.js';
 import { BroadcastChannel, MessageChannel, MessagePort } from '../threads/ports.js';
 import { workerThreadsModule } from '../threads/worker.js';
+import { isTypeScriptLoader } from '../modules/typescript-loaders.js';
 import { warnOnce } from '../modules/warnings.js';
 import { asyncHooksModule, diagnosticsChannelModule } from './async-context.js';
+import { childProcessModule, clusterModule } from './child-processes.js';
 import { createDate, perfHooksModule, Performance, PerformanceObserver } from './clocks.js';
 import { ProcessConsole } from './console.js';
 import { domainModule } from './domain.js';
@@ -34,12 +36,11 @@ import { Timers } from './timers.js';
 const SHARED =
   /^(assert|buffer|constants|events|path|punycode|querystring|readline|stream|_stream_\w+|string_decoder|url|util|vm|zlib)(\/|$)/;
 
-const ONE_NODE_EACH = 'run each program as a node of its own with nodeProcess()';
 const NOT_NEEDED = 'turn this feature off in the simulation';
 
-/** These hooks only add tracing or compile TypeScript, so a program also works without them. */
+/** These hooks only add tracing, so a program also works without them. */
 const OPTIONAL_IMPORT_HOOK =
-  /(?:^|\/node_modules\/)(import-in-the-middle|@opentelemetry|@sentry|@apm-js-collab|dd-trace|tsx|ts-node)(\/|$)/;
+  /(?:^|\/node_modules\/)(import-in-the-middle|@opentelemetry|@sentry|@apm-js-collab|dd-trace)(\/|$)/;
 
 const clone = acceptingEnvironment(structuredClone<unknown>);
 
@@ -66,10 +67,15 @@ const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
   tls: tlsModule,
   worker_threads: workerThreadsModule,
 
-  child_process: (process) => refusedModule(process, 'child_process', ONE_NODE_EACH),
-  cluster: (process) => refusedModule(process, 'cluster', ONE_NODE_EACH),
+  child_process: childProcessModule,
+  cluster: clusterModule,
   dgram: (process) => refusedModule(process, 'dgram', 'UDP is not supported, so use TCP'),
   inspector: (process) => refusedModule(process, 'inspector', NOT_NEEDED, { url: () => undefined }),
+  'inspector/promises': (process) => refusedModule(process, 'inspector/promises', NOT_NEEDED, { url: () => undefined }),
+  repl: (process) => refusedExports(process, 'repl', ['start', 'writer', 'REPLServer', 'Recoverable']),
+  sys: (process) => process.builtin('util'),
+  trace_events: (process) => refusedExports(process, 'trace_events', ['createTracing', 'getEnabledCategories']),
+  wasi: (process) => refusedExports(process, 'wasi', ['WASI']),
   tty: (process) => refusedModule(process, 'tty', NOT_NEEDED, { isatty: () => false }),
   v8: v8Module,
 };
@@ -189,10 +195,16 @@ function moduleModule(process: Process): object {
     );
   }
   const register = (specifier: unknown): void => {
+    if (isTypeScriptLoader(String(specifier))) return process.modules.registerTypeScript();
     const name = OPTIONAL_IMPORT_HOOK.exec(String(specifier))?.[1] ?? process.refuse('module.register()', remedy);
     warnOnce(`the import hook of ${name} does not run in simulated processes; only hooks for require() do`);
   };
   return Object.assign(Module, { register });
+}
+
+/** Like `refusedModule`, for a module that would change the host or print a warning if it were loaded. */
+function refusedExports(process: Process, module: string, names: readonly string[]): Exports {
+  return Object.fromEntries(names.map((name) => [name, refusedFunction(process, `${module}.${name}()`, NOT_NEEDED)]));
 }
 
 function v8Module(process: Process): Exports {

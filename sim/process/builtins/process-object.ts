@@ -11,12 +11,13 @@ import type { Process } from '../process.js';
 import { outputStream } from './console.js';
 import { createEnvironment } from './environment.js';
 import { createReport } from './report.js';
-import { refusedFunction, requireFunction } from './host-modules.js';
+import { requireFunction } from './host-modules.js';
 
 type Handler = (...args: unknown[]) => void;
 
 const hostNextTick = hostProcess.nextTick;
 const hostQueueMicrotask = queueMicrotask;
+const BINDING = { what: 'process.binding()', remedy: 'use the public module instead' };
 const USER_ID = 1000;
 const MEMORY_USAGE = { rss: 64e6, heapTotal: 32e6, heapUsed: 16e6, external: 2e6, arrayBuffers: 1e5 };
 /** These describe the Node.js build, which the simulated process shares with the real one. */
@@ -48,8 +49,9 @@ export class ProcessObject extends EventEmitter {
         queueTick(() => process.attempt(() => this.emit('warning', error)));
       },
       getBuiltinModule: (name: string) => (isBuiltin(name) ? process.builtin(name.replace(/^node:/, '')) : undefined),
-      binding: refusedFunction(process, 'process.binding()', 'use the public module instead'),
-      dlopen: (_module: unknown, file: string) => process.modules.loadAddon(file),
+      // Copies of lodash ask for `util` from inside bundles, which evaluate their modules at any time.
+      binding: (name: string) => process.obstacles.meet({ ...BINDING, isHarmless: name === 'util' }),
+      dlopen: (module: { exports: unknown }, file: string) => void (module.exports = process.modules.loadAddon(file)),
       setUncaughtExceptionCaptureCallback: (callback: Handler | null) => void (this.#capture = callback),
       hasUncaughtExceptionCaptureCallback: () => this.#capture !== null,
     });

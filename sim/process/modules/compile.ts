@@ -9,7 +9,10 @@ import { addUserFile, isPackageFile, loweringMaps, NO_SITE } from './source-plac
 import { readSource, scriptOf, translateFile, translateText, withoutAwaits, type Translation } from './translate.js';
 import { isTypeScript, projectOf } from './tsconfig.js';
 
-export interface CompiledModule extends Pick<Translation, 'format' | 'requests' | 'hasRequire'> {
+export interface CompiledModule extends Pick<
+  Translation,
+  'format' | 'code' | 'requests' | 'localExports' | 'hasRequire'
+> {
   /** Takes the five CommonJS variables, the tracer, the module's scope and `firstSite`. */
   readonly run: (...parameters: unknown[]) => unknown;
   readonly firstSite: number;
@@ -56,6 +59,15 @@ export function compileText(file: string, text: string, isLowered: boolean): Com
   return texts.get(key)!;
 }
 
+/** Returns a copy of an ES module that reads some of its imports or free variables from an object's properties. */
+export function withVariables(file: string, module: CompiledModule, variables: object): CompiledModule {
+  const imports = module.requests.flatMap((request) => request.variables).filter((name) => name in variables);
+  const inner = imports.reduce((text, name) => text.replace(`let ${name};`, ''), module.code);
+  const code = `(function(){with(this)return${inner}\n})`;
+  const create = scriptOf(code, file).runInThisContext() as (this: object) => CompiledModule['run'];
+  return { ...module, code, run: create.call(variables) };
+}
+
 export function sourceOf(file: string): string {
   if (!sources.has(file)) sources.set(file, readSource(file));
   return sources.get(file)!;
@@ -93,12 +105,14 @@ function compileCached(file: string, key: string, isLowered: boolean): CompiledM
 }
 
 function toModule(file: string, translation: Translation, run: unknown): CompiledModule {
-  const { format, requests, hasRequire, places, loweringMap } = translation;
+  const { format, code, requests, localExports, hasRequire, places, loweringMap } = translation;
   if (loweringMap !== undefined) loweringMaps.set(file, loweringMap);
   const firstSite = places === undefined ? NO_SITE : addUserFile(file, places);
   return {
     format,
+    code,
     requests,
+    localExports,
     hasRequire,
     run: run as CompiledModule['run'],
     firstSite,

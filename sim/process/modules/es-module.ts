@@ -16,12 +16,20 @@ export interface Importable {
 type Getter = readonly [name: string, get: () => unknown];
 type Link = (values: readonly unknown[]) => void;
 
-/** A CommonJS, JSON or built-in module. Its exports object is the default export, and each property is a named export. */
+/** A CommonJS, JSON or built-in module. Its exports object is the default export. */
 export class ImportedObject implements Importable {
   private exports: unknown;
   private ownNamespace: object | undefined;
 
-  constructor(private readonly load: () => unknown) {}
+  /**
+   * @param detectedNames Returns the named exports. By default, each property is one.
+   * @param unwrapsDefault Whether a transpiled module provides its own default export, as it does after `tsc`.
+   */
+  constructor(
+    private readonly load: () => unknown,
+    private readonly detectedNames?: () => ReadonlySet<string>,
+    private readonly unwrapsDefault = false,
+  ) {}
 
   get namespace(): object {
     return (this.ownNamespace ??= fillNamespace(newNamespace(), this));
@@ -32,15 +40,17 @@ export class ImportedObject implements Importable {
   }
 
   exportNames(): readonly string[] {
-    return [...new Set(['default', ...Object.keys(this.exports ?? {})])];
+    return [...new Set(['default', ...(this.detectedNames?.() ?? Object.keys(this.exports ?? {}))])];
   }
 
   has(name: string): boolean {
-    return name === 'default' || name in Object(this.exports);
+    return name === 'default' || name in Object(this.exports) || this.detectedNames?.().has(name) === true;
   }
 
   get(name: string): unknown {
-    return name === 'default' ? this.exports : (this.exports as Record<string, unknown> | undefined)?.[name];
+    const exports = this.exports as Record<string, unknown> | undefined;
+    if (name !== 'default') return name === 'module.exports' ? exports : exports?.[name];
+    return this.unwrapsDefault && exports?.['__esModule'] === true && name in exports ? exports[name] : exports;
   }
 
   onChange(): void {}
@@ -50,8 +60,8 @@ export class ImportedObject implements Importable {
 export class EsModule implements Importable {
   /** Resolves when all imports have been evaluated. It is set only if one of them has a top-level await. */
   imports: Promise<void> | undefined;
+  error: unknown;
   private status: 'new' | 'importing' | 'running' | 'finished' | 'failed' = 'new';
-  private error: unknown;
   private completion: Promise<void> | undefined;
   private readonly getters = new Map<string, () => unknown>();
   private links: readonly Link[] = [];
@@ -77,6 +87,17 @@ export class EsModule implements Importable {
     return this.status === 'failed';
   }
 
+  get isEvaluating(): boolean {
+    return (this.status === 'importing' || this.status === 'running') && this.completion === undefined;
+  }
+
+  /** Like `get`, but throws if the variable is not initialised yet. */
+  read(name: string): unknown {
+    const get = this.getters.get(name);
+    if (get === undefined) throw new ReferenceError(`Cannot access '${name}' before initialization`);
+    return get();
+  }
+
   evaluate(): Promise<void> | undefined {
     if (this.status === 'importing' && this.completion === undefined) {
       this.isInCycle = true;
@@ -98,12 +119,12 @@ export class EsModule implements Importable {
 
   has(name: string): boolean {
     // In a cycle, the module may not have reached its `export *` statements yet.
-    return this.getters.has(name) || this.status === 'importing';
+    return this.getterOf(name) !== undefined || this.reexporters().some(({ status }) => status === 'importing');
   }
 
   get(name: string): unknown {
     try {
-      return this.getters.get(name)?.();
+      return this.getterOf(name)?.();
     } catch {
       // The variable is not initialised yet. `changed` is called once it is.
       return undefined;
@@ -118,6 +139,9 @@ export class EsModule implements Importable {
   start(getters: readonly Getter[], links: readonly Link[]): boolean {
     for (const [name, get] of getters) this.getters.set(name, get);
     this.links = links;
+    // A module that failed for lack of an addon starts a second time.
+    this.status = 'importing';
+    this.dependencies.length = 0;
     const waiting = this.requests.flatMap((request, index) => this.evaluateImport(request, index) ?? []);
     if (waiting.length > 0) this.imports = Promise.all(waiting).then(() => this.startRunning());
     else this.startRunning();
@@ -140,6 +164,26 @@ export class EsModule implements Importable {
   fail(error: unknown): void {
     this.status = 'failed';
     this.error = error;
+  }
+
+  /** In a cycle, a module behind `export *` may have gained names since this one copied them. */
+  private getterOf(name: string): (() => unknown) | undefined {
+    const own = this.getters.get(name);
+    if (own !== undefined || name === 'default') return own;
+    return this.reexporters()
+      .find(({ getters }) => getters.has(name))
+      ?.getters.get(name);
+  }
+
+  /** This module, and all modules that it reaches through `export *`. */
+  private reexporters(): readonly EsModule[] {
+    const found = new Set<EsModule>([this]);
+    for (const { dependencies, requests } of found) {
+      dependencies.forEach(
+        (each, index) => each instanceof EsModule && requests[index]!.reexportsAll && found.add(each),
+      );
+    }
+    return [...found];
   }
 
   private evaluateImport(

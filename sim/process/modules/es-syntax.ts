@@ -1,7 +1,7 @@
 // Rewrites an ES module as the body of a function, which each process calls to get its own instance of the module.
 // Node can instantiate a module only once, except through `vm.SourceTextModule`, which needs a command-line flag.
 import type { AnyNode, ExportDefaultDeclaration, Identifier, ImportDeclaration, Literal, Program } from 'acorn';
-import { boundNames, type Edits } from './edits.js';
+import { boundNames, forEachChild, type Edits } from './edits.js';
 import { instrument, SCOPE } from './instrument.js';
 import type { SiteCollector } from './source-places.js';
 
@@ -13,11 +13,18 @@ export interface ModuleRequest {
   readonly specifier: string;
   /** The exports that the statement imports. The module's link function receives their values in this order. */
   readonly imported: readonly string[];
+  /** The variable that holds each of those exports. */
+  readonly variables: readonly string[];
+  /** Such as `{ type: 'json' }`. */
+  readonly attributes: Readonly<Record<string, string>>;
   /** Pairs of the name under which this module exports a value, and its name in the other module. */
   readonly reexported: readonly (readonly [name: string, source: string])[];
   /** Whether the statement is `export * from`. */
   readonly reexportsAll: boolean;
 }
+
+/** The exports that a module defines itself. A lexical variable cannot be read before its declaration has run. */
+export type LocalExports = ReadonlyMap<string, { readonly variable: string; readonly isLexical: boolean }>;
 
 const DEFAULT_VARIABLE = '$orreryDefault';
 const GAP = String.raw`(?:\s|/\*[^]*?\*/|//.*)*`;
@@ -32,15 +39,13 @@ export function rewriteEsModule(
   program: Program,
   edits: Edits,
   sites: SiteCollector | undefined,
-): { readonly body: string; readonly requests: readonly ModuleRequest[] } {
+): { readonly body: string; readonly requests: readonly ModuleRequest[]; readonly localExports: LocalExports } {
   const requests: ModuleRequest[] = [];
-  const variables: (readonly string[])[] = [];
   const exports = new Map<string, string>();
   for (const statement of program.body) {
     const request = requestOf(statement);
     if (request !== undefined) {
       requests.push(request);
-      variables.push(statement.type === 'ImportDeclaration' ? statement.specifiers.map(({ local }) => local.name) : []);
       edits.replace(statement.start, statement.end, ';');
     } else if (statement.type === 'ExportDefaultDeclaration') {
       exports.set('default', rewriteDefault(statement, edits));
@@ -51,8 +56,9 @@ export function rewriteEsModule(
       edits.replace(statement.start, declaration?.start ?? statement.end, ';');
     }
   }
+  const variables = requests.map((request) => request.variables);
   const exported = new Set(exports.values());
-  instrument(program, edits, sites, exported);
+  instrument(program, edits, sites, exported, new Set(sites && unshadowed(program, variables.flat())));
   for (const statement of program.body) {
     const declaration = 'declaration' in statement ? statement.declaration : statement;
     const isDefault = statement.type === 'ExportDefaultDeclaration';
@@ -65,14 +71,69 @@ export function rewriteEsModule(
   const start = `${declarations.join('')}if(${SCOPE}.module.start([${getters.join()}],[${links.join()}]))await ${SCOPE}.module.imports;`;
   // The function runs synchronously unless the module or one of its imports has a top-level await.
   const body = `return async function(){'use strict';try{${start}${edits.apply()}\n;${SCOPE}.module.finish()}catch(error){${SCOPE}.module.fail(error)}}`;
-  return { body, requests };
+  return { body, ...splitExports(program, requests, exports) };
+}
+
+/** An exported variable that holds an import is a re-export. */
+function splitExports(
+  program: Program,
+  requests: readonly ModuleRequest[],
+  exports: ReadonlyMap<string, string>,
+): { readonly requests: readonly ModuleRequest[]; readonly localExports: LocalExports } {
+  const lexical = new Set(program.body.flatMap(lexicalNames));
+  const localExports = new Map(
+    [...exports].map(([name, variable]) => [name, { variable, isLexical: lexical.has(variable) }]),
+  );
+  const completed = requests.map((request) => ({ ...request, reexported: [...request.reexported] }));
+  const imports = new Map(
+    completed.flatMap(({ variables, imported, reexported }) =>
+      variables.map((variable, index) => [variable, { source: imported[index]!, reexported }]),
+    ),
+  );
+  for (const [name, variable] of exports) {
+    const found = imports.get(variable);
+    if (found === undefined) continue;
+    found.reexported.push([name, found.source]);
+    localExports.delete(name);
+  }
+  return { requests: completed, localExports };
+}
+
+function lexicalNames(statement: AnyNode): readonly string[] {
+  const node = 'declaration' in statement ? statement.declaration : statement;
+  if (node?.type === 'FunctionDeclaration' || (node?.type === 'VariableDeclaration' && node.kind === 'var')) return [];
+  if (statement.type !== 'ExportDefaultDeclaration') return boundNames(node);
+  return node?.type === 'ClassDeclaration' && node.id ? boundNames(node) : [DEFAULT_VARIABLE];
+}
+
+/** The imported names that no inner scope declares again. */
+function unshadowed(program: Program, names: readonly string[]): readonly string[] {
+  const declared = new Set<string>();
+  const visit = (node: AnyNode): void => {
+    const patterns = [
+      'id' in node ? node.id : null,
+      'param' in node ? node.param : null,
+      ...('params' in node ? node.params : []),
+    ];
+    for (const name of patterns.flatMap(boundNames)) declared.add(name);
+    forEachChild(node, visit);
+  };
+  visit(program);
+  return names.filter((name) => !declared.has(name));
 }
 
 function requestOf(statement: AnyNode): ModuleRequest | undefined {
-  const nothing = { imported: [], reexported: [], reexportsAll: false };
+  const given = 'attributes' in statement ? statement.attributes : [];
+  const attributes = Object.fromEntries(given.map(({ key, value }) => [nameOf(key), nameOf(value)]));
+  const nothing = { attributes, variables: [], imported: [], reexported: [], reexportsAll: false };
   switch (statement.type) {
     case 'ImportDeclaration':
-      return { ...nothing, specifier: nameOf(statement.source), imported: statement.specifiers.map(importedName) };
+      return {
+        ...nothing,
+        specifier: nameOf(statement.source),
+        imported: statement.specifiers.map(importedName),
+        variables: statement.specifiers.map(({ local }) => local.name),
+      };
     case 'ExportAllDeclaration': {
       const { source, exported } = statement;
       const request = { ...nothing, specifier: nameOf(source) };

@@ -34,12 +34,14 @@ type Wrapping = readonly [start: number, before: string, end: number, after: str
  * statement, function call and assigned value. `import()` and `import.meta` are redirected to the simulated loader.
  * @param sites Set for the user's own modules.
  * @param exported The variables that an ES module exports. Assignments to them update the importing modules.
+ * @param imported The variables that it imports. Assignments to them throw.
  */
 export function instrument(
   program: Program,
   edits: Edits,
   sites: SiteCollector | undefined,
   exported: ReadonlySet<string>,
+  imported?: ReadonlySet<string>,
 ): void {
   const isUsers = sites !== undefined;
   const siteOf = ({ loc }: AnyNode): string =>
@@ -68,6 +70,8 @@ export function instrument(
       case 'AssignmentExpression':
       case 'UpdateExpression': {
         const names = boundNames(node.type === 'UpdateExpression' ? node.argument : node.left);
+        if (names.some((name) => imported?.has(name)))
+          return [node.start, ` ${SCOPE}.assignImport()?.(`, node.end, ')'];
         return names.some((name) => exported.has(name))
           ? [node.start, ` ${SCOPE}.module.changed(`, node.end, ')']
           : undefined;

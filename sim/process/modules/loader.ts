@@ -1,29 +1,32 @@
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { SharedObjects } from '../isolation/shared-objects.js';
+import { ADDON_ERROR, Addons } from '../obstacles/addons.js';
+import type { Frame } from '../obstacles/call-stack.js';
+import type { ProcessObstacles } from '../obstacles/obstacles.js';
 import type { Modules, Process } from '../process.js';
 import { ModuleReads } from '../timing/module-reads.js';
 import type { CallbackTracer } from '../tracer.js';
-import { compileFile, compileText, type CompiledModule } from './compile.js';
+import { compileFile, compileText, withVariables, type CompiledModule } from './compile.js';
 import { EsModule, ImportedObject, type Importable } from './es-module.js';
+import { commonJsNames, isCode, Linker } from './linker.js';
 import { CommonJs, type CommonJsModule } from './module-class.js';
-import { ModuleScope } from './module-scope.js';
-import { packageNameOf } from './packages.js';
+import { ModuleScope, type ImportOptions } from './module-scope.js';
+import { isInModulePackage, packageTypeOf } from './packages.js';
 import { UnsupportedModule } from './project-compiler.js';
-import { ReplacedModules, replacementRemedy } from './replaced-modules.js';
+import { ReplacedModules } from './replaced-modules.js';
 import { resolveModule, type RequestKind } from './resolve.js';
-import { isOwnFile, shortPath } from './source-places.js';
+import { isOwnFile, isPackageFile, shortPath } from './source-places.js';
+import { NODE_MAJOR } from './translate.js';
+import { isTypeScript } from './tsconfig.js';
+import { isTypeScriptLoader, loaderExports, registerTypeScript } from './typescript-loaders.js';
 
-const PRELOAD_OPTION = /(?:^|\s)(-r|--require|--import)(?:=|\s+)(?:"([^"]*)"|(\S+))/g;
-/** The simulator compiles TypeScript itself. */
-const TYPESCRIPT_LOADER = /^(tsx|ts-node|@swc-node\/register|esbuild-register|tsconfig-paths)(\/|$)/;
-const PLATFORM_PACKAGE = /\b(linux|darwin|win32)/;
-
-interface Addon {
-  readonly file: string;
-  /** The package that asked for it. The addon itself is often in a separate package for each platform. */
-  readonly user: string | undefined;
-}
+const PRELOAD_OPTION = /(?:^|\s)(-r|--require|--import|--loader)(?:=|\s+)(?:"([^"]*)"|(\S+))/g;
+/** The simulator applies `paths` itself. */
+const PATHS_LOADER = /^tsconfig-paths(\/|$)/;
+const COMMONJS_VARIABLE = /\b(require|__dirname|__filename)\b/;
+/** Enough to get past the loader's own frames to the caller of `import()`. */
+const IMPORT_FRAMES = 6;
 
 /** Loads the modules of one process. Each module is evaluated once per process. */
 export class ModuleLoader implements Modules {
@@ -32,15 +35,19 @@ export class ModuleLoader implements Modules {
   readonly files: string[] = [];
   readonly commonJs: CommonJs;
   private readonly importables = new Map<string, Importable>();
-  /** The modules of packages that are being evaluated, innermost last. */
-  private readonly loadingPackages: string[] = [];
-  /** A native addon that one of those modules could not load. It may still fall back to JavaScript. */
-  private missingAddon: Addon | undefined;
+  private readonly strictImports = new Map<string, Importable>();
+  /** The ES modules whose text the program has produced. It may differ from the file, or have none. */
+  private readonly producedFiles = new Set<string>();
+  private readonly addons: Addons;
+  private ownLinker: Linker | undefined;
+  private hasTypeScriptLoader = false;
 
   constructor(
     private readonly process: Process,
     private readonly tracer: CallbackTracer,
+    private readonly obstacles: ProcessObstacles,
   ) {
+    this.addons = new Addons(process, obstacles);
     this.commonJs = new CommonJs({
       cwd: () => process.cwd,
       resolve: (request, parentFile) => this.resolve('require', request, parentFile),
@@ -53,13 +60,15 @@ export class ModuleLoader implements Modules {
   runMain(path: string, source?: string): void {
     const file = source !== undefined ? path : resolveModule('require', path, path);
     this.commonJs.mainFile = this.tracer.mainFile = file;
+    if (isTypeScript(file)) this.registerTypeScript();
     const base = join(this.process.cwd, '-');
     const imports: string[] = [];
     for (const [, option, quoted, name = quoted!] of (this.process.params.env['NODE_OPTIONS'] ?? '').matchAll(
       PRELOAD_OPTION,
     )) {
-      if (TYPESCRIPT_LOADER.test(name)) continue;
-      if (option === '--import') imports.push(name);
+      if (isTypeScriptLoader(name)) this.registerTypeScript();
+      else if (PATHS_LOADER.test(name) || option === '--loader') continue;
+      else if (option === '--import') imports.push(name);
       else this.commonJs.createRequire(base)(name);
     }
     const compiled = this.compile(file, source);
@@ -69,8 +78,8 @@ export class ModuleLoader implements Modules {
     this.isMainPending = true;
     // Node evaluates an ES module inside a promise callback, so its promise callbacks run before its ticks.
     const [first, ...rest] = [
-      ...imports.map((name) => () => evaluateSoon(() => this.importable(this.resolve('import', name, base)))),
-      () => evaluateSoon(() => this.importable(file, compiled)),
+      ...imports.map((name) => () => this.evaluateSoon(() => this.importable(this.resolve('import', name, base)))),
+      () => this.evaluateSoon(() => this.importable(file, compiled)),
     ];
     void rest
       .reduce((previous, next) => previous.then(next), first!())
@@ -84,36 +93,77 @@ export class ModuleLoader implements Modules {
       );
   }
 
-  /** Throws to a package that is loading, so that it can fall back to JavaScript. Otherwise it fails the run. */
-  loadAddon(file: string): never {
-    const loading = this.loadingPackages.at(-1);
-    const names = [file, ...this.loadingPackages].map(packageNameOf);
-    const addon = { file, user: names.findLast((name) => !PLATFORM_PACKAGE.test(name ?? '')) ?? names[0] };
-    if (loading === undefined) this.refuseAddon(addon);
-    this.missingAddon = addon;
-    throw Object.assign(new Error(`the native addon ${basename(file)} cannot be simulated`), {
-      code: 'ERR_DLOPEN_DISABLED',
-    });
+  loadAddon(file: string): object {
+    return this.addons.load(file);
   }
 
-  private refuseAddon({ file, user }: Addon): never {
-    const name = user === undefined ? shortPath(file) : `${basename(file)} of the package ${user}`;
-    return this.process.refuse(
-      `the native addon ${name}`,
-      replacementRemedy(user ?? file.replace(this.process.cwd, '.')),
-      false,
+  registerTypeScript(): void {
+    this.hasTypeScriptLoader = true;
+    this.ownLinker = undefined;
+    registerTypeScript(this.process, this.commonJs);
+  }
+
+  /** Whether the process is the client of `simulateServers`, whose files are written for vitest. */
+  private get isTest(): boolean {
+    return this.process.params.replaceModules?.['vitest'] !== undefined;
+  }
+
+  private get linker(): Linker {
+    return (this.ownLinker ??= new Linker(
+      {
+        resolve: (specifier, parentFile) => this.resolve('import', specifier, parentFile),
+        compile: (file) => this.compile(file),
+        isStrict: (file) => this.isStrict(file),
+      },
+      JSON.stringify([this.process.mainFile, this.process.params.replaceModules, this.hasTypeScriptLoader]),
+    ));
+  }
+
+  /** Whether the project runs a file through a compiler or a test runner. */
+  private isTransformed(file: string): boolean {
+    if (isTypeScript(file)) return true;
+    return (this.isTest || (this.hasTypeScriptLoader && !/\.[cm]js$/.test(file))) && !isPackageFile(file);
+  }
+
+  private isStrict(file: string): boolean {
+    return (
+      !this.isTransformed(file) &&
+      !this.producedFiles.has(file) &&
+      !isTypeScriptLoader(file) &&
+      !this.process.local(ReplacedModules).substitutes.has(file)
     );
   }
 
   private resolve(kind: RequestKind, request: string, parentFile: string): string {
     if (this.process.system.host.embedding?.packages.has(request) === true) return `node:${request}`;
-    return this.process.local(ReplacedModules).resolve(kind, request, parentFile);
+    const modules = this.process.local(ReplacedModules);
+    try {
+      return modules.resolve(kind, request, parentFile);
+    } catch (error) {
+      if (!(this.isTest || this.hasTypeScriptLoader) || isPackageFile(parentFile)) throw error;
+      try {
+        // vitest and tsx resolve the imports of JavaScript like those of TypeScript.
+        return modules.resolve(kind, request, `${parentFile}.ts`);
+      } catch {
+        throw error;
+      }
+    }
   }
 
   private compile(file: string, text?: string): CompiledModule {
     const isLowered = this.process.thread?.hasOwnPromiseQueue === true;
     try {
-      return text === undefined ? compileFile(file, isLowered) : compileText(file, text, isLowered);
+      const compiled = text === undefined ? compileFile(file, isLowered) : compileText(file, text, isLowered);
+      if (compiled.format === 'commonjs') return compiled;
+      if (text !== undefined) this.producedFiles.add(file);
+      if (
+        file.endsWith('.js') &&
+        packageTypeOf(file) === 'commonjs' &&
+        !this.hasTypeScriptLoader &&
+        this.isStrict(file)
+      )
+        throw new SyntaxError(`${shortPath(file)} is an ES module, but its package.json has "type": "commonjs"`);
+      return compiled;
     } catch (error) {
       if (error instanceof UnsupportedModule) this.process.refuse(error.message, error.remedy, false);
       throw error;
@@ -121,46 +171,55 @@ export class ModuleLoader implements Modules {
   }
 
   private evaluate(module: CommonJsModule, file: string, text?: string): unknown {
+    if (isTypeScriptLoader(file)) {
+      this.registerTypeScript();
+      return (module.exports = loaderExports(this.process, this.commonJs, file, this.import.bind(this)));
+    }
     const compiled = this.compile(file, text);
     if (compiled.format === 'module') return (module.exports = this.requireEsModule(file, compiled));
     this.enter(file, compiled);
-    let hasFailed = true;
+    let result: unknown;
     try {
       const variables = this.commonJsVariables(module, file);
-      const result = compiled.run.call(
-        module.exports,
-        ...variables,
-        this.tracer,
-        this.scopeOf(file),
-        compiled.firstSite,
-      );
-      hasFailed = false;
-      return result;
-    } finally {
-      this.leave(compiled, hasFailed);
+      result = compiled.run.call(module.exports, ...variables, this.tracer, this.scopeOf(file), compiled.firstSite);
+    } catch (error) {
+      if (!this.leaveFailed(compiled, error)) throw error;
+      module.exports = {};
+      return this.evaluate(module, file, text);
     }
+    this.leave();
+    return result;
   }
 
-  private enter(file: string, { isPackage }: CompiledModule): void {
+  private enter(file: string, { isPackage, code }: CompiledModule): void {
     this.files.push(file);
-    if (!isPackage) return;
-    this.loadingPackages.push(file);
-    if (!isOwnFile(file)) this.process.local(SharedObjects).expectAnyChange();
+    this.obstacles.loading.push(file);
+    this.obstacles.codeByFile.set(file, code);
+    if (isPackage && !isOwnFile(file)) this.process.local(SharedObjects).expectAnyChange();
   }
 
-  private leave({ isPackage }: CompiledModule, hasFailed: boolean): void {
-    if (!isPackage) return;
-    const { missingAddon, loadingPackages } = this;
-    loadingPackages.pop();
-    if (missingAddon === undefined) return;
-    // Many packages replace the error with one of their own, which tells the user to install them again.
-    if (hasFailed && loadingPackages.length === 0) this.refuseAddon(missingAddon);
-    const { user } = missingAddon;
-    if (!hasFailed && !loadingPackages.some((each) => packageNameOf(each) === user)) this.missingAddon = undefined;
+  private leave(): void {
+    this.obstacles.clearSuspects();
+    this.obstacles.loading.pop();
+    this.addons.moduleLoaded();
+  }
+
+  /** Returns true if the module should be evaluated again. */
+  private leaveFailed({ isPackage }: CompiledModule, error: unknown): boolean {
+    const { obstacles } = this;
+    obstacles.loading.pop();
+    // The user's code may fall back from an addon, but cannot hide any other refusal by catching it.
+    if (!obstacles.isPackageCalling && (error as NodeJS.ErrnoException | null)?.code !== ADDON_ERROR)
+      obstacles.unhandled(error);
+    return isPackage && this.addons.moduleFailed();
   }
 
   private requireEsModule(file: string, compiled: CompiledModule): unknown {
     const module = this.importable(file, compiled);
+    if (module instanceof EsModule && module.isEvaluating && !this.hasTypeScriptLoader && this.isStrict(file)) {
+      const message = `require() cannot load the ES module ${shortPath(file)} in a cycle; use import()`;
+      throw Object.assign(new Error(message), { code: 'ERR_REQUIRE_CYCLE_MODULE' });
+    }
     const waiting = module.evaluate();
     if (waiting !== undefined) {
       waiting.catch(() => undefined);
@@ -175,23 +234,67 @@ export class ModuleLoader implements Modules {
     return namespace;
   }
 
-  private import(specifier: unknown, parentFile: string): Promise<object> {
+  private import(specifier: unknown, parentFile: string, options?: ImportOptions): Promise<object> {
     try {
       const file = this.resolve('import', String(specifier), parentFile);
-      const read = this.importables.has(file) ? undefined : this.process.local(ModuleReads).read(file);
-      return evaluateSoon(() => this.importable(file), read);
+      const attributes = options?.with ?? (NODE_MAJOR < 22 ? options?.assert : undefined) ?? {};
+      // tsx also lets packages import JSON without an attribute.
+      if (!this.hasTypeScriptLoader) this.linker.checkFormat(file, attributes, parentFile);
+      const find = (): Importable => this.importFrom(parentFile, file);
+      if (this.importables.has(file)) return this.evaluateSoon(find);
+      return this.evaluateSoon(
+        find,
+        this.process.local(ModuleReads).read(file),
+        this.obstacles.frames(IMPORT_FRAMES)[0],
+      );
     } catch (error) {
-      return evaluateSoon(() => {
+      return this.evaluateSoon(() => {
         throw error;
       });
     }
   }
 
+  /** Resolves to a module's namespace. It avoids `await`, which would bypass a worker thread's `PromiseQueue`. */
+  private evaluateSoon(
+    find: () => Importable,
+    ready: Promise<unknown> = Promise.resolve(),
+    importer?: Frame,
+  ): Promise<object> {
+    return new Promise((resolve, reject) => {
+      const evaluate = (): void => {
+        this.addons.importer = importer;
+        try {
+          const module = find();
+          Promise.resolve(module.evaluate()).then(() => resolve(module.namespace), reject);
+        } finally {
+          this.addons.importer = undefined;
+        }
+      };
+      ready.then(evaluate).catch(reject);
+    });
+  }
+
+  /** Where Node itself links a CommonJS module, the importer sees only the exports that Node detects. */
+  private importFrom(parentFile: string, file: string): Importable {
+    const module = this.importable(file);
+    if (module instanceof EsModule || file.startsWith('node:') || !this.isStrict(parentFile) || !this.isStrict(file))
+      return module;
+    if (!this.strictImports.has(file))
+      this.strictImports.set(
+        file,
+        new ImportedObject(
+          () => this.commonJs.loadFile(file, null),
+          () => commonJsNames(file),
+        ),
+      );
+    return this.strictImports.get(file)!;
+  }
+
   private importable(file: string, compiled?: CompiledModule): Importable {
     let module = this.importables.get(file);
     if (module === undefined) {
-      const isCode = !/^node:|\.(node|json)$/.test(file);
-      module = this.newImportable(file, compiled ?? (isCode ? this.compile(file) : undefined));
+      const isCompiled = isCode(file) && !isTypeScriptLoader(file);
+      module = this.newImportable(file, isCompiled ? (compiled ?? this.compile(file)) : undefined);
       this.importables.set(file, module);
     }
     return module;
@@ -200,13 +303,43 @@ export class ModuleLoader implements Modules {
   private newImportable(file: string, compiled: CompiledModule | undefined): Importable {
     const { commonJs } = this;
     if (compiled?.format !== 'module') return new ImportedObject(() => commonJs.loadFile(file, null));
+    this.linker.link(file);
     const find = (specifier: string): Importable => {
-      const found = this.importable(this.resolve('import', specifier, file));
+      const target = this.resolve('import', specifier, file);
+      const found = this.importFrom(file, target);
+      if (!compiled.hasRequire || found instanceof EsModule) return found;
       // In production, the imports of such a TypeScript file are calls of `require`, which a tracing library sees.
-      const isHooked = compiled.hasRequire && commonJs.isRequireHooked && found instanceof ImportedObject;
-      return isHooked ? new ImportedObject(() => commonJs.createRequire(file)(specifier)) : found;
+      const load = (): unknown =>
+        commonJs.isRequireHooked ? commonJs.createRequire(file)(specifier) : commonJs.loadFile(target, null);
+      return new ImportedObject(load, undefined, true);
     };
-    return new EsModule(file, compiled.requests, (module) => this.startEsModule(file, compiled, module), find);
+    const start = (module: EsModule): Promise<void> => this.startEsModule(file, this.adapt(file, compiled), module);
+    return new EsModule(file, compiled.requests, start, find);
+  }
+
+  /** Adds the variables of CommonJS where vitest or tsx would, and makes an early read in an import cycle throw. */
+  private adapt(file: string, compiled: CompiledModule): CompiledModule {
+    if (compiled.isPackage || compiled.hasRequire) return compiled;
+    const variables = Object.create(null) as object;
+    if (this.isStrict(file)) {
+      for (const { variable, binding, path } of this.linker.importsOf(file)) {
+        if (!path.some((each) => (this.importables.get(each) as Partial<EsModule> | undefined)?.isEvaluating)) continue;
+        const get = (): unknown => {
+          const owner = this.importFrom(file, binding.file);
+          return binding.isLexical ? (owner as EsModule).read(binding.name) : owner.get(binding.name);
+        };
+        Object.defineProperty(variables, variable, { get, set: () => undefined });
+      }
+    } else if (!this.isTest && isInModulePackage(file)) {
+      return compiled;
+    } else if (COMMONJS_VARIABLE.test(compiled.code)) {
+      Object.assign(variables, {
+        require: this.commonJs.createRequire(file),
+        __filename: file,
+        __dirname: dirname(file),
+      });
+    }
+    return Reflect.ownKeys(variables).length === 0 ? compiled : withVariables(file, compiled, variables);
   }
 
   private startEsModule(file: string, compiled: CompiledModule, module: EsModule): Promise<void> {
@@ -223,27 +356,21 @@ export class ModuleLoader implements Modules {
       : Array<unknown>(5);
     this.enter(file, compiled);
     const completion = (compiled.run(...variables, this.tracer, scope, compiled.firstSite) as () => Promise<void>)();
-    this.leave(compiled, module.hasFailed);
+    if (!module.hasFailed) this.leave();
+    else if (this.leaveFailed(compiled, module.error)) return this.startEsModule(file, compiled, module);
     return completion;
   }
 
   private scopeOf(file: string, module?: EsModule): ModuleScope {
-    return new ModuleScope((specifier) => this.import(specifier, file), this.process.local(SharedObjects), module);
+    return new ModuleScope(
+      (specifier, options) => this.import(specifier, file, options),
+      this.process.local(SharedObjects),
+      module,
+    );
   }
 
   /** The values of `exports`, `require`, `module`, `__filename` and `__dirname`. */
   private commonJsVariables(module: CommonJsModule, file: string): readonly unknown[] {
     return [module.exports, this.commonJs.requireOf(module), module, file, dirname(file)];
   }
-}
-
-/** Resolves to a module's namespace. It avoids `await`, which would bypass a worker thread's `PromiseQueue`. */
-function evaluateSoon(find: () => Importable, ready: Promise<unknown> = Promise.resolve()): Promise<object> {
-  return new Promise((resolve, reject) => {
-    const evaluate = (): void => {
-      const module = find();
-      Promise.resolve(module.evaluate()).then(() => resolve(module.namespace), reject);
-    };
-    ready.then(evaluate).catch(reject);
-  });
 }

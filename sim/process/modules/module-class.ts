@@ -1,7 +1,7 @@
 // `node:module`. Tracing and mocking libraries replace the steps of `require`, so each step goes through the same
 // property as in Node.
 import { builtinModules, isBuiltin, SourceMap } from 'node:module';
-import { basename, dirname, extname, join, resolve } from 'node:path';
+import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { invalidType } from '../builtins/host-modules.js';
 import { isSourceOf, sourceOf } from './compile.js';
@@ -42,7 +42,7 @@ export interface ModuleSource {
   builtin(name: string): unknown;
   /** Evaluates the text, or else the file. */
   evaluate(module: CommonJsModule, file: string, text?: string): unknown;
-  loadAddon(file: string): never;
+  loadAddon(file: string): object;
 }
 
 /** The `Module` class of one process, and its `require` functions. */
@@ -68,6 +68,7 @@ export class CommonJs {
     this.methods = {
       require(this: CommonJsModule, request) {
         if (typeof request !== 'string') throw invalidType('id', 'string', request);
+        if (request === '') throw invalidValue('id', 'a non-empty string', request);
         return Module._load(request, this, false);
       },
       load(this: CommonJsModule, file) {
@@ -110,6 +111,7 @@ export class CommonJs {
 
   createRequire(location: string | URL): NodeJS.Require {
     const path = String(location).startsWith('file:') ? fileURLToPath(location) : String(location);
+    if (!isAbsolute(path)) throw invalidValue('filename', 'a file URL or an absolute path', path);
     const filename = /[\\/]$/.test(path) ? `${path}-` : path;
     return this.requireOf(Object.assign(new this.Module(filename), { filename }));
   }
@@ -138,7 +140,7 @@ export class CommonJs {
           ? source.evaluate(module, file)
           : module._compile(sourceOf(file), file),
       '.json': (module, file) => (module.exports = JSON.parse(sourceOf(file))),
-      '.node': (_module, file) => source.loadAddon(file),
+      '.node': (module, file) => (module.exports = source.loadAddon(file)),
     };
     return {
       ...{ Module, builtinModules, isBuiltin, SourceMap, globalPaths: [], _pathCache: {} },
@@ -170,7 +172,7 @@ export class CommonJs {
       if (others.length > 0) return this.resolve(request, parent, { paths: others });
       // The program may have registered more extensions, or added folders to `module.paths`.
       const candidates = isPath(request)
-        ? Object.keys(Module._extensions).map((extension) => request + extension)
+        ? Object.keys(Module._extensions).flatMap((extension) => [request + extension, `${request}/index${extension}`])
         : (parent?.paths ?? []).map((path) => join(path, request));
       for (const candidate of candidates) {
         try {
@@ -182,6 +184,11 @@ export class CommonJs {
       throw error;
     }
   }
+}
+
+function invalidValue(name: string, expected: string, value: string): TypeError {
+  const error = new TypeError(`The argument '${name}' must be ${expected}. Received '${value}'`);
+  return Object.assign(error, { code: 'ERR_INVALID_ARG_VALUE' });
 }
 
 function lookupPaths(request: string, { path }: CommonJsModule): string[] | null {

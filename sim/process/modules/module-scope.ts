@@ -3,7 +3,8 @@ import type { SharedObjects } from '../isolation/shared-objects.js';
 import type { EsModule } from './es-module.js';
 import { SCOPE } from './instrument.js';
 
-type Import = ((specifier: unknown) => Promise<object>) & { meta?: object };
+export type ImportOptions = Partial<Record<'with' | 'assert', Record<string, string>>>;
+type Import = ((specifier: unknown, options?: ImportOptions) => Promise<object>) & { meta?: object };
 
 /** What the instrumented code of one module calls, apart from the tracer. */
 export class ModuleScope {
@@ -30,6 +31,10 @@ export class ModuleScope {
   assertionMessage(callee: unknown, call: string): readonly string[] {
     const isFromNode = callee === assert || callee === assert.ok || callee === assert.strict;
     return isFromNode ? [`The expression evaluated to a falsy value:\n\n  ${call}\n`] : [];
+  }
+
+  assignImport(): never {
+    throw new TypeError('Assignment to constant variable.');
   }
 
   /** Makes source text that is evaluated in the module's scope use the simulated loader. */

@@ -2,8 +2,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
+interface Manifest {
+  readonly type?: string;
+  readonly description?: string;
+  readonly keywords?: readonly string[];
+}
+
 const packageFolders = new Map<string, string | undefined>();
-const packageTypes = new Map<string, string | undefined>();
+const manifests = new Map<string, Manifest>();
 
 /** The closest folder with a package.json, or else the file's own folder. */
 export function packageFolderOf(file: string): string {
@@ -22,13 +28,18 @@ export function isInModulePackage(file: string): boolean {
 
 /** The `type` in the closest package.json. */
 export function packageTypeOf(file: string): string | undefined {
+  return manifestOf(file).type;
+}
+
+/** The contents of the closest package.json. */
+export function manifestOf(file: string): Manifest {
   const folder = findPackageFolder(dirname(file));
-  if (folder === undefined) return undefined;
-  if (!packageTypes.has(folder)) {
-    const manifest = readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '');
-    packageTypes.set(folder, (JSON.parse(manifest) as { type?: string }).type);
+  if (folder === undefined) return {};
+  if (!manifests.has(folder)) {
+    const text = readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '');
+    manifests.set(folder, JSON.parse(text) as Manifest);
   }
-  return packageTypes.get(folder);
+  return manifests.get(folder)!;
 }
 
 function findPackageFolder(folder: string): string | undefined {

@@ -98,21 +98,21 @@ describe('replaceModules', () => {
     'mail.mjs': `export const send = 'mail'`,
     'spy.mjs': `import * as real from './mail.mjs'; export const send = 'spied ' + real.send`,
     'shell.cjs': `exports.execSync = () => 'fake'`,
-    'node_modules/auth/index.js': `exports.hash = require('bcrypt'); exports.run = () => require('node:child_process').execSync('');`,
-    'node_modules/bcrypt/index.js': `try { require('./b.node'); } catch { throw new Error('install me again'); }`,
-    'node_modules/bcrypt/b.node': '',
-    'node_modules/bcryptjs/index.js': `module.exports = 'js'`,
+    'node_modules/auth/index.js': `exports.hash = require('hasher').hash(); exports.run = () => require('node:child_process').execSync('');`,
+    'node_modules/hasher/index.js': `try { exports.hash = require('./b.node').hash; } catch { throw new Error('install me again'); }`,
+    'node_modules/hasher/b.node': '',
+    'node_modules/hasherjs/index.js': `exports.hash = () => 'js'`,
   };
 
   test('replaces packages, files and built-in modules', async () => {
-    const replaceModules = { bcrypt: 'bcryptjs', './mail.mjs': './spy.mjs', child_process: './shell.cjs' };
+    const replaceModules = { hasher: 'hasherjs', './mail.mjs': './spy.mjs', child_process: './shell.cjs' };
     expect((await simulateProgram(files, { replaceModules })).lines).toEqual(['js spied mail fake']);
   });
 
   test.each([
-    [{}, /b.node of the package bcrypt .*replaceModules: \{ 'bcrypt': 'bcryptjs' \}/],
-    [{ bcrypt: 'bcryptjs' }, /execSync\(\) cannot be simulated .*replaceModules: \{ 'auth':/],
-    [{ bcrypt: 'bcryptsj' }, /the missing module bcryptsj in replaceModules/],
+    [{}, /b.node of the package hasher .*replaceModules: \{ 'hasher': '.\/fake.js' \}/],
+    [{ hasher: 'hasherjs' }, /execSync\(\) cannot be simulated .*replaceModules: \{ 'auth':/],
+    [{ hasher: 'hashersj' }, /the missing module hashersj in replaceModules/],
     [{ './mial.mjs': './spy.mjs' }, /the missing module .\/mial.mjs in replaceModules/],
   ])('is named in the refusal of a run with %j', async (replaceModules, message) => {
     expect((await simulateProgram(files, { replaceModules })).violation).toMatch(message);

@@ -15,12 +15,13 @@ const hostGlobal = globalThis as { __vitest_mocker__?: Mocker };
 
 /** Shows how to replace a package or a file. */
 export function replacementRemedy(name: string): string {
-  const fake = name === 'bcrypt' ? "'bcryptjs'" : "'./fake.js'";
-  return `replace ${name} with a JavaScript package or a fake: nodeProcess(…, { replaceModules: { '${name}': ${fake} } })`;
+  return `replace ${name} with a JavaScript package or a fake: nodeProcess(…, { replaceModules: { '${name}': './fake.js' } })`;
 }
 
 /** Resolves requests, and applies the option `replaceModules`. */
 export class ReplacedModules {
+  /** The files that have been resolved in place of others. */
+  readonly substitutes = new Set<string>();
   /** The replacement for each package name, `node:name` and absolute path. */
   private readonly replacements = new Map<string, string>();
   /** Paths in the option are relative to the project, and may omit the extension of a TypeScript file. */
@@ -50,6 +51,7 @@ export class ReplacedModules {
   private replacementOf(kind: RequestKind, name: string, parentFile: string): string | undefined {
     const replacement = this.replacements.get(name);
     const found = replacement === undefined ? undefined : this.find(kind, replacement);
+    if (found !== undefined) this.substitutes.add(found);
     // A replacement can wrap the original.
     return found === parentFile ? undefined : found;
   }

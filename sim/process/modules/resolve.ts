@@ -1,5 +1,5 @@
 // Finds the file that an `import` or `require` refers to, as Node does. Results are kept for the life of the thread.
-import { realpathSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -13,7 +13,10 @@ import { isTypeScript, projectOf } from './tsconfig.js';
 export type RequestKind = 'import' | 'require';
 type Found = string | Pick<NodeJS.ErrnoException, 'message' | 'code'>;
 
-const IMPORT_CONDITIONS = new Set(['node', 'import', 'module-sync']);
+const CONDITIONS = {
+  import: new Set(['node', 'import', 'module-sync']),
+  require: new Set(['node', 'require', 'module-sync']),
+};
 
 /** By kind, parent file and request. */
 const resolved = { import: new Map<string, Map<string, Found>>(), require: new Map<string, Map<string, Found>>() };
@@ -66,20 +69,37 @@ function search(kind: RequestKind, request: string, parentFile: string): Found {
   if (aliased !== undefined) return aliased;
   try {
     if (kind === 'require') return createRequire(parentFile).resolve(request);
-    const url = moduleResolve(request, pathToFileURL(parentFile), IMPORT_CONDITIONS);
+    const url = moduleResolve(request, pathToFileURL(parentFile), CONDITIONS.import);
     return url.protocol === 'node:' ? url.href : fileURLToPath(url);
   } catch (error) {
     // The error itself is not kept, because its stack would keep the process's heap.
     const { message, code } = error as NodeJS.ErrnoException;
-    const found = isPath(request) ? findTypeScript(resolve(dirname(parentFile), request), isTyped) : undefined;
-    return found ?? { message, code };
+    const path = missingPath(kind, request, parentFile);
+    const found = path === undefined ? undefined : findTypeScript(path, isTyped);
+    // A compiler may turn the import into `require`, which also finds folders and the exports for CommonJS.
+    const fallback = found ?? (isTyped && kind === 'import' ? search('require', request, parentFile) : undefined);
+    return typeof fallback === 'string' ? fallback : { message, code };
+  }
+}
+
+/** The path that a failed request stands for, after the `imports` and `exports` of a package.json have been applied. */
+function missingPath(kind: RequestKind, request: string, parentFile: string): string | undefined {
+  if (isPath(request)) return resolve(dirname(parentFile), request);
+  if (kind === 'require' && URL.canParse(request)) return undefined;
+  try {
+    moduleResolve(request, pathToFileURL(parentFile), CONDITIONS[kind]);
+    return undefined;
+  } catch (error) {
+    const { url } = error as { url?: string };
+    return url?.startsWith('file:') === true ? fileURLToPath(url) : undefined;
   }
 }
 
 /** TypeScript lets a path name the compiled file, or omit the extension. */
 function findTypeScript(path: string, mayOmitExtension: boolean): string | undefined {
   const candidates = [path.replace(/\.([cm]?)js$/, '.$1ts'), path.replace(/\.jsx?$/, '.tsx'), path];
-  if (mayOmitExtension) candidates.push(...['.ts', '.tsx', '.js', '/index.ts', '/index.js'].map((end) => path + end));
-  const found = candidates.find((file) => statSync(file, { throwIfNoEntry: false })?.isFile() === true);
+  if (mayOmitExtension)
+    candidates.push(...['.ts', '.tsx', '.js', '/index.ts', '/index.tsx', '/index.js'].map((end) => path + end));
+  const found = candidates.find((file) => existsSync(file) && statSync(file).isFile());
   return found === undefined || /\.d\.[cm]?ts$/.test(found) ? undefined : realpathSync(found);
 }

@@ -5,7 +5,6 @@ import { cwd } from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Edits, type Edit } from './edits.js';
 import { sourceMapComment } from './line-map.js';
-import { packageNameOf } from './packages.js';
 
 /** Stands for a position in a package. Packages have no sites. */
 export const NO_SITE = -1;
@@ -116,12 +115,6 @@ export function withAwaitsRestored(frame: string, file: string): string {
     /:(\d+):(\d+)(?=\)?$)/,
     (_position, line: string, column: string) => `:${originalLine(sourceMap, Number(line), Number(column))}:${column}`,
   );
-}
-
-/** The package of the first frame of a stack trace, if that frame comes before all of the user's own. */
-export function packageIn(stack: string): string | undefined {
-  const file = [...stack.matchAll(POSITION)].find(([, path]) => !isOwnFile(path!))?.[1];
-  return file && packageNameOf(file);
 }
 
 /** The first frame of a stack trace that is in one of the user's own modules, as `file:line`. */

@@ -6,7 +6,7 @@ import { Script } from 'node:vm';
 import type * as Acorn from 'acorn';
 import type { Input } from './disk-cache.js';
 import { Edits } from './edits.js';
-import { rewriteEsModule, type ModuleRequest } from './es-syntax.js';
+import { rewriteEsModule, type LocalExports, type ModuleRequest } from './es-syntax.js';
 import { lowerAwaits, stripTypes } from './esbuild.js';
 import { FIRST_SITE, instrument, needsInstrumentation, SCOPE, TRACER } from './instrument.js';
 import { isInModulePackage } from './packages.js';
@@ -15,14 +15,23 @@ import { isPackageFile, shortPath, SiteCollector, type FilePlaces } from './sour
 import { isTypeScript, projectOf } from './tsconfig.js';
 
 const HEADER = `(function(exports,require,module,__filename,__dirname,${TRACER},${SCOPE},${FIRST_SITE}){`;
+/** An ES module does not have the variables of CommonJS. Both headers have the same length. */
+const ES_HEADER = HEADER.replaceAll(
+  /\b(exports|require|module|__filename|__dirname)\b/g,
+  (name) => `$o${name.slice(2)}`,
+);
 const FOOTER = '\n})';
 const DECORATOR = /(^|[(,{;])\s*@[A-Za-z_$]/m;
+const IMPORT_ASSERTION = /(?<=\bfrom\s*['"][^'"\n]+['"] *)assert(?=\s*\{)/g;
+
+export const NODE_MAJOR = Number.parseInt(process.versions.node);
 
 export interface Translation {
   readonly format: 'commonjs' | 'module';
   /** A function expression. For an ES module, the function returns the function that evaluates the module. */
   readonly code: string;
   readonly requests: readonly ModuleRequest[];
+  readonly localExports: LocalExports;
   /** Whether the module can use `require` and `__dirname`. So can TypeScript that `tsc` would compile to CommonJS. */
   readonly hasRequire: boolean;
   /** Set for the user's own modules. */
@@ -74,15 +83,15 @@ export function translateText(
   const translateAs = (format: Translation['format']): Translation => {
     const edits = new Edits(source);
     const sites = isPackageFile(file) ? undefined : new SiteCollector(file, text, edits, compiled?.sourceMap);
-    const { body, requests } =
+    const { body, requests, localExports } =
       format === 'module'
         ? rewriteEsModule(parse(source, file, format), edits, sites)
-        : { body: instrumentCommonJs(file, edits, sites), requests: [] };
-    const code = `${HEADER}${body}${FOOTER}${sites?.debuggerComment() ?? ''}`;
+        : { body: instrumentCommonJs(file, edits, sites), requests: [], localExports: new Map() };
+    const hasRequire = format === 'commonjs' || (isModule !== true && isTypeScript(file));
+    const code = `${hasRequire ? HEADER : ES_HEADER}${body}${FOOTER}${sites?.debuggerComment() ?? ''}`;
     // This finds syntax errors. V8 reuses the work when the same code is compiled again.
     scriptOf(code, file);
-    const hasRequire = format === 'commonjs' || (isModule !== true && isTypeScript(file));
-    return { format, code, requests, hasRequire, places: sites?.places, inputs: compiled?.inputs ?? [] };
+    return { format, code, requests, localExports, hasRequire, places: sites?.places, inputs: compiled?.inputs ?? [] };
   };
   if (isModule === true) return translateAs('module');
   try {
@@ -115,8 +124,10 @@ function instrumentCommonJs(file: string, edits: Edits, sites: SiteCollector | u
   return edits.apply();
 }
 
-function parse(source: string, file: string, sourceType: Translation['format']): Acorn.Program {
+export function parse(source: string, file: string, sourceType: Translation['format']): Acorn.Program {
   const acorn = createRequire(import.meta.url)('acorn') as typeof Acorn;
+  // Node 20 still accepts the earlier keyword for import attributes.
+  if (NODE_MAJOR < 22 && /assert\s*\{/.test(source)) source = source.replace(IMPORT_ASSERTION, 'with  ');
   try {
     return acorn.parse(source, { ecmaVersion: 'latest', sourceType, locations: !isPackageFile(file) });
   } catch (error) {

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { simulateProgram } from '../simulate.fixture.js';
+
+const PROJECT = {
+  'package.json': '{ "imports": { "#models/*": "./models/*.js", "#bare/*": "./models/*" } }',
+  'models/user.ts': `export const table: string = 'users';`,
+  'models/index.ts': `export * from './user';`,
+  'data.json': '{ "table": "users" }',
+  'node_modules/tools/table.js': `const all = { table: 'users', default: 'users', __esModule: true }; module.exports = all;`,
+  'node_modules/migrator/index.js': `require(require.resolve('ts-node/register')); exports.load = (path) => require(path);`,
+  ...Object.fromEntries(
+    ['ts-node/index.js', 'ts-node/register.js', 'tsx/api.mjs'].map((name) => [
+      `node_modules/${name}`,
+      `throw new Error('the real loader ran');`,
+    ]),
+  ),
+};
+
+test.each([
+  ['main.mts', `import { table } from '#models/user';`],
+  ['main.mts', `import { table } from '#bare/user';`],
+  ['main.cts', `const { table } = require('#models/user');`],
+  ['main.mts', `const { table } = await import(new URL('./models/user.js', import.meta.url).href);`],
+  ['main.ts', `import { table } from 'tools/table';`],
+  ['main.ts', `import table from 'tools/table.js';`],
+  ['main.mts', `import { table } from './data.json';`],
+  ['main.cjs', `require('ts-node').register({}); const { table } = require('./models/user');`],
+  ['main.cjs', `const { table } = require('migrator').load(__dirname + '/models');`],
+  ['main.mjs', `import { register } from 'tsx/api.mjs'; register(); const { table } = await import('./models/user');`],
+  [
+    'main.mjs',
+    `import { tsImport } from 'tsx/api.mjs'; const { table } = await tsImport('./models/user.ts', import.meta.url);`,
+  ],
+  [
+    'main.mjs',
+    `import { register } from 'node:module'; register('ts-node-maintained/esm'); const { table } = await import('#models/user');`,
+  ],
+])('%s can use %s', async (main, text) => {
+  const { lines, violation } = await simulateProgram({ [main]: `${text} console.log(table);`, ...PROJECT });
+  expect([lines, violation]).toEqual([['users'], undefined]);
+});
+
+test('a test file keeps what vitest allows', async () => {
+  const main = `import { table } from 'tools/table.js'; import data from './data.json'; import './models';
+    console.log(table, data.table, typeof __dirname);`;
+  const { lines } = await simulateProgram(
+    { 'main.mjs': main, ...PROJECT },
+    { replaceModules: { vitest: 'node:assert' } },
+  );
+  expect(lines).toEqual(['users users string']);
+});
+
+test("a loader's command line is refused, because its substitute would run nothing", async () => {
+  const { violation } = await simulateProgram({ 'node_modules/tsx/cli.mjs': '' });
+  expect(violation).toMatch(/command line of tsx .* use your TypeScript file as the main module/);
+});
