@@ -25,7 +25,7 @@ export interface NodeProcessOptions {
    */
   readonly extraFiles?: readonly string[] | undefined;
   /**
-   * Modules to load instead of others, such as `{ bcrypt: 'bcryptjs', './src/mailer.ts': './test/fake-mailer.ts' }`. Each
+   * Modules to load instead of others, such as `{ sharp: './fake.js', './src/mailer.ts': './test/fake-mailer.ts' }`. Each
    * side is a package, a built-in module, a file URL or a path relative to the project's folder. It also applies to the
    * imports of packages. A replacement that imports the replaced module gets the original. Default: none.
    */
@@ -96,7 +96,7 @@ function moduleNames(given: unknown): Readonly<Record<string, string>> {
     return Object.fromEntries(entries.map(([name, value]) => [name, String(value)]));
   throw new TypeError(
     wrong === undefined
-      ? `nodeProcess needs an object for replaceModules, such as { bcrypt: 'bcryptjs' }, got ${JSON.stringify(given)}`
+      ? `nodeProcess needs an object for replaceModules, such as { sharp: './fake.js' }, got ${JSON.stringify(given)}`
       : `nodeProcess needs a package name or a path for replaceModules['${wrong[0]}']; put the fake in a file, because each process loads its own copy`,
   );
 }

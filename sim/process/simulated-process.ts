@@ -107,6 +107,7 @@ export class SimulatedProcess implements Process {
     const { main, thread, threads } = this;
     if (!threads.isBlocked) requireWorkingDrain();
     this.callbackCount++;
+    this.obstacles.startCallback();
     this.clockReadings = 0;
     this.tracer.start(resource);
     this.globals.enter();
@@ -303,7 +304,7 @@ export class SimulatedProcess implements Process {
     const summary = summaryOf(error) + cause;
     const place = userPlaceIn(details) ?? this.tracer.lastPlace();
     const kind = origin === 'uncaughtException' ? 'uncaught exception' : 'unhandled rejection';
-    this.exitWith(1, `${kind} at ${place}: ${summary.replaceAll(/\s*\n\s*/g, ' ')}\n${details}`, place);
+    this.exitWith(1, `${kind} at ${place}: ${summary.replaceAll(/\s*\n\s*/g, ' ')}\n${details}`, place, error);
   }
 
   private isHandled(signal: string): boolean {
@@ -337,12 +338,11 @@ export class SimulatedProcess implements Process {
     this.failRun('process-endless-loop', `endless loop at ${place}: ${what} without returning to the event loop`);
   }
 
-  private exitWith(code: number, text: string, place = this.tracer.lastPlace()): void {
+  private exitWith(code: number, text: string, place = this.tracer.lastPlace(), error?: unknown): void {
     if (code === 0) return this.end({ code, signal: null });
     // Restarting a program that cannot even start would make a run pass without running it.
     const isFatal = this.callbackCount === 1;
-    const suspect = [...this.obstacles.suspects.keys()].at(-1);
-    if (suspect !== undefined) text = `after ${suspect} could not be simulated: ${text}`;
+    text = this.obstacles.suspectOf(error) + text;
     this.end({ code, signal: null, failure: { property: 'process-failed', text, place }, isFatal });
   }
 

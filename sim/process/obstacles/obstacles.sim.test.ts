@@ -127,6 +127,14 @@ describe('a native addon', () => {
     expect(await outcomeOf(SEARCH, main, { 'app.cjs': `require('tool');` })).toBe('up');
   });
 
+  test.each([
+    `exports.run = () => { try { require('./addon.node'); } catch {} };`,
+    `module.exports = { ...require('./addon.node'), run() {} };`,
+  ])('is not blamed for a later failure: %s', async (tool) => {
+    const outcome = await outcomeOf(tool, `${LATER} setTimeout(() => { throw new Error('own'); }, 20);`);
+    expect(outcome).toMatch(/^process-failed: n1: uncaught exception/);
+  });
+
   test('is named if its package cannot work with a placeholder', async () => {
     expect(await outcomeOf(`if (require('./addon.node').version !== 2) throw new Error();`)).toMatch(REFUSED);
     expect(await outcomeOf(`module.exports = { ...require('./addon.node') };`, LATER)).toContain('addon.node');

@@ -103,6 +103,17 @@ export class ProcessObstacles implements Obstacles {
     for (const { depth, error } of this.suspects.values()) if (depth === this.loading.length) this.unhandled(error);
   }
 
+  /** A program that has survived the callback of a probe's error has handled that error. */
+  startCallback(): void {
+    for (const [name, { error }] of this.suspects) if (error !== undefined) this.suspects.delete(name);
+  }
+
+  /** Starts the report of a failure with the probe that may have caused it. A missing export causes a TypeError. */
+  suspectOf(thrown?: unknown): string {
+    const found = [...this.suspects].findLast(([, { error }]) => error !== undefined || thrown instanceof TypeError);
+    return found === undefined ? '' : `after ${found[0]} could not be simulated: `;
+  }
+
   /** Called when the innermost module has loaded. It has evidently coped with its probes. */
   clearSuspects(): void {
     for (const [name, { depth }] of this.suspects) if (depth >= this.loading.length) this.suspects.delete(name);
