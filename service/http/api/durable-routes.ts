@@ -18,6 +18,7 @@ import { FOLLOWS_RUNS, SUBMITS_RUNS } from '../../client/roles.js';
 import { readSteps } from '../../durable/read-steps.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonReply, plainText, type Reply, type RouteRequest } from '../route.js';
+import { briefQuery, briefReply, omittedField } from './brief-reply.js';
 import { getRoute, postRoute, queryCount, type DescribedRoute } from './described-route.js';
 import { cached } from './response-cache.js';
 import { failureReply, schedulerReply } from './responses.js';
@@ -50,6 +51,7 @@ const stepListResponse = z.strictObject({
     .array(z.strictObject({ name: z.string(), payload: z.unknown(), sentMs: ms }))
     .describe('The oldest signals that the run has not received yet.'),
   hasMoreSignals: z.boolean(),
+  ...omittedField,
   retriedAs: z.string().exactOptional().describe('The id of the run that retries this one from its failed step.'),
 });
 export type StepList = z.infer<typeof stepListResponse>;
@@ -60,7 +62,7 @@ const signalledResponse = z.strictObject({
 });
 export type Signalled = z.infer<typeof signalledResponse>;
 
-const stepsQuery = z.strictObject({
+const stepsQuery = briefQuery.extend({
   after: queryCount.optional().describe('The number of steps to skip.'),
   limit: queryCount.min(1).max(1000).optional().describe('Default 100.'),
 });
@@ -118,7 +120,7 @@ export function durableRoutes(
 function stepsReply(
   client: SchedulerClient,
   executionId: string,
-  { after = 0, limit = 100 }: z.infer<typeof stepsQuery>,
+  { after = 0, limit = 100, brief }: z.infer<typeof stepsQuery>,
 ): Promise<Reply> {
   return schedulerReply(client, { type: 'show', executionId }, async (shown) => {
     if (shown.type !== 'shown' || shown.execution === null) return plainText(404, `there is no run ${executionId}`);
@@ -136,7 +138,7 @@ function stepsReply(
     const isRetried = retry?.ok === true && retry.result.type === 'shown' && retry.result.execution !== null;
     const wait = waitOf(shown.execution);
     const total = read.steps.length;
-    return jsonReply({
+    return (brief ? briefReply : jsonReply)({
       wait: wait === undefined ? null : { untilMs: null, ...wait },
       steps: read.steps.slice(after, after + limit).map(({ resultTypes: _types, ...step }) => step),
       total,

@@ -11,6 +11,7 @@ import {
   taskListResponse,
   workflowListResponse,
 } from './response-schemas.js';
+import { briefQuery, briefReply } from './brief-reply.js';
 import { getRoute, type DescribedRoute } from './described-route.js';
 import { findExecutions, listQuery, type Query } from './list-tasks.js';
 import type { NodeOverview } from './node-overview.js';
@@ -41,8 +42,9 @@ export function readRoutes(
       name: 'showTask',
       summary: 'Show a run with all its attempts',
       role: FOLLOWS_RUNS,
+      query: briefQuery,
       response: executionResponse,
-      handle: ({ named: { id = '' } }) => shownExecution(client(), id, () => true),
+      handle: ({ named: { id = '' } }, { brief }) => shownExecution(client(), id, () => true, brief),
     }),
     getRoute('workflows', {
       name: 'listWorkflows',
@@ -74,12 +76,17 @@ async function listReply(
   return jsonReply({ ...rowsOf(found), ...cursors });
 }
 
-function shownExecution(client: SchedulerClient, id: string, isMeant: (found: Execution) => boolean): Promise<Reply> {
+function shownExecution(
+  client: SchedulerClient,
+  id: string,
+  isMeant: (found: Execution) => boolean,
+  isBrief = false,
+): Promise<Reply> {
   return schedulerReply(client, { type: 'show', executionId: id }, (response) => {
     const execution = response.type === 'shown' ? response.execution : null;
     if (execution === null) return plainText(404, `there is no run ${id}`);
     if (!isMeant(execution)) return plainText(404, `${id} is not a workflow run; see /api/v1/tasks/${id}`);
-    return jsonReply(
+    return (isBrief ? briefReply : jsonReply)(
       execution.task.executor.kind === 'workflow' ? { ...execution, steps: stepsOf(execution) } : execution,
     );
   });

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { omittedField } from './brief-reply.js';
 import { EXECUTION_STATES } from '../../../scheduler/model/index.js';
 import type { NodeOverview } from './node-overview.js';
 
@@ -106,6 +107,7 @@ export const executionResponse = z.looseObject({
       detail: z.string(),
     }),
   ),
+  ...omittedField,
 });
 export const heldBackResponse = z.strictObject({
   reason: z

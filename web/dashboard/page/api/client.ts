@@ -65,14 +65,16 @@ type Polling<T> = {
   readonly enabled?: boolean;
   /** Adds a `fromMs` field that is this long before the time of each request. */
   readonly lastMs?: number | undefined;
+  /** Sends the request. Default: `get`. */
+  readonly load?: (path: string, query: Query) => Promise<T>;
 };
 
 /** Polls a route. When the query changes, the previous response stays on the page until the new one arrives. */
 export function useApi<T>(path: string, query: Query = {}, polling: Polling<T> = {}): ApiQuery<T> {
-  const { everyMs = 3_000, enabled = true, lastMs } = polling;
+  const { everyMs = 3_000, enabled = true, lastMs, load = get<T> } = polling;
   return useQuery<T, ApiError>({
     queryKey: [path, query, lastMs],
-    queryFn: () => get(path, lastMs === undefined ? query : { ...query, fromMs: Date.now() - lastMs }),
+    queryFn: () => load(path, lastMs === undefined ? query : { ...query, fromMs: Date.now() - lastMs }),
     refetchInterval: ({ state }) => (typeof everyMs === 'number' ? everyMs : everyMs(state.data)),
     placeholderData: keepPreviousData as never,
     enabled,

@@ -8,6 +8,7 @@ import type { QueueDepthResponse } from '../../../../service/http/dashboard/queu
 import type { CallerResponse } from '../../../../service/http/dashboard/status-routes.js';
 import type { Query } from '../location.js';
 import { path, useApi, type ApiQuery } from './client.js';
+import { getReusingValues } from './large-values.js';
 import type { Range } from './ranges.js';
 
 /** Statistics cost the node more than lists do, and change slowly. */
@@ -37,7 +38,7 @@ export function useRun(executionId: string, enabled = true): ApiQuery<Execution>
   return useApi<Execution>(
     path`tasks/${executionId}`,
     {},
-    { enabled, everyMs: (run) => (run === undefined ? 3_000 : isOpen(run.state) && 1_000) },
+    { enabled, load: getReusingValues, everyMs: (run) => (run === undefined ? 3_000 : isOpen(run.state) && 1_000) },
   );
 }
 

@@ -1,6 +1,6 @@
 import { CircleAlert, Info, TriangleAlert } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
-import { useEffect, useId } from 'preact/hooks';
+import { useEffect, useId, useState } from 'preact/hooks';
 import type { ApiQuery } from '../api/client.js';
 import { useCaller, useStatus } from '../api/queries.js';
 import { escapeControls } from '../format.js';
@@ -116,11 +116,13 @@ export function Json({ value }: { readonly value: unknown }): VNode {
   return <Code text={JSON.stringify(value, null, 2)} />;
 }
 
+/** Renders its children only while it is open, so they can load their data then. */
 export function Collapsed({ label, children }: Children & { readonly label: string }): VNode {
+  const [isOpen, setOpen] = useState(false);
   return (
-    <details class="collapsed">
+    <details class="collapsed" onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>{label}</summary>
-      {children}
+      {isOpen && children}
     </details>
   );
 }

@@ -1,6 +1,7 @@
 import { Send } from 'lucide-preact';
 import type { VNode } from 'preact';
 import type { Execution } from '../../../../scheduler/index.js';
+import type { OmittedValue } from '../../../../service/http/api/brief-reply.js';
 import type { StepList } from '../../../../service/http/api/durable-routes.js';
 import { path, post, useApi, useRefetchAfterChange, type ApiQuery } from '../api/client.js';
 import { isOpen } from '../api/queries.js';
@@ -14,17 +15,23 @@ import { runHref, useLocation } from '../location.js';
 import { Timeline, type Span } from './timeline.js';
 
 const PAGE_STEPS = 100;
+const LARGE_JOURNAL_LENGTH = 1_000_000;
 const KINDS = { step: '', sleep: 'Sleep', signal: 'Signal', call: 'Child run', undo: 'Compensation' };
 
+type Step = StepList['steps'][number];
 type Props = { readonly run: Execution };
 
 /** A page of a durable run's steps and its buffered signals. */
 export function useDurableSteps({ executionId, state, task }: Execution): ApiQuery<StepList> {
-  const query = { after: useLocation().query['after'], limit: PAGE_STEPS };
+  const query = { after: useLocation().query['after'], limit: PAGE_STEPS, brief: 'true' };
   // The node reads the run's whole journal for each request.
   const everyMs = (list: StepList | undefined): number | false =>
-    isOpen(state) && ((list?.total ?? 0) > PAGE_STEPS ? 10_000 : 1_000);
+    isOpen(state) && (list !== undefined && isLarge(list) ? 10_000 : 1_000);
   return useApi(path`tasks/${executionId}/steps`, query, { everyMs, enabled: task.durable === true });
+}
+
+function isLarge({ total, omitted = [] }: StepList): boolean {
+  return total > PAGE_STEPS || omitted.reduce((sum, { length }) => sum + length, 0) > LARGE_JOURNAL_LENGTH;
 }
 
 export function RetriedNotice({ run }: Props): VNode | null {
@@ -44,11 +51,22 @@ export function DurableSteps({ run }: Props): VNode {
   const { after } = useLocation().query;
   // Polling stops when the run ends, and the last response may be older than the run's last steps.
   useRefetchAfterChange(query, run.state);
+  const omittedAt = (list: 'steps' | 'signals', index: number): OmittedValue | undefined =>
+    query.data?.omitted?.find(({ path: [name, at] }) => name === list && Number(at) === index);
+  const resultOf = ({ result = null }: Step, index: number): VNode | false => {
+    const large = omittedAt('steps', index);
+    if (large === undefined) return result !== null && <Json value={result} />;
+    return <LargeResult key={large.digest} run={run} after={Number(after ?? 0) + index} />;
+  };
   return (
     <Loaded query={query}>
       {({ steps, next, total, signals, hasMoreSignals }) => (
         <>
-          <Timeline run={run} spans={steps.map(spanOf)} title={`Timeline of ${plural(total, 'step')}`}>
+          <Timeline
+            run={run}
+            spans={steps.map((step, index) => spanOf(step, resultOf(step, index)))}
+            title={`Timeline of ${plural(total, 'step')}`}
+          >
             <Pager field="after" current={after} next={next} />
           </Timeline>
           {signals.length > 0 && (
@@ -62,7 +80,13 @@ export function DurableSteps({ run }: Props): VNode {
                 empty=""
                 columns={[
                   { title: 'Name', kind: 'main', cell: ([, { name }]) => name },
-                  { title: 'Payload', kind: 'text', cell: ([, { payload }]) => <code>{JSON.stringify(payload)}</code> },
+                  {
+                    title: 'Payload',
+                    kind: 'text',
+                    cell: ([index, { payload }]) => (
+                      <code>{omittedAt('signals', index)?.start.concat('…') ?? JSON.stringify(payload)}</code>
+                    ),
+                  },
                   { title: 'Sent', cell: ([, { sentMs }]) => <Relative atMs={sentMs} /> },
                 ]}
               />
@@ -74,8 +98,13 @@ export function DurableSteps({ run }: Props): VNode {
   );
 }
 
-function spanOf(step: StepList['steps'][number]): Span {
-  const { name, kind, state, startedMs, endedMs, untilMs, attempts = 1, result = null, error, childRunId } = step;
+function LargeResult({ run, after }: Props & { readonly after: number }): VNode {
+  const query = useApi<StepList>(path`tasks/${run.executionId}/steps`, { after, limit: 1 }, { everyMs: () => false });
+  return <Loaded query={query}>{({ steps }) => <Json value={steps[0]?.result} />}</Loaded>;
+}
+
+function spanOf(step: Step, result: VNode | false): Span {
+  const { name, kind, state, startedMs, endedMs, untilMs, attempts = 1, error, childRunId } = step;
   const notes = [
     KINDS[kind],
     state !== 'SUCCEEDED' && labelOf(state),
@@ -90,11 +119,7 @@ function spanOf(step: StepList['steps'][number]): Span {
     endedMs: endedMs ?? 0,
     note: notes.filter(Boolean).join(' · '),
     href: childRunId && runHref(childRunId),
-    details: result !== null && (
-      <Collapsed label="Result">
-        <Json value={result} />
-      </Collapsed>
-    ),
+    details: result && <Collapsed label="Result">{result}</Collapsed>,
   };
 }
 
