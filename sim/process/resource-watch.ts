@@ -20,16 +20,36 @@ export function isRealResource(type: string): boolean {
   return REAL_TYPES.has(type);
 }
 
+let ignored: string[] | undefined;
+
+/** Calls one of Node's APIs whose asynchronous result nobody awaits, and reports whether it started any work. */
+export function withIgnoredResources<T>(call: () => T): { readonly result: T; readonly hasResources: boolean } {
+  const [outer, types] = [ignored, [] as string[]];
+  ignored = types;
+  try {
+    return { result: call(), hasResources: types.length > 0 };
+  } finally {
+    ignored = outer;
+  }
+}
+
 /** Reports new asynchronous resources while it has users. It is off otherwise, because it slows down every promise. */
 export class ResourceWatch {
   private readonly hook: asyncHooks.AsyncHook;
   private users = 0;
 
   constructor(listener: Listener) {
-    this.hook = asyncHooks.createHook({ init: (_id, type, _trigger, resource) => listener(type, resource) });
+    this.hook = asyncHooks.createHook({
+      init(_id, type, _trigger, resource) {
+        if (ignored !== undefined && type !== 'PROMISE' && type in asyncWrapProviders) ignored.push(type);
+        else listener(type, resource);
+      },
+    });
   }
 
   acquire(): void {
+    // A run that V8 has terminated skipped its `finally` blocks.
+    ignored = undefined;
     if (this.users++ === 0) this.hook.enable();
   }
 

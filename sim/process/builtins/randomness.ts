@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { Random } from '../../../runtime/ports.js';
 import type { Process } from '../process.js';
 import { invalidType } from './host-modules.js';
@@ -58,6 +59,8 @@ export class Randomness {
   };
 
   readonly getRandomValues = <T extends ArrayBufferView>(target: T): T => {
+    if (!types.isTypedArray(target) || target[Symbol.toStringTag].startsWith('Float'))
+      throw new DOMException('The data argument must be an integer-type TypedArray', 'TypeMismatchError');
     if (target.byteLength > WEB_BYTES_MAX)
       throw new DOMException(`The requested length exceeds ${WEB_BYTES_MAX} bytes`, 'QuotaExceededError');
     return this.fill(target);

@@ -24,6 +24,9 @@ export interface Parameters {
 }
 export type Algorithm = string | Parameters;
 
+/** Web IDL converts these, so a string of digits is valid too. */
+const NUMBERS = ['length', 'saltLength', 'iterations', 'tagLength', 'modulusLength'] as const;
+
 /** The size of a secret key. For HMAC the default is the block size of the hash. 0 stands for any size. */
 export function keyBits({ length, hash }: Parameters): number {
   return length ?? (hash === undefined ? 0 : /384|512/.test(hashName(hash)) ? 1024 : 512);
@@ -31,7 +34,10 @@ export function keyBits({ length, hash }: Parameters): number {
 
 export function parametersOf(algorithm: Algorithm): Parameters {
   const parameters = typeof algorithm === 'string' ? { name: algorithm } : algorithm;
-  return { ...parameters, name: parameters.name.toUpperCase() };
+  const numbers = NUMBERS.filter((field) => parameters[field] !== undefined).map(
+    (field) => [field, Math.trunc(Number(parameters[field]))] as const,
+  );
+  return { ...parameters, ...Object.fromEntries(numbers), name: parameters.name.toUpperCase() };
 }
 
 export function hashName(hash: Algorithm): string {

@@ -1,11 +1,13 @@
 // The methods of `SubtleCrypto` that create and export keys.
 import crypto, { type webcrypto } from 'node:crypto';
+import { types } from 'node:util';
 import { Randomness } from '../builtins/randomness.js';
 import { poolPromise } from '../builtins/thread-pool.js';
 import type { Process } from '../process.js';
 import { generatePrivateKey } from './key-pairs.js';
 import { bytesOf, toNumber } from './numbers.js';
 import { keyBits, parametersOf, type Algorithm, type Key } from './web-algorithms.js';
+import { asOperation } from './web-validation.js';
 
 const hostSubtle = crypto.webcrypto.subtle;
 const PUBLIC_USAGES = new Set(['verify', 'encrypt', 'wrapKey']);
@@ -43,15 +45,16 @@ export function generateKey(
       isPublic || isExtractable,
       [...usages].filter((usage) => PUBLIC_USAGES.has(usage) === isPublic),
     );
-  return poolPromise(process, 'crypto.subtle.generateKey', () => generatePrivateKey(process, type, options)).then(
-    async (key) => ({
-      publicKey: await convert(crypto.createPublicKey(key), true),
-      privateKey: await convert(key, false),
-    }),
-  );
+  return poolPromise(process, 'crypto.subtle.generateKey', () =>
+    asOperation(() => generatePrivateKey(process, type, options)),
+  ).then(async (key) => ({
+    publicKey: await convert(crypto.createPublicKey(key), true),
+    privateKey: await convert(key, false),
+  }));
 }
 
 export function exportKey(process: Process, format: string, key: Key): Promise<unknown> {
+  if (!types.isCryptoKey(key)) return hostSubtle.exportKey(format as 'jwk', key);
   const isRaw = format === 'raw' && key.type === 'public' && !key.algorithm.name.startsWith('RSA');
   const isDer = (format === 'spki' && key.type === 'public') || (format === 'pkcs8' && key.type === 'private');
   // Node needs its thread pool only for the binary formats of key pairs.

@@ -1,11 +1,14 @@
 import type http2 from 'node:http2';
 import { addAbortSignal } from 'node:stream';
+import { invalidType } from '../builtins/host-modules.js';
 import { currentProcess } from '../globals.js';
 import { http2Error } from './errors.js';
 import type { Frame } from './frames.js';
 import { copyHeaders, decodeHeaders, encodeHeaders, type Headers } from './headers.js';
+import { IncomingMessage } from './incoming-message.js';
 import { Http2Session, type SessionSocket } from './session.js';
 import { Http2Stream } from './stream.js';
+import { requireOptionalObject, validator } from './validation.js';
 
 type Options = http2.SecureClientSessionOptions;
 type Listener = () => void;
@@ -27,6 +30,10 @@ class ClientHttp2Session extends Http2Session {
   request(given?: Headers, options: http2.ClientSessionRequestOptions = {}): Http2Stream {
     this.requireUsable();
     if (this.closed) throw http2Error('GOAWAY_SESSION');
+    requireOptionalObject('options', options);
+    const { signal, ...others } = options;
+    if (signal && !('aborted' in Object(signal))) throw invalidType('options.signal', 'AbortSignal', signal);
+    validator(this.options).request(given as never, others);
     const headers = copyHeaders(given);
     const method = String((headers[':method'] ??= 'GET'));
     if (method !== 'CONNECT' || headers[':protocol'] !== undefined) {
@@ -34,14 +41,14 @@ class ClientHttp2Session extends Http2Session {
       headers[':scheme'] ??= this.#scheme;
       headers[':path'] ??= '/';
     }
-    const block = encodeHeaders(headers, 'request');
+    const block = encodeHeaders(headers, 'request', this.options);
     const stream = new Http2Stream(this);
     this.streams.add(stream);
     stream.start(headers, block, { ...options, endStream: options.endStream ?? /^(GET|HEAD|DELETE)$/.test(method) });
-    if (options.signal) addAbortSignal(options.signal, stream);
+    if (signal) addAbortSignal(signal, stream);
     this.whenConnected(() => {
       if (this.closed) stream.destroy(http2Error('GOAWAY_SESSION'));
-      if (!stream.destroyed) stream.attach(this.takeId(), {});
+      if (!stream.destroyed) stream.attach(this.takeId(), { incoming: new IncomingMessage(method) });
     });
     return stream;
   }
@@ -51,7 +58,11 @@ class ClientHttp2Session extends Http2Session {
     const stream = new Http2Stream(this);
     this.streams.add(stream);
     this.lastPeerId = payload.readUInt32BE();
-    stream.attach(this.lastPeerId, { isOpen: true, hasEnded: true });
+    stream.attach(this.lastPeerId, {
+      isOpen: true,
+      hasEnded: true,
+      incoming: new IncomingMessage(String(headers[':method'])),
+    });
     process.nextTick(() => this.emit('stream', stream, headers, flags, raw));
   }
 }
@@ -59,6 +70,9 @@ class ClientHttp2Session extends Http2Session {
 export function connect(authority: string | URL, second?: Options | Listener, third?: Listener): Http2Session {
   const [options, listener] = typeof second === 'function' ? [{}, second] : [{ ...second }, third];
   const url = typeof authority === 'string' ? new URL(authority) : authority;
+  if (typeof second !== 'function') requireOptionalObject('options', second);
+  requireOptionalObject('authority', url);
+  validator(options);
   const scheme = (url.protocol || options.protocol || 'https:').slice(0, -1);
   const host = (url.hostname || url.host || 'localhost').replace(/^\[|\]$/g, '');
   const port = url.port || (scheme === 'http' ? 80 : 443);

@@ -3,7 +3,7 @@
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 export const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, push: 5, ping: 6, goaway: 7, window: 8, more: 9 };
 export const FLAG = { endStream: 1, ack: 1, endHeaders: 4 };
-export const CODE = { none: 0, internal: 2, refused: 7, cancel: 8 };
+export const CODE = { none: 0, protocol: 1, internal: 2, refused: 7, cancel: 8 };
 /** Every peer accepts frames of this size, so no larger ones are sent. */
 export const PAYLOAD_BYTES_MAX = 16_384;
 

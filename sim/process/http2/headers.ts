@@ -1,36 +1,44 @@
 // Headers are sent as HPACK's plain literals. Any peer can read those, and so can a person who looks at the bytes.
-import { validateHeaderName } from 'node:http';
 import { currentProcess } from '../globals.js';
 import { http2Error } from './errors.js';
+import { requireOptionalObject, validator } from './validation.js';
 
 type Value = string | number | undefined;
 export type Headers = Record<string, Value | Value[]>;
 
-const PSEUDO_HEADERS = { request: /^:(method|path|scheme|authority|protocol)$/, response: /^:status$/, trailers: /^$/ };
-const SINGLE_VALUE = /^(:.*|authorization|content-(type|length|encoding)|date|etag|host|location|user-agent)$/;
-const FORBIDDEN = /^(connection|upgrade|http2-settings|transfer-encoding|keep-alive|proxy-connection)$/;
+const PSEUDO_HEADERS = {
+  request: /^:(method|path|scheme|authority|protocol|status)$/,
+  response: /^:status$/,
+  trailers: /^$/,
+};
+/** A receiver ignores a regular header with control characters, or with spaces around its value. */
+const INVALID_VALUE = /[^\t -~\x80-\xff]|^[\t ]|[\t ]$/;
 /** A longer string has the rest of its length in further bytes. */
 const SHORT_LENGTH_MAX = 127;
 
 /** Copies headers that are given as an object, or as a list of names and values. */
 export function copyHeaders(given: Headers | string[] | null | undefined): Headers {
   const copy = Object.create(null) as Headers;
-  if (!Array.isArray(given)) return Object.assign(copy, given);
+  if (!Array.isArray(given)) {
+    requireOptionalObject('headers', given);
+    return Object.assign(copy, given);
+  }
+  // Only newer versions of Node accept a list.
+  validator().request([] as never);
   for (let i = 0; i < given.length; i += 2)
     copy[given[i]!] = given[i]! in copy ? [copy[given[i]!], given[i + 1]].flat() : given[i + 1];
   return copy;
 }
 
-export function encodeHeaders(headers: Headers, kind: keyof typeof PSEUDO_HEADERS): Buffer {
+/** @param options The options of the session, which can relax the validation. */
+export function encodeHeaders(headers: Headers, kind: keyof typeof PSEUDO_HEADERS, options: object): Buffer {
+  const fields = Object.entries(headers).filter(([name]) => !name.startsWith(':'));
+  validator(options).request(Object.fromEntries(fields) as never);
   const [pseudo, regular]: [Buffer[], Buffer[]] = [[], []];
   for (const [key, given] of Object.entries(headers)) {
     if (given === undefined || key === '') continue;
     const [name, values] = [key.toLowerCase(), [given].flat().map(String)];
-    if (!name.startsWith(':')) validateHeaderName(name);
-    else if (!PSEUDO_HEADERS[kind].test(name)) throw http2Error('INVALID_PSEUDOHEADER', name);
-    if (values.length > 1 && SINGLE_VALUE.test(name)) throw http2Error('HEADER_SINGLE_VALUE', name);
-    if (FORBIDDEN.test(name) || (name === 'te' && values[0] !== 'trailers'))
-      throw http2Error('INVALID_CONNECTION_HEADERS', name);
+    if (name.startsWith(':') && !PSEUDO_HEADERS[kind].test(name)) throw http2Error('INVALID_PSEUDOHEADER', name);
     for (const value of values)
       (name.startsWith(':') ? pseudo : regular).push(Buffer.of(0), encodeString(name), encodeString(value));
   }
@@ -53,6 +61,7 @@ export function decodeHeaders(block: Buffer): { readonly headers: Headers; reado
   while (at < block.length) {
     if (block[at++] !== 0) refuseCompression();
     const [name, value] = [readString(), readString()];
+    if (!name.startsWith(':') && INVALID_VALUE.test(value)) continue;
     const earlier = headers[name];
     raw.push(name, value);
     if (name === 'set-cookie') headers[name] = [earlier ?? [], value].flat();

@@ -3,6 +3,7 @@
 import type { Duplex } from 'node:stream';
 import type { Callback, EventLoop } from '../event-loop.js';
 import { CODE, encodeFrame, FLAG, PAYLOAD_BYTES_MAX, PREFACE, TYPE, words, type Frame } from './frames.js';
+import { IncomingMessage } from './incoming-message.js';
 
 const WINDOW_BYTES = 65_535;
 
@@ -25,6 +26,7 @@ interface ChannelListener {
 /** The protocol's state of one stream. */
 export class Channel {
   readonly outputs: Output[] = [];
+  incoming = new IncomingMessage();
   /** Whether the peer knows about the stream. */
   isOpen = false;
   hasEnded = false;
@@ -100,7 +102,8 @@ export class Multiplexer {
   }
 
   /** Handles a frame of a stream, or an update of the connection's window. */
-  receive({ type, flags, id, payload }: Frame): void {
+  receive(frame: Frame): void {
+    const { type, flags, id, payload } = frame;
     if (type === TYPE.window && id === 0) this.peerWindowBytes += payload.readUInt32BE();
     if (type === TYPE.data && 2 * (this.receivedBytes += payload.length) >= this.windowBytes) {
       this.send(TYPE.window, 0, 0, words(this.receivedBytes));
@@ -111,6 +114,7 @@ export class Multiplexer {
     if (type === TYPE.window) channel.sentBytes -= payload.readUInt32BE();
     if (type === TYPE.reset) this.close(channel, payload.readUInt32BE());
     if (type !== TYPE.data && type !== TYPE.headers) return;
+    if (!channel.incoming.accepts(frame)) return this.reset(channel, CODE.protocol);
     if (type === TYPE.headers) channel.listener.headers(payload, flags);
     else if (payload.length > 0) {
       channel.receivedBytes += payload.length;

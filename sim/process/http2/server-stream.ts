@@ -1,9 +1,12 @@
 import type fs from 'node:fs';
+import type http2 from 'node:http2';
+import { hostModule, invalidType, requireFunction } from '../builtins/host-modules.js';
 import { currentProcess } from '../globals.js';
-import { http2Error } from './errors.js';
+import { http2Error, invalidProperty } from './errors.js';
 import { TYPE, words } from './frames.js';
 import { copyHeaders, encodeHeaders, type Headers } from './headers.js';
 import { Http2Stream, type BodyOptions, type StreamOwner } from './stream.js';
+import { requireOptionalObject } from './validation.js';
 
 interface PushingOwner extends StreamOwner {
   readonly remoteSettings: { readonly enablePush?: boolean | undefined };
@@ -21,6 +24,11 @@ interface FileOptions extends BodyOptions {
 type OnPush = (error: null, stream: ServerHttp2Stream, headers: Headers) => void;
 
 const WITHOUT_BODY = new Set([204, 205, 304]);
+const FILE_OPTION_TYPES = [
+  ['offset', 'number'],
+  ['length', 'number'],
+  ['statCheck', 'function'],
+] as const;
 
 export class ServerHttp2Stream extends Http2Stream {
   declare session: PushingOwner | undefined;
@@ -44,25 +52,30 @@ export class ServerHttp2Stream extends Http2Stream {
   }
 
   respond(given?: Headers, options: BodyOptions & { readonly sendDate?: boolean } = {}): void {
-    this.requireOpen();
-    if (this.headersSent) throw http2Error('HEADERS_SENT');
-    const headers = copyHeaders(given);
-    const status = (headers[':status'] = Number(headers[':status']) || 200);
-    if (status < 200 || status > 599) throw http2Error('STATUS_INVALID', status);
+    const { headers, status } = this.#validateResponse(given, options);
+    headers[':status'] = status;
     if (options.sendDate !== false) headers['date'] ??= new Date().toUTCString();
     const endStream = options.endStream === true || this.headRequest || WITHOUT_BODY.has(status);
-    this.start(headers, encodeHeaders(headers, 'response'), { ...options, endStream });
+    this.start(headers, encodeHeaders(headers, 'response', this.session!.options), { ...options, endStream });
   }
 
   additionalHeaders(given: Headers): void {
     this.requireOpen();
     if (this.headersSent) throw http2Error('HEADERS_AFTER_RESPOND');
-    this.send(TYPE.headers, encodeHeaders(given, 'response'), false);
-    (this.sentInfoHeaders ??= []).push(copyHeaders(given));
+    const headers = copyHeaders(given);
+    const status = Number(headers[':status'] ?? 100) | 0;
+    if (status === 101) throw http2Error('STATUS_101');
+    if (status < 100 || status > 199) throw http2Error('INVALID_INFO_STATUS', status);
+    this.send(TYPE.headers, encodeHeaders(headers, 'response', this.session!.options), false);
+    (this.sentInfoHeaders ??= []).push(headers);
   }
 
   pushStream(given: Headers, ...rest: [OnPush] | [BodyOptions, OnPush]): void {
     if (!this.pushAllowed) throw http2Error('PUSH_DISABLED');
+    if (this.id! % 2 === 0) throw http2Error('NESTED_PUSH');
+    requireFunction('callback', rest.at(-1));
+    requireOptionalObject('options', rest.at(-2));
+    requireOptionalObject('headers', given);
     const { ':scheme': scheme, ':authority': authority } = this.#request;
     const headers = copyHeaders({
       ':method': 'GET',
@@ -71,18 +84,21 @@ export class ServerHttp2Stream extends Http2Stream {
       ':path': '/',
       ...given,
     });
-    const block = encodeHeaders(headers, 'request');
+    const block = encodeHeaders(headers, 'request', this.session!.options);
     const pushed = this.session!.reserve(headers);
     this.session!.multiplexer.send(TYPE.push, 0, this.id!, Buffer.concat([words(pushed.id!), block]));
     process.nextTick(rest.at(-1) as OnPush, null, pushed, headers);
   }
 
   respondWithFile(path: string, headers?: Headers, options: FileOptions = {}): void {
-    this.#respondFrom(path, copyHeaders(headers), options);
+    if (typeof path === 'number') throw invalidType('path', 'string', path);
+    this.#respondFrom(path, headers, options);
   }
 
   respondWithFD(file: number | { fd: number }, headers?: Headers, options: FileOptions = {}): void {
-    this.#respondFrom(typeof file === 'number' ? file : file.fd, copyHeaders(headers), options);
+    const fd = typeof file === 'number' ? file : file?.fd;
+    if (typeof fd !== 'number') throw invalidType('fd', 'number or an instance of FileHandle', file);
+    this.#respondFrom(fd, headers, options);
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
@@ -96,8 +112,24 @@ export class ServerHttp2Stream extends Http2Stream {
     else if (!this.channel!.hasPeerEnded) setImmediate(() => this.close());
   }
 
-  #respondFrom(file: string | number, headers: Headers, options: FileOptions): void {
+  #validateResponse(given: Headers | undefined, options: object): { headers: Headers; status: number } {
     this.requireOpen();
+    if (this.headersSent) throw http2Error('HEADERS_SENT');
+    requireOptionalObject('options', options);
+    const headers = copyHeaders(given);
+    const status = Number(headers[':status']) | 0 || 200;
+    if (status < 200 || status > 599) throw http2Error('STATUS_INVALID', status);
+    const sensitive: unknown = Reflect.get(headers, hostModule<typeof http2>('http2').sensitiveHeaders);
+    if (sensitive !== undefined && !Array.isArray(sensitive))
+      throw invalidProperty('headers[http2.neverIndex]', sensitive);
+    return { headers, status };
+  }
+
+  #respondFrom(file: string | number, given: Headers | undefined, options: FileOptions): void {
+    const { headers, status } = this.#validateResponse(given, options);
+    for (const [name, type] of FILE_OPTION_TYPES)
+      if (![type, 'undefined'].includes(typeof options[name])) throw invalidProperty(`options.${name}`, options[name]);
+    if (this.headRequest || WITHOUT_BODY.has(status)) throw http2Error('PAYLOAD_FORBIDDEN', status);
     const { stat, fstat, createReadStream } = currentProcess().builtin<typeof fs>('fs');
     const { offset = 0, length = -1, statCheck, onError = (error) => this.destroy(error) } = options;
     const isPath = typeof file !== 'number';

@@ -6,8 +6,10 @@ import { hostModule } from '../builtins/host-modules.js';
 import { currentProcess } from '../globals.js';
 import { CODE, FLAG, PREFACE, TYPE, words, type Frame } from './frames.js';
 import { decodeHeaders, type Headers } from './headers.js';
+import { IncomingMessage } from './incoming-message.js';
 import { ServerHttp2Stream } from './server-stream.js';
 import { Http2Session, type SessionSocket } from './session.js';
+import { requireOptionalObject, validator } from './validation.js';
 
 type Options = http2.SecureServerOptions;
 type Handler = (...args: unknown[]) => void;
@@ -53,20 +55,23 @@ class ServerHttp2Session extends Http2Session {
     return currentProcess().refuse('session.origin()', 'turn this feature off in the simulation');
   }
 
-  protected accept({ id, flags, payload }: Frame): void {
+  protected accept(frame: Frame): void {
+    const { id, flags, payload } = frame;
     if (this.closed) return this.multiplexer.send(TYPE.reset, 0, id, words(CODE.refused));
     this.lastPeerId = id;
     if ([...this.multiplexer.channels.keys()].filter((each) => each % 2 === 1).length >= this.#streamsMax)
       return this.multiplexer.send(TYPE.reset, 0, id, words(CODE.refused));
+    const incoming = new IncomingMessage();
+    if (!incoming.accepts(frame)) return this.multiplexer.send(TYPE.reset, 0, id, words(CODE.protocol));
     const { headers, raw } = decodeHeaders(payload);
-    const stream = this.#open(id, headers, (flags & FLAG.endStream) !== 0);
+    const stream = this.#open(id, headers, (flags & FLAG.endStream) !== 0, incoming);
     process.nextTick(() => this.emit('stream', stream, headers, flags, raw));
   }
 
-  #open(id: number, request: Headers, hasPeerEnded: boolean): ServerHttp2Stream {
+  #open(id: number, request: Headers, hasPeerEnded: boolean, incoming = new IncomingMessage()): ServerHttp2Stream {
     const stream = Object.assign(new ServerHttp2Stream(this, request), { endAfterHeaders: hasPeerEnded });
     this.streams.add(stream);
-    stream.attach(id, { isOpen: true, hasPeerEnded });
+    stream.attach(id, { isOpen: true, hasPeerEnded, incoming });
     return stream;
   }
 }
@@ -76,6 +81,7 @@ class ServerHttp2Session extends Http2Session {
  * server would read its certificate, so the plain one takes its place.
  */
 export function createServer(isSecure: boolean, first?: Options | Handler, second?: Handler): Server {
+  if (typeof first !== 'function') requireOptionalObject('options', first);
   const [options, handler] = typeof first === 'function' ? [{}, first] : [{ ...first }, second];
   const server = hostModule<typeof http2>('http2').createServer(options, handler) as unknown as Server;
   const sessions = new Set<Http2Session>();
@@ -93,7 +99,10 @@ export function createServer(isSecure: boolean, first?: Options | Handler, secon
   else server.on('connection', serve);
   if (CLOSES_SESSIONS) beforeClose(server, () => sessions.forEach((session) => session.close()));
   return Object.assign(server, {
-    updateSettings: (settings: http2.Settings) => void (options.settings = { ...options.settings, ...settings }),
+    updateSettings(settings: http2.Settings) {
+      validator().settings(settings);
+      options.settings = { ...options.settings, ...settings };
+    },
   });
 }
 

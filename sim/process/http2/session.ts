@@ -1,13 +1,14 @@
 import { EventEmitter } from 'node:events';
 import type http2 from 'node:http2';
 import type { Socket } from 'node:net';
-import { hostModule } from '../builtins/host-modules.js';
+import { hostModule, invalidType, outOfRange } from '../builtins/host-modules.js';
 import { currentProcess } from '../globals.js';
 import { cancelIdleTimeout, refreshIdleTimeout, setIdleTimeout } from '../net/idle-timeout.js';
 import { http2Error } from './errors.js';
 import { CODE, FLAG, FrameReader, TYPE, words, type Frame } from './frames.js';
 import { Multiplexer } from './multiplexer.js';
 import type { Http2Stream, StreamOwner } from './stream.js';
+import { guardedSocket, validator } from './validation.js';
 
 export type SessionSocket = Socket & { encrypted?: boolean; secureConnecting?: boolean };
 /** Receives the acknowledgement of a ping or of settings. */
@@ -30,6 +31,7 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
   endCode = CODE.none;
   protected readonly streams = new Set<Http2Stream>();
   protected lastPeerId = 0;
+  readonly #socket: SessionSocket;
   #nextId: number;
   #hasPeerLeft = false;
   #isReading = false;
@@ -41,10 +43,11 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
   constructor(
     readonly type: 0 | 1,
     socket: SessionSocket,
-    options: http2.SessionOptions,
+    readonly options: http2.SessionOptions,
   ) {
     super();
-    this.socket = socket;
+    this.#socket = socket;
+    this.socket = guardedSocket(socket);
     this.#nextId = 2 - type;
     this.multiplexer = new Multiplexer(currentProcess().loop, socket, type === 1);
     this.multiplexer.peerStreamsMax = options.peerMaxConcurrentStreams ?? this.multiplexer.peerStreamsMax;
@@ -86,6 +89,7 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
   }
 
   settings(settings: http2.Settings = {}, callback?: OnAck): void {
+    validator().settings(settings, callback);
     const [payload, startMs] = [this.#real.getPackedSettings(settings), performance.now()];
     this.whenConnected(() => {
       this.multiplexer.send(TYPE.settings, 0, 0, payload);
@@ -102,8 +106,9 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
 
   ping(...args: [OnAck] | [NodeJS.ArrayBufferView | undefined, OnAck]): boolean {
     this.requireUsable();
-    const [given = words(0, this.#pings.length), callback] = args.length === 1 ? [undefined, args[0]] : args;
-    if (given.byteLength !== 8) throw http2Error('PING_LENGTH');
+    const [payload, callback] = typeof args[0] === 'function' ? [undefined, args[0]] : [args[0], args[1]!];
+    validator().ping(payload!, typeof callback === 'function' ? () => undefined : callback);
+    const given = payload || words(0, this.#pings.length);
     const startMs = performance.now();
     const finish = (payload?: Buffer): void =>
       payload === undefined
@@ -119,6 +124,7 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
   }
 
   goaway(code = CODE.none, lastId = 0, data: Uint8Array = Buffer.alloc(0)): void {
+    validator().goaway(code, lastId, data);
     this.whenConnected(() =>
       this.multiplexer.send(
         TYPE.goaway,
@@ -130,6 +136,8 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
   }
 
   setLocalWindowSize(bytes: number): void {
+    if (typeof bytes !== 'number') throw invalidType('windowSize', 'number', bytes);
+    if (bytes < 0 || (bytes | 0) !== bytes) throw outOfRange('windowSize', '>= 0 && <= 2147483647', bytes);
     const { multiplexer } = this;
     this.whenConnected(() => {
       if (bytes <= multiplexer.windowBytes) return;
@@ -166,7 +174,7 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
     if (this.destroyed) return;
     const error =
       (typeof reason === 'number' ? reason !== CODE.none && http2Error('SESSION_ERROR', reason) : reason) || undefined;
-    const socket = this.socket!;
+    const socket = this.#socket;
     this.destroyed = true;
     this.endCode ||= code;
     cancelIdleTimeout(this as unknown as Socket);

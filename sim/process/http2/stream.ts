@@ -7,10 +7,12 @@ import { http2Error, resetError } from './errors.js';
 import { CODE, FLAG, TYPE } from './frames.js';
 import { copyHeaders, decodeHeaders, encodeHeaders, type Headers } from './headers.js';
 import { Channel, type Multiplexer } from './multiplexer.js';
+import { validator } from './validation.js';
 
 /** What a stream needs from its session. */
 export interface StreamOwner {
   readonly multiplexer: Multiplexer;
+  readonly options: object;
   /** The error code with which the session is ending, or 0. */
   readonly endCode: number;
   noteActivity(): void;
@@ -70,7 +72,7 @@ export class Http2Stream extends Duplex {
   }
 
   /** Called by the session when the stream gets its id. */
-  attach(id: number, state: Partial<Pick<Channel, 'isOpen' | 'hasEnded' | 'hasPeerEnded'>>): void {
+  attach(id: number, state: Partial<Pick<Channel, 'isOpen' | 'hasEnded' | 'hasPeerEnded' | 'incoming'>>): void {
     const channel = new Channel(id, {
       headers: (block, flags) => this.#receiveHeaders(block, flags),
       data: (bytes) => {
@@ -101,12 +103,15 @@ export class Http2Stream extends Duplex {
     this.requireOpen();
     if (this.sentTrailers !== undefined) throw http2Error('TRAILERS_ALREADY_SENT');
     if (!this.#wantsTrailers) throw http2Error('TRAILERS_NOT_READY');
-    const block = encodeHeaders(copyHeaders(given), 'trailers');
+    const block = encodeHeaders(copyHeaders(given), 'trailers', this.session!.options);
     this.sentTrailers = copyHeaders(given);
     this.send(block.length === 0 ? TYPE.data : TYPE.headers, block, true);
   }
 
   close(code = CODE.none, callback?: () => void): void {
+    validator()
+      .request()
+      .close(code, typeof callback === 'function' ? undefined : callback);
     if (this.#isClosed) return;
     if (callback !== undefined) this.once('close', callback);
     const isStillSending = code === CODE.none && this.writableEnded && !this.writableFinished;
@@ -122,7 +127,9 @@ export class Http2Stream extends Duplex {
   }
 
   /** Priorities are only hints. */
-  priority(): void {}
+  priority(options: unknown): void {
+    (validator().request() as unknown as Http2Stream).priority(options);
+  }
 
   override _read(): void {
     if (!this.wasRead) this.#setReadAhead(true);
