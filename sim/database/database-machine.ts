@@ -8,11 +8,12 @@ import { PROCESS_ACTOR } from '../process/messages.js';
 import { ANY_V6 } from '../process/net/hosts.js';
 import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';
-import type { Database, MachineHost, PendingWork } from '../world/host/machine.js';
+import type { Database, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
 import { InvalidRun } from '../world/inputs/prepared-run.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';
 import { jobSearch, NO_JOBS } from './job-search.js';
+import { localhostAdvice } from './localhost-advice.js';
 import type { LockRecord } from './narration.js';
 import type { DatabaseParams } from './params.js';
 import { Recorder } from './recording.js';
@@ -155,11 +156,10 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     return value;
   }
 
-  advice(): string | undefined {
+  advice(attempts: readonly LocalhostAttempt[]): string | undefined {
     const { node } = this.host;
     if (this.hasRefusedLogin) return `${node} refused a login: ${this.engine.loginAdvice(this.params)}`;
-    if (this.lastSessionId > 0) return undefined;
-    return `nothing has connected to ${this.engine.name}, which is at ${node}:${this.params.port} and not on localhost`;
+    return localhostAdvice(node, this.params, attempts);
   }
 
   recording(): DatabaseRecording | undefined {

@@ -72,7 +72,19 @@ describe.skipIf(!hasDatabases)('PostgreSQL', () => {
     );
   });
 
+  it('does not blame localhost for another error', async () => {
+    const { violation } = await simulate(databaseScenario(postgres(), { client: "throw new Error('no APP_KEY')" }));
+    expect(violation).toContain('no APP_KEY');
+    expect(violation).not.toContain('localhost');
+  });
+
   it.each([
+    [
+      `{ connectionString: process.env.STORE = 'postgres://me:secret@localhost:5433/dev' }`,
+      "env: { STORE: 'postgres://postgres@db:5432/postgres' }",
+    ],
+    [`{ host: process.env.HOST = process.env.DB_HOST = '127.0.0.1' }`, "env: { DB_HOST: 'db' }"],
+    [`{ port: 5433 }`, 'db listens on port 5432, but client connected to port 5433'],
     [`{ host: 'localhost' }`, 'which is at db:5432 and not on localhost'],
     [`{ database: 'shop' }`, 'db refused a login: postgres() has user "postgres" and database "postgres"'],
   ])('says how to connect after an attempt with %s', async (options, advice) => {

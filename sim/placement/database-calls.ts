@@ -52,7 +52,7 @@ export function remoteDatabase(lines: readonly DatabaseLine[], nodeIndex: number
   };
   return {
     query: (...args) => call('query', ...args),
-    advice: () => call('advice'),
+    advice: (attempts) => call('advice', attempts),
     recording: () => call('recording'),
   };
 }

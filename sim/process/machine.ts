@@ -10,7 +10,7 @@ import type { MessageOf } from '../../runtime/schema/schema.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
 import type { TcpSegment } from '../network/tcp-segments.js';
-import type { Machine, MachineHost, PendingWork } from '../world/host/machine.js';
+import type { ConnectionProblems, Machine, MachineHost, PendingWork } from '../world/host/machine.js';
 import { EventLoop } from './event-loop.js';
 import { ProcessMessages, type ProcessParams } from './messages.js';
 import { requireWorkingDrain } from './microtasks.js';
@@ -25,7 +25,6 @@ type TimerName = 'callback' | 'system';
 
 const RESTART_DELAY_US = 1_000_000;
 const CLIENT_DELAY_US = 100_000;
-const START_UP_MAX_US = 10_000_000;
 /** Further subjects of a node's activities count as one, in case their names contain ids that were not recognised. */
 const SUBJECTS_MAX = 500;
 
@@ -75,7 +74,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   isStartingUp(hasConnections: boolean): boolean {
     const loop = this.process?.loop;
-    if (!(loop instanceof PhasedLoop) || this.starts > 1 || this.nowUs > START_UP_MAX_US) return false;
+    if (!(loop instanceof PhasedLoop) || this.starts > 1) return false;
     return hasConnections || loop.isWorking || this.nowUs < loop.lastDelayUs + CLIENT_DELAY_US;
   }
 
@@ -224,7 +223,24 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     const timers = (this.process?.threads.members ?? [])
       .flatMap(({ loop }) => (loop instanceof PhasedLoop ? loop.timers() : []))
       .map(([timer, dueUs]) => history.pending(timer, dueUs + this.runAheadUs));
-    return { node: this.host.node, timers, ownCodeUs: history.ownCodeUs };
+    const startingUs = (this.network?.backlogUs ?? -Infinity) + this.runAheadUs;
+    return { node: this.host.node, timers, ownCodeUs: history.ownCodeUs, startingUs };
+  }
+
+  connectionProblems(): ConnectionProblems {
+    const { network } = this;
+    // A process that has ended or restarted has a better reason for not serving.
+    const isFirstStart = this.starts === Number(this.process !== undefined);
+    return {
+      node: this.host.node,
+      localhostAttempts: [...(network?.localhostAttempts.values() ?? [])],
+      unserved: isFirstStart ? network?.whyUnserved() : undefined,
+    };
+  }
+
+  /** Unlike `device`, it creates nothing, and so keeps the order in which devices are flushed. */
+  private get network(): Network | undefined {
+    return this.devices.get(Network) as Network | undefined;
   }
 
   abandonedAwaits(): readonly string[] {

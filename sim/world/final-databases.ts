@@ -3,6 +3,7 @@ import type { DatabaseQuery, Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Setup } from '../setup.js';
 import type { FinalDatabase } from './host/machine.js';
+import type { UsedNames } from './report.js';
 
 type DatabaseAt = (nodeIndex: number) => FinalDatabase | undefined;
 
@@ -29,11 +30,18 @@ export function queryOf({ nodes }: Setup, databaseAt: DatabaseAt): DatabaseQuery
 export function withAdvice(
   violations: readonly Violation[],
   { nodes }: Setup,
-  databaseAt: DatabaseAt,
+  final: { readonly database: DatabaseAt; usedNames(): readonly UsedNames[] },
 ): readonly Violation[] {
   const [first, ...others] = violations;
   if (first === undefined || first.propertyError !== undefined) return violations;
-  const advice = nodes.flatMap((_, index) => databaseAt(index)?.advice() ?? []);
+  const reported = final.usedNames().flatMap(({ connectionProblems }) => connectionProblems);
+  const problems = nodes.flatMap(({ id }) => reported.find(({ node }) => node === id) ?? []);
+  const attempts = problems.flatMap(({ localhostAttempts }) => localhostAttempts);
+  const advice = [
+    ...nodes.flatMap((_, index) => final.database(index)?.advice(attempts) ?? []),
+    // Replicas would repeat each other.
+    ...problems.flatMap(({ unserved }) => unserved ?? []).slice(0, 1),
+  ];
   return [{ ...first, message: [first.message, ...advice].join('; ') }, ...others];
 }
 

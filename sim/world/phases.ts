@@ -42,6 +42,13 @@ export class Phases {
     if (!this.prepared.isCut) this.endUs = Math.max(this.endUs, this.healedUs + this.healUs);
   }
 
+  /** A slow start does not use up the healing phase. Returns whether the run was extended. */
+  waitForStart(startingUs: number): boolean {
+    const { endUs } = this;
+    this.endUs = Math.max(endUs, startingUs + this.healUs);
+    return this.endUs > endUs;
+  }
+
   /**
    * Called at the end of the run with the due times of the timers that it should wait for. Extends the run as far as the
    * steps allow. Each extension at most doubles the overtime, so that a busy cluster is noticed early.

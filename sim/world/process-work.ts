@@ -98,6 +98,7 @@ export class ProcessWork {
 
   private extendRun(pending: readonly PendingWork[], steps: number): void {
     const { pollers, phases, ledger } = this;
+    if (phases.waitForStart(Math.max(...pending.map(({ startingUs = -Infinity }) => startingUs)))) return;
     const idle =
       pollers && this.runningClients.size === 0 ? pollers.idleTimers(pending, Object.keys(ledger.counts)) : [];
     if (idle === undefined) {

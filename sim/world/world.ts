@@ -180,7 +180,7 @@ export class World {
       simulatedMs,
       wallMs,
       verdict: violations.length === 0 ? 'passed' : 'failed',
-      violations: withAdvice(violations, setup, final.database),
+      violations: withAdvice(violations, setup, final),
       ...(this.livenessSkipReason === undefined ? {} : { progressNotOwed: this.livenessSkipReason }),
       reached: checker.reached,
       setup,

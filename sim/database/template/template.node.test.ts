@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { nodeProcess } from '../../process/node-process.js';
-import { writeProject } from '../../process/simulate.fixture.js';
-import { hasDatabases, PRELUDE, queryFresh } from '../database.fixture.js';
+import { simulate, writeProject } from '../../process/simulate.fixture.js';
+import { databaseScenario, hasDatabases, PRELUDE, queryFresh } from '../database.fixture.js';
 import { postgres, redis } from '../databases.js';
 import { cachedImage } from './cache.js';
 
@@ -35,6 +35,12 @@ describe.skipIf(!hasDatabases)('init', () => {
     const take = () => queryFresh(database, (query) => query('db', 'delete from t returning v'));
     const rows = [{ v: "it's; copied" }, { v: 'program' }, { v: 'app' }];
     expect([await take(), await take()]).toEqual([rows, rows]);
+  });
+
+  it('draws other random values than the first seeds', async () => {
+    const client = "const db = await connect(); await db.query('insert into t default values'); await db.end();";
+    const init = ['create table t (id uuid primary key default gen_random_uuid())', program(client)];
+    expect((await simulate(databaseScenario(postgres({ init }), { client }))).violation).toBeUndefined();
   });
 
   it.each([

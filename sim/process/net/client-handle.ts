@@ -118,6 +118,7 @@ export class ClientHandle extends SocketHandle {
     this.request.setOpen(false);
     if (code === undefined) this.narrate('open');
     else this.narrate('error', { code });
+    if (code === 'ECONNREFUSED' && this.endpoint !== undefined) this.network.noteRefusal(this.endpoint, this.process);
     request.oncomplete(code === undefined ? 0 : errno(code), this, request, true, true);
   }
 }

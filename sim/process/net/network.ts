@@ -1,11 +1,13 @@
 import { addressOf, type NodeId } from '../../../runtime/actor/address.js';
 import { resetFor, type TcpSegment } from '../../network/tcp-segments.js';
 import type { CrashKind } from '../../disk/index.js';
+import type { LocalhostAttempt } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
 import { PROCESS_ACTOR } from '../messages.js';
 import type { Device, OperatingSystem, Process } from '../process.js';
 import { Connection, type Syn } from './connection.js';
-import { ANY_V4, ANY_V6, isV6 } from './hosts.js';
+import { ANY_V4, ANY_V6, isLoopback, isV6 } from './hosts.js';
+import { localhostAttempt } from './localhost-attempts.js';
 import { systemError } from './node-internals.js';
 
 /** The operating system's side of a socket. It outlives its process until the written bytes have been delivered. */
@@ -42,10 +44,19 @@ export interface Listener {
 const EPHEMERAL_PORTS = { first: 32_768, count: 28_232 };
 const LOOPBACK_DELAY_US = 20;
 const START_UP_POLL_US = 10_000;
+/** How long a SYN can wait for a starting server. */
+const HANDSHAKE_MAX_US = 10_000_000;
+/** `fetch` waits 10 s for a handshake and 300 s for a response, so during a longer start the handshake completes first. */
+const BACKLOG = { fromUs: 8_000_000, untilUs: 240_000_000, pollUs: 100_000 };
+const ATTEMPTS_MAX = 20;
 
 /** The TCP stack of a node. */
 export class Network implements Device {
   readonly listeners = new Set<Listener>();
+  /** By port. */
+  readonly localhostAttempts = new Map<number, LocalhostAttempt>();
+  /** When an established connection last waited for the server to listen. */
+  backlogUs = -Infinity;
   private readonly endpoints = new Map<number, Endpoint>();
   /** The clients that have a server socket here, so that a repeated SYN does not create a second one. */
   private readonly clients = new Set<string>();
@@ -53,6 +64,8 @@ export class Network implements Device {
   private lastId = 0;
   private portsTaken = 0;
   private hasServed = false;
+  /** The last connection from another node that found no listener. */
+  private unserved: { readonly client: NodeId; readonly port: number } | undefined;
 
   constructor(private readonly system: OperatingSystem) {}
 
@@ -72,6 +85,7 @@ export class Network implements Device {
       serves(other, listener.address, listener.port) || serves(listener, other.address, other.port);
     if ([...this.listeners].some(overlaps)) return false;
     this.listeners.add(listener);
+    this.localhostAttempts.delete(listener.port);
     return true;
   }
 
@@ -148,13 +162,42 @@ export class Network implements Device {
     if (kind === 'power') this.portsTaken = 0;
   }
 
+  /** Called when a connection of this node has been refused. */
+  noteRefusal({ connection }: Endpoint, process: Process): void {
+    const { address, port } = connection.syn;
+    if (!isLoopback(address) || this.localhostAttempts.size === ATTEMPTS_MAX) return;
+    if ([...this.listeners].some((listener) => listener.port === port)) return;
+    const { env } = process.builtin<NodeJS.Process>('process');
+    this.localhostAttempts.set(port, localhostAttempt(this.system.host.node, port, env));
+  }
+
+  /** See `ConnectionProblems.unserved`. */
+  whyUnserved(): string | undefined {
+    if (this.hasServed || this.unserved === undefined) return undefined;
+    const [{ node }, { client, port }] = [this.system.host, this.unserved];
+    const listeners = [...this.listeners].filter((listener) => listener.port > 0);
+    const onPort = listeners.find((listener) => listener.port === port);
+    if (onPort !== undefined && isLoopback(onPort.address))
+      return `${node} listens only on ${onPort.address}, which ${client} cannot reach; make it listen on 0.0.0.0`;
+    if (onPort === undefined && listeners.length > 0)
+      return `${node} listens on port ${listeners[0]!.port}, but ${client} connected to port ${port}`;
+    if (this.backlogUs + BACKLOG.pollUs >= BACKLOG.untilUs)
+      return `${node} was not listening on port ${port} after ${BACKLOG.untilUs / 1e6} s, the longest that a connection waits; check what its start-up waits for`;
+    return `${node} was still starting, and not listening on port ${port} when ${client} connected; retry the first request, or shorten the start-up`;
+  }
+
   private receiveSyn(from: NodeId, syn: Syn): void {
     if (this.clients.has(clientKey(from, syn))) return;
-    if (this.listenerFor(syn) === undefined) {
-      if (!this.isStartingFor(from)) return this.send(from, [resetFor(syn)!]);
-      return void this.system.loop.after(START_UP_POLL_US, 'tcp', () => this.receiveSyn(from, syn));
+    if (this.listenerFor(syn) !== undefined) this.hasServed = true;
+    else {
+      const { host, loop, nowUs } = this.system;
+      if (from !== host.node) this.unserved = { client: from, port: syn.port };
+      if (!this.hasBacklogFor(from)) {
+        if (nowUs > HANDSHAKE_MAX_US || !this.isStartingFor(from, this.endpoints.size > 0))
+          return this.send(from, [resetFor(syn)!]);
+        return void loop.after(START_UP_POLL_US, 'tcp', () => this.receiveSyn(from, syn));
+      }
     }
-    this.hasServed = true;
     this.clients.add(clientKey(from, syn));
     const endpoint = this.add(from, new Connection(++this.lastId, 'server', syn));
     // A local SYN cannot be an old duplicate. As on Linux, the server has the connection by the time the client has it.
@@ -165,15 +208,32 @@ export class Network implements Device {
    * A test assumes that its servers are up. So a first start that is slow makes other nodes wait, where a restart would
    * refuse their connections.
    */
-  private isStartingFor(client: NodeId): boolean {
-    return !this.hasServed && client !== this.system.host.node && this.system.isStartingUp(this.endpoints.size > 0);
+  private isStartingFor(client: NodeId, hasConnections: boolean): boolean {
+    return !this.hasServed && client !== this.system.host.node && this.system.isStartingUp(hasConnections);
+  }
+
+  private hasBacklogFor(client: NodeId): boolean {
+    const { host, nowUs } = this.system;
+    if (host.processPlan?.version === undefined || nowUs < BACKLOG.fromUs || nowUs >= BACKLOG.untilUs) return false;
+    // An idle server that listens on another port has finished starting, although its pool stays connected.
+    return this.isStartingFor(client, this.endpoints.size > 0 && this.listeners.size === 0);
   }
 
   private accept(endpoint: Endpoint): void {
     endpoint.awaitsAccept = false;
     const listener = this.listenerFor(endpoint.connection.syn);
-    if (listener === undefined) endpoint.connection.abort();
-    else listener.accept(endpoint);
+    if (listener !== undefined) {
+      this.hasServed = true;
+      return listener.accept(endpoint);
+    }
+    if (!this.hasBacklogFor(endpoint.peer)) return endpoint.connection.abort();
+    this.backlogUs = this.system.nowUs;
+    this.system.loop.after(BACKLOG.pollUs, 'tcp', () => {
+      if (!this.endpoints.has(endpoint.connection.id)) return;
+      this.touch(endpoint);
+      this.accept(endpoint);
+      endpoint.owner?.scheduleEvents();
+    });
   }
 
   private listenerFor({ address, port }: Syn): Listener | undefined {

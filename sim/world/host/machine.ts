@@ -29,6 +29,7 @@ export interface Machine {
   pendingWork(): PendingWork;
   /** The awaits that were unfinished when the process ran out of work and exited, as `node at file:line`. */
   abandonedAwaits(): readonly string[];
+  connectionProblems(): ConnectionProblems;
   /** Called when a fault resets the node's connections to these nodes. */
   resetConnections(peers: readonly NodeId[]): void;
   /** Called when the run has ended. Releases everything that would keep the heap reachable. */
@@ -37,11 +38,29 @@ export interface Machine {
 
 export type DatabaseKind = 'postgres' | 'redis';
 
+/** A refused connection to a port of the process's own node. */
+export interface LocalhostAttempt {
+  readonly node: NodeId;
+  readonly port: number;
+  /** The environment variables that hold this address. */
+  readonly variables: Readonly<Record<string, 'url' | 'host' | 'port'>>;
+  /** The database that the port or the variables suggest. */
+  readonly kind: DatabaseKind | undefined;
+}
+
+/** Signs that a failed run was set up wrongly. */
+export interface ConnectionProblems {
+  readonly node: NodeId;
+  readonly localhostAttempts: readonly LocalhostAttempt[];
+  /** Why the node has accepted no connection, although another node tried. */
+  readonly unserved: string | undefined;
+}
+
 /** A database (see `sim/database`) at the end of a run. */
 export interface FinalDatabase {
   query(statement: string, parameters: readonly unknown[]): unknown;
   /** Says how to connect, if the run suggests that the application has the wrong address or login. */
-  advice(): string | undefined;
+  advice(attempts: readonly LocalhostAttempt[]): string | undefined;
   /** Only a traced run has one. */
   recording(): DatabaseRecording | undefined;
 }
@@ -61,6 +80,8 @@ export interface PendingWork {
   readonly timers: readonly PendingTimer[];
   /** When the node last ran code that is not in a package, in the time of the run. */
   readonly ownCodeUs: number;
+  /** When an established connection last waited for the node to start listening, in the time of the run. */
+  readonly startingUs?: number;
   /** Set if a database's latest search for jobs has found one, has failed or has not finished. */
   readonly mayHoldJobs?: boolean;
 }
