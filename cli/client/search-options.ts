@@ -48,18 +48,21 @@ export function addRunOrFilters(
   singleFlags: readonly string[] = [],
 ): Command {
   const [states, event] = change === 'retry' ? ['failed', 'ended'] : ['pending and running', 'were created'];
+  const preview = change === 'retry' ? '; with --from-failed-step, list what is kept and what runs again' : '';
   return addSearchOptions(command, event)
     .argument('[execution]', 'the run id, as printed by `list`; or use filters')
     .addOption(stateOption(`only runs in this state (default: ${states})`))
     .option('--namespace <name>', 'only runs in this namespace', namespaceValue)
     .option('--task <id>', 'only runs of this task')
-    .option('--dry-run', 'print the runs that match the filters, and change nothing')
+    .option('--dry-run', `change nothing, and print the runs that match the filters${preview}`)
     .hook('preAction', () => {
       const flags = command.opts<MatchingFlags>();
-      const hasFilter = flags.dryRun === true || Object.values(filterOf(flags)).some((value) => value !== undefined);
+      const hasFilter = Object.values(filterOf(flags)).some((value) => value !== undefined);
       const hasId = command.args.length > 0;
-      if (hasId && hasFilter) command.error('error: filters and --dry-run cannot be combined with a run id');
-      if (!hasId && !hasFilter)
+      if (hasId && hasFilter) command.error('error: filters cannot be combined with a run id');
+      if (hasId && flags.dryRun && change === 'cancel')
+        command.error('error: --dry-run cannot be combined with a run id');
+      if (!hasId && !hasFilter && !flags.dryRun)
         command.error("error: missing required argument 'execution'; give a run id, or filters such as --task");
       const single = command.options.find(
         (option) => singleFlags.includes(option.name()) && option.attributeName() in flags,

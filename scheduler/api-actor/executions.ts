@@ -2,6 +2,7 @@ import { readStore, transact, type Completed, type Transaction } from '../../pro
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { cancelPlaced } from '../upgrade/cluster-version.js';
 import { cancelled } from '../model/execution/execution.js';
+import { expiringKeyIn, readSuccessor } from '../store/expiring-key.js';
 import { findExecution, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-execution.js';
 import { isOrderQueue, orderLockOf, queueOf } from '../store/keys.js';
 import { cancelExecution, foundIn } from '../store/operations.js';
@@ -34,13 +35,13 @@ function readRun(context: ApiContext, state: ApiState, request: ExecutionContinu
     reads.push(readProgress(request.executionId));
     if (isOrderQueue(at)) reads.push({ kind: 'get', key: orderLockOf(queueOf(at)) });
   }
-  if (request.kind === 'show') reads.unshift(readInput(request.executionId));
+  reads.unshift(request.kind === 'show' ? readInput(request.executionId) : readSuccessor(request.executionId));
   readStore(context, state.store, reads, request);
 }
 
 export function runSettled(context: ApiContext, state: ApiState, settled: Completed<ExecutionContinuation>): void {
   const { kind, continuation: request } = settled;
-  const results = request.kind === 'show' ? settled.results.slice(1) : settled.results;
+  const results = settled.results.slice(1);
   const { executionId, triesLeft } = request;
   const again: ExecutionContinuation = { ...request, triesLeft: triesLeft - 1 };
   if (request.kind === 'cancelled') {
@@ -55,6 +56,8 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
   }
   const found = findExecution(results);
   if (found.movedTo !== undefined && triesLeft > 0) return readRun(context, state, again, found.movedTo);
+  const retry = request.kind === 'cancel' && found.open === undefined && expiringKeyIn(foundIn(settled.results[0]!));
+  if (retry) return readRun(context, state, { ...request, executionId: retry.executionId });
   if (request.kind === 'cancel') return cancelFound(context, state, request, found);
   const keepsMoving = found.execution === undefined && found.movedTo !== undefined;
   if (keepsMoving) return askToRetry(context, request);

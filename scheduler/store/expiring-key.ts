@@ -1,6 +1,7 @@
-import type { KeyValue } from '../../protocols/coordinator/index.js';
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { decode } from '../model/execution/records.js';
+import { successorKey } from './keys.js';
 
 /** Maps a dedupe key or a duplicate submission to its run. The record expires at `untilMs`. */
 const expiringKeyType = t.object({
@@ -14,6 +15,11 @@ const expiringKeyType = t.object({
   preparedFor: t.optional(t.string),
 });
 export type ExpiringKey = Infer<typeof expiringKeyType>;
+
+/** Reads the record that names the run's retry from a failed step. It lasts while that retry is open. */
+export function readSuccessor(executionId: string): Operation {
+  return { kind: 'get', key: successorKey(executionId) };
+}
 
 export function expiringKeyIn(entry: KeyValue | undefined): ExpiringKey | undefined {
   return entry && decode(expiringKeyType, entry)?.value;

@@ -306,6 +306,13 @@ export const REQUESTS = Object.freeze({
       fromFailedStep: z.boolean().optional(),
     }),
   },
+  'preview-retry': {
+    role: FOLLOWS_RUNS,
+    kind: 'read',
+    scope: { executionId: 'id' },
+    isPaged: true,
+    fields: ({ shortText }) => ({ executionId: shortText }),
+  },
   status: { role: 'monitor', kind: 'read', scope: {}, fields: () => ({}) },
   diagnose: { role: 'monitor', kind: 'read', scope: {}, fields: () => ({}) },
   'change-members': {

@@ -18,6 +18,7 @@ import {
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
+import type { RetryPreview } from './retry-preview.js';
 import { list, readJournal, retry, show, withJournals } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
 import { REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
@@ -95,6 +96,15 @@ export class SchedulerClient {
     if (request.type === 'show') return this.#counted(show(ask, archive, request));
     if (request.type === 'read-journal') return this.#counted(readJournal(ask, archive, request));
     return ask(request);
+  }
+
+  /** Says what a retry from the failed step would do, and changes nothing. */
+  async previewRetry(executionId: string): Promise<RetryPreview | RequestFailure> {
+    return (await import('./step-retry.js')).previewRetry(
+      (read) => this.ask(read),
+      (request) => retry((plain) => this.#replyTo(plain), archiveOf(this.node), request),
+      executionId,
+    );
   }
 
   /** Counts a request as waiting while it may be in the archive, and not only while the API actor has it. */

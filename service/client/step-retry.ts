@@ -5,14 +5,16 @@ import {
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
-import { isTerminal, storedValue, type Execution } from '../../scheduler/model/index.js';
+import { isTerminal, stepRetryId, storedValue, type Execution } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import { inAppends } from '../journal/appends.js';
-import type { Earlier, JournalRecord } from '../journal/records.js';
+import { canRunAgain, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
 import { retriedJournal } from '../journal/retried-journal.js';
 import { inputChanges, inputRecord } from '../journal/value-hash.js';
-import type { SchedulerReply } from './replies.js';
+import { mapInBatches } from './map-in-batches.js';
+import type { RequestFailure, SchedulerReply } from './replies.js';
+import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from './retry-preview.js';
 
 /* Writes the journal that the retry of a durable run starts with. */
 
@@ -20,13 +22,11 @@ import type { SchedulerReply } from './replies.js';
 type Ask = (request: SchedulerRequest) => Promise<SchedulerReply>;
 type AnswerOf<Type> = Extract<SchedulerAnswer, { type: Type }>;
 
-const CONCURRENT_CHILDREN = 32;
-
 class NotPrepared extends Error {
   /** @param failure Set if a request has failed, so that trying again may help. */
   constructor(
     reason: string,
-    readonly failure?: SchedulerReply,
+    readonly failure?: RequestFailure,
   ) {
     super(reason);
   }
@@ -57,10 +57,58 @@ export async function prepareJournal(
   }
 }
 
+/**
+ * Prepares a retry from the failed step without writing anything.
+ * @param askWithoutJournal Sends `retry-run` as it is. For a durable run, that only validates the request.
+ */
+export async function previewRetry(
+  ask: Ask,
+  askWithoutJournal: (request: Extract<SchedulerRequest, { type: 'retry-run' }>) => Promise<SchedulerReply>,
+  executionId: string,
+): Promise<RetryPreview | RequestFailure> {
+  const shown = await ask({ type: 'show', executionId });
+  if (!shown.ok) return shown;
+  const { execution } = shown.result as AnswerOf<'shown'>;
+  if (execution === null) return refusedPreview('there is no such run, or its history has been deleted');
+  if (execution.task.durable !== true || execution.task.executor.kind === 'workflow')
+    return refusedPreview('only a durable run has a preview');
+  const reply = await askWithoutJournal({
+    type: 'retry-run',
+    executionId,
+    submissionId: 'preview',
+    fromFailedStep: true,
+  });
+  if (!reply.ok) return { ...reply, mayHaveHappened: false };
+  const { result } = reply;
+  if ('reason' in result) return refusedPreview(result.reason);
+  const retryId = stepRetryId(execution);
+  const copy = new JournalCopy(ask, retryId, true);
+  try {
+    if (result.type !== 'journal-needed' || (await copy.find(retryId)) !== null)
+      return refusedPreview(`it was already retried as ${retryId}`);
+    return previewOf(await copy.fromFailedStep(result.run, retryId));
+  } catch (error) {
+    if (!(error instanceof NotPrepared)) throw error;
+    return error.failure ?? refusedPreview(error.message);
+  }
+}
+
+function actionOf(step: Earlier, undoneBefore: number | undefined): PreviewedStep['action'] {
+  const { kind, outcome, late, undone } = step;
+  if (outcome !== undefined)
+    return isFailure(outcome) ? 'keep-failure' : late && canRunAgain(step) ? 'keep-or-repeat' : 'keep';
+  if (kind === 'sleep' || kind === 'signal') return 'wait';
+  return undone === undoneBefore ? 'repeat' : 'repeat-with-new-key';
+}
+
+/** A step of the retry. `inner` lists the steps of its child, if that is a durable run which continues. */
+type Prepared = { readonly step: Earlier; readonly inner?: readonly PreviewedStep[] };
+
 class JournalCopy {
   constructor(
     private readonly ask: Ask,
     private readonly retryId: string,
+    private readonly isDryRun = false,
   ) {}
 
   async forCompensation(run: Execution): Promise<void> {
@@ -70,7 +118,7 @@ class JournalCopy {
     await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
   }
 
-  async fromFailedStep(run: Execution, nextId: string): Promise<void> {
+  async fromFailedStep(run: Execution, nextId: string): Promise<PreviewedStep[]> {
     const { executionId, journalBytes = 0, undo, retryOf, continued } = run;
     const old = await this.#read(run);
     if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
@@ -88,33 +136,58 @@ class JournalCopy {
     const turns = new Set(records.map((record) => record.type === 'earlier' && record.turn));
     let failedTurn = 1;
     while (turns.has(failedTurn)) failedTurn++;
-    for (let from = 0; from < records.length; from += CONCURRENT_CHILDREN) {
-      const part = records.slice(from, from + CONCURRENT_CHILDREN);
-      const prepared = part.map(async (record) =>
-        record.type === 'earlier' ? this.#withChild(record, nextId, failedTurn) : record,
+    const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record]] : [])));
+    const steps = await mapInBatches(
+      records.filter((record) => record.type === 'earlier'),
+      (step) => this.#withChild(step, before.get(step.id), nextId, failedTurn),
+    );
+    if (!this.isDryRun) {
+      let index = 0;
+      await this.#write(
+        nextId,
+        records.map((record) => (record.type === 'earlier' ? steps[index++]!.step : record)),
       );
-      records.splice(from, part.length, ...(await Promise.all(prepared)));
+      await this.#copySignals(executionId, nextId);
     }
-    await this.#write(nextId, records);
-    await this.#copySignals(executionId, nextId);
+    const ran = new Set(old.flatMap((record) => ('step' in record ? record.step : [])));
+    return steps.flatMap(({ step, inner }) => [
+      {
+        path: [step.id],
+        kind: step.kind,
+        action: inner ? 'continue' : actionOf(step, ran.has(step.id) ? before.get(step.id)?.undone : undefined),
+      },
+      ...(inner ?? []).map((one) => ({ ...one, path: [step.id, ...one.path] })),
+    ]);
   }
 
   /** A child that runs again keeps its idempotency key. A durable child also continues from its failed step. */
-  async #withChild(step: Earlier, parentId: string, failedTurn: number): Promise<Earlier> {
-    if (step.child === undefined || (step.outcome !== undefined && step.turn! < failedTurn)) return step;
+  async #withChild(
+    step: Earlier,
+    before: Earlier | undefined,
+    parentId: string,
+    failedTurn: number,
+  ): Promise<Prepared> {
+    if (step.child === undefined || (step.outcome !== undefined && step.turn! < failedTurn)) return { step };
     const { runId, taskId } = step.child;
     const first = await this.find(runId);
     const again = { ...step, child: { runId, taskId, retryOf: first?.retryOf ?? runId } };
     // A plain child that ended after the failure may have to run again. See `Deliveries`.
     if (step.outcome !== undefined)
-      return first === null || first.task.durable === true ? { ...step, child: { runId, taskId } } : again;
+      return { step: first === null || first.task.durable === true ? { ...step, child: { runId, taskId } } : again };
     if (first === null) throw lost(runId);
     const child = await this.#afterCompensation(first);
     if (first.continued !== undefined)
       throw new NotPrepared(`its child ${runId} has continued as new; use a plain retry`);
     if (child.task.durable === true)
-      await this.fromFailedStep(child, childRunId(stableScope(parentId), step.id, taskId));
-    return again;
+      return {
+        step: again,
+        inner: await this.fromFailedStep(child, childRunId(stableScope(parentId), step.id, taskId)),
+      };
+    // A run may be marked as durable only when it starts. If this one never did, its predecessor has the steps.
+    const previous = before?.child;
+    return previous === undefined || previous.runId === runId
+      ? { step: again }
+      : this.#withChild({ ...step, child: previous }, undefined, parentId, failedTurn);
   }
 
   /** Follows the retries of a child's failed compensation. */

@@ -36,6 +36,7 @@ import { decodeOpaqueLine } from './opaque-lines.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { TaskStatsPage, WithGaps } from '../client/node-archive.js';
+import type { RetryPreview } from '../client/retry-preview.js';
 import type { MatchingPage } from '../client/matching-runs.js';
 import type { Listed } from '../client/run-search.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
@@ -177,6 +178,7 @@ export type ControlResult =
   | Exclude<SchedulerAnswer, { type: 'listed' }>
   | Listed
   | ({ readonly type: 'matching-changed' } & MatchingPage)
+  | ({ readonly type: 'retry-preview' } & RetryPreview)
   | ({ readonly type: 'task-stats' } & WithGaps<TaskStatsPage>)
   | ({ readonly type: 'status'; readonly confinedTo?: string } & NodeStatus)
   | ({ readonly type: 'diagnosis' } & Diagnosis)

@@ -32,6 +32,7 @@ export class ControlVerbs {
   ask(request: ControlRequestBody & { readonly id?: unknown }): Promise<ControlReply> {
     if (request.verb === 'submit') return this.#submit(request);
     if (request.verb === 'change-matching') return this.#changeMatching(request);
+    if (request.verb === 'preview-retry') return this.#previewRetry(request.executionId);
     if (request.verb === 'logs') return this.readLogs(request);
     if (request.verb === 'tokens' || request.verb === 'create-token' || request.verb === 'revoke-token')
       return this.#manageTokens(request);
@@ -89,6 +90,11 @@ export class ControlVerbs {
     const { verb: _verb, id: _id, ...change } = request;
     const page = await (await import('../client/matching-runs.js')).changeMatching(this.scheduler, change);
     return 'ok' in page ? page : { ok: true, result: { type: 'matching-changed', ...page } };
+  }
+
+  async #previewRetry(executionId: string): Promise<ControlReply> {
+    const preview = await this.scheduler.previewRetry(executionId);
+    return 'ok' in preview ? preview : { ok: true, result: { type: 'retry-preview', ...preview } };
   }
 
   async #manageTokens(request: TokenRequest): Promise<ControlReply> {

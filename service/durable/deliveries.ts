@@ -1,5 +1,5 @@
 import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import { isFailure, type Earlier, type JournalRecord, type Retried } from '../journal/records.js';
+import { canRunAgain, isFailure, type Earlier, type JournalRecord, type Retried } from '../journal/records.js';
 import type { Operation } from './operation.js';
 import { RetryGuard } from './retry-guard.js';
 
@@ -94,12 +94,4 @@ export class Deliveries {
     this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
     return operation;
   }
-}
-
-/**
- * A step that the function reaches only through the failed step, as in a `finally` block, has acted on that failure. So
- * it runs again, if it can keep its idempotency key. A handled failure stays, because its fallback has run.
- */
-function canRunAgain({ kind, outcome, child }: Earlier): boolean {
-  return outcome?.error === undefined && (kind === 'step' || child?.retryOf !== undefined);
 }

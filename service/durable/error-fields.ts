@@ -36,11 +36,13 @@ export function fieldsOf(thrown: unknown): RecordedValue {
 }
 
 function dataAt(owner: Fields, name: string, search: Search): unknown {
-  if (search.visitsLeft-- <= 0 || CREDENTIAL_NAME.test(name)) return undefined;
+  if (CREDENTIAL_NAME.test(name)) return undefined;
+  search.visitsLeft--;
   try {
     const value = owner[name];
     if (!isObject(value)) return typeof value === 'function' || typeof value === 'symbol' ? undefined : value;
-    if (search.ancestors.includes(value) || search.ancestors.length >= FIELDS_DEPTH) return undefined;
+    if (search.visitsLeft < 0 || search.ancestors.includes(value) || search.ancestors.length >= FIELDS_DEPTH)
+      return undefined;
     if (REQUEST_NAME.test(name) && ('headers' in value || 'method' in value)) return requestOf(value);
     const json: unknown =
       kindOf(value) === 'Object' && typeof value.toJSON === 'function' && !isHandle(value) ? value.toJSON() : value;
@@ -57,6 +59,7 @@ function dataOf(value: Fields, search: Search): unknown {
   const names = isHandle(value)
     ? RESPONSE_FIELDS
     : [...(isError(value) ? ['name', 'message'] : []), ...Object.keys(value)];
+  if (names.length > VISITS_PER_FIELD) return undefined;
   search.ancestors.push(value);
   const fields = names.map((name) => [name, dataAt(value, name, search)] as const);
   search.ancestors.pop();

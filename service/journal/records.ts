@@ -121,6 +121,14 @@ export function isFailure({ kind, error, value }: Ended): boolean {
   return error !== undefined || (kind === 'signal' && value === undefined);
 }
 
+/**
+ * A step that the function reaches only through the failed step, as in a `finally` block, has acted on that failure. So
+ * it runs again, if it can keep its idempotency key. A handled failure stays, because its fallback has run.
+ */
+export function canRunAgain({ kind, outcome, child }: Earlier): boolean {
+  return outcome?.error === undefined && (kind === 'step' || child?.retryOf !== undefined);
+}
+
 /** One entry of a run's journal. */
 export type JournalRecord =
   | Started

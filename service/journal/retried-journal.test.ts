@@ -22,4 +22,9 @@ test('in a journal of a released worker, a failure is repeated unless a later st
     one.type === 'earlier' && one.outcome === undefined ? one.id : [],
   );
   expect(repeated).toEqual(['ship']);
+  // Release 0.4.0 lists the handled failures, but only the times show which calls followed a failure.
+  const stop = { type: 'stopped', atMs: 9, cause: 'failed', reason: '', handled: [1] } as const;
+  const withMail = (startedMs: number) =>
+    retriedJournal([...records, ended('mail#2', startedMs, 8, {}), stop], 'a.1.0');
+  expect([withMail(5), withMail(7)]).toEqual([expect.any(Array), expect.stringContaining('the name "mail" again')]);
 });

@@ -23,13 +23,17 @@ export function retriedJournal(records: readonly JournalRecord[], scope: string)
   const run = readFailedRun(records);
   const deadline = missedDeadline(records);
   const shared = sharedNames(run.steps);
+  const lateIds = new Set(run.steps.flatMap(({ id, late }) => (late ? id : [])));
   const undone = new Set(records.flatMap((one) => (one.type === 'ended' && one.kind === 'undo' ? one.step : [])));
   const earlier = run.steps
     .filter(({ id }) => id !== deadline)
-    .map((step) => {
+    .map((step): Earlier => {
       const next = stepOfRetry(step, run, undone.has(step.id));
-      const ownsNothing = step.kind === 'sleep' || (undone.has(step.id) && next.outcome === undefined);
-      return ownsNothing ? withoutLateMark(next, shared) : next;
+      const { late, ...unmarked } = next;
+      // A sleep or a compensated step has no key to lose. A sleep starts afresh if its id may go to other work.
+      if (step.kind !== 'sleep') return undone.has(step.id) && next.outcome === undefined ? unmarked : next;
+      const mayMove = late !== undefined && (shared.has(nameOfStep(step.id)) || lateIds.has(late.follows ?? ''));
+      return mayMove ? { type: 'earlier', id: step.id, kind: 'sleep' } : unmarked;
     });
   const { values, lateDraw } = valuesOf(records, run);
   const reason = whyAmbiguous(earlier, shared, lateDraw);
@@ -49,13 +53,6 @@ function stepOfRetry(step: Earlier, { failed }: FailedRun, isUndone: boolean): E
   if (isFailure(outcome)) return { ...again, turn, outcome: certain };
   const hash = valueHash(outcome);
   return { ...again, turn, resultHash: (step.resultHash ?? hash) === hash ? hash : '' };
-}
-
-/** A sleep or a compensated step has no key to lose. If its id may go to other work, it starts afresh. */
-function withoutLateMark({ late, ...step }: Earlier, shared: ReadonlySet<string>): Earlier {
-  if (late === undefined || (late.follows === undefined && !shared.has(nameOfStep(step.id)))) return step;
-  const { turn: _turn, outcome: _outcome, resultHash: _hash, ...fresh } = step;
-  return fresh;
 }
 
 /** After the failure, a retry takes another path. Anything that is identified by its position could then shift. */

@@ -84,7 +84,8 @@ export interface Run<Result, Signals = AnySignals> {
    * Rejects with `TaskRejected` if the run is unfinished or no longer stored.
    *
    * With `fromFailedStep`, a durable run that has failed keeps its recorded results and idempotency keys, and gets the
-   * signals for the old run. Steps that were compensated run again. Repeating this call returns the same new run.
+   * signals and cancellations for the old run. Steps that were compensated run again. Repeating this call returns the
+   * same new run. It rejects with `TaskRejected` if a key, a recorded value or a signal could go to other work.
    */
   retry(changes?: { readonly input?: unknown; readonly fromFailedStep?: boolean }): Promise<Run<Result, Signals>>;
 }

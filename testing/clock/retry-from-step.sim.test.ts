@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { PermanentFailure, type DurableContext, type Run, type StepContext } from '../../service/tasks/index.js';
+import {
+  defineTask,
+  PermanentFailure,
+  type DurableContext,
+  type Run,
+  type StepContext,
+} from '../../service/tasks/index.js';
 import { DAY_MS, delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { elapsedMs, startedScheduler } from './test-scheduler.fixture.js';
@@ -8,8 +14,8 @@ import { elapsedMs, startedScheduler } from './test-scheduler.fixture.js';
 const FROM_STEP = { fromFailedStep: true };
 
 /** A scheduler whose fake service logs each call. The number after a name tells its idempotency keys apart. */
-async function open() {
-  const { scheduler } = await startedScheduler();
+async function open(options = {}) {
+  const { scheduler } = await startedScheduler(options);
   const [calls, down, keys] = [[] as string[], new Set<string>(), new Map<string, string[]>()];
   const call = (name: string, { idempotencyKey }: StepContext): string => {
     keys.set(name, [...new Set([...(keys.get(name) ?? []), idempotencyKey])]);
@@ -198,4 +204,124 @@ test('a failed compensation must be finished first, and other runs are refused w
   await expect(retry(await scheduler.handle('plain', () => fail('no'), ONCE).submit(null))).rejects.toThrow(
     'has steps',
   );
+});
+
+async function collectingErrors(items: string, work: (item: string) => Promise<unknown>): Promise<void> {
+  const errors: unknown[] = [];
+  for (const item of items) await work(item).catch((error: unknown) => errors.push(error));
+  if (errors.length > 0) throw new AggregateError(errors, 'some have failed');
+}
+
+test.each<[string, string, (run: DurableContext, pay: (context: StepContext) => unknown) => unknown]>([
+  ['called run.uuid()', 'ab', (run) => run.uuid()],
+  ['took the signal "review"', 'ab', (run) => run.waitFor('review')],
+  ['used the name "pay" again', 'abc', (run, pay) => run.step('pay', pay)],
+  ['the retry stopped before step "pay"', 'ab', (run, pay) => run.step('pay', pay)],
+])('a loop that collects errors gives nothing to another item: %s', async (reason, items, rest) => {
+  const { scheduler, calls, down, call, step, retry } = await open();
+  const payout = scheduler.durable('payout', (_input: null, run) =>
+    collectingErrors(items, (item) => step(run, item).then(() => rest(run, (context) => call('pay', context)))),
+  );
+  down.add('a');
+  const first = await payout.submitWithSignal(null, { name: 'review', payload: 1 }, { key: 'k' });
+  await expect(retry(first).then((next) => next.result())).rejects.toThrow(reason);
+  expect(calls).toEqual(reason.includes('stopped') ? ['a 1'] : []);
+});
+
+test.each([
+  ['the recorded outcome may belong to other work', () => 'pay'],
+  ['the function no longer makes that call', (item: string) => `pay-${item}`],
+])('a retry stops if a compensated step returns other items: %s', async (reason, nameOf) => {
+  const { scheduler, calls, down, call, step, retry } = await open();
+  const payout = scheduler.durable('payout', async (_input: null, run) => {
+    for (const item of await run.step('claim', () => (down.size > 0 ? 'ab' : 'cab'), { undo: () => undefined }))
+      await run.step(nameOf(item), (context) => call(item, context));
+    await step(run, 'report');
+  });
+  down.add('report');
+  await expect((await retry(await payout.submit(null))).result()).rejects.toThrow(reason);
+  expect(calls).toEqual([]);
+});
+
+test('a retry that fails early loses no value, result or caught failure', async () => {
+  const { scheduler, calls, down, step, undoable, retry } = await open();
+  const ids = new Set<string>();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await undoable(run, 'reserve');
+    ids.add(run.uuid());
+    await step(run, 'card').catch(() => step(run, 'invoice'));
+    await step(run, 'ship');
+  });
+  down.add('card').add('ship');
+  await (await retry(await retry(await order.submit(null), 'reserve'))).result();
+  expect([calls, ids.size]).toEqual([['reserve 2', 'ship 1'], 1]);
+});
+
+test.each([
+  [() => 1, /^reserve 2$/],
+  [Math.random, /the schema now adds another value for input.id/],
+])('a retried child gets its new input, unless a default would change (%#)', async (id, end) => {
+  const { scheduler, down, step, undoable, retry } = await open();
+  const schema = z.object({ held: z.string(), id: z.number().default(id) });
+  const ship = scheduler.durable(
+    'ship',
+    ({ held }, run) =>
+      step(run, 'book')
+        .then(() => run.sleep('s', { ms: DAY_MS }))
+        .then(() => held),
+    { schema },
+  );
+  const order = scheduler.durable('order', async (_input: null, run) =>
+    run.call('ship', ship, { held: await undoable(run, 'reserve') }),
+  );
+  down.add('book');
+  expect(await (await retry(await order.submit(null))).result().catch(String)).toMatch(end);
+});
+
+test('a child keeps its steps through a retry in which it never started', async () => {
+  const { scheduler, calls, down, step, retry } = await open();
+  const inner = scheduler.durable('inner', (_input: null, run) => step(run, 'charge').then(() => step(run, 'ship')));
+  const outer = scheduler.durable('outer', (_input: null, run) =>
+    Promise.all([
+      run.call('inner', defineTask('inner'), null),
+      run.sleep('s', { ms: 500 }).then(() => step(run, 'mail')),
+    ]),
+  );
+  down.add('ship');
+  const first = await outer.submit(null);
+  await scheduler.advance('1s');
+  await inner.pause();
+  const last = await retry(await retry(first, 'mail'));
+  await inner.resume();
+  await last.result();
+  expect(calls.sort()).toEqual(['mail 1', 'ship 1']);
+});
+
+test('a retry says that a failure is only the recorded one, and repeats it once the function throws it', async () => {
+  const { scheduler, calls, down, step, retry } = await open();
+  let hasCause = false;
+  const article = scheduler.durable('article', (_input: null, run) =>
+    step(run, 'publish').catch(async (cause: unknown) => {
+      await step(run, 'tell');
+      throw new Error('not published', hasCause ? { cause } : {});
+    }),
+  );
+  down.add('publish');
+  const second = await retry(await article.submit(null));
+  await expect(second.result()).rejects.toThrow('not published (step "publish" did not run again');
+  hasCause = true;
+  await (await retry(await retry(second))).result();
+  expect(calls).toEqual(['publish 1']);
+});
+
+test('an open retry holds the key of the first run, and is cancelled through its id', async () => {
+  const { scheduler, calls, down, step, retry } = await open({ history: {} });
+  const plan = scheduler.durable('plan', (_input: null, run) => step(run, 'charge').then(() => run.waitFor('end')));
+  down.add('charge');
+  const first = await plan.submit(null, { key: 'k' });
+  const last = await retry(await retry(first, 'charge'));
+  await scheduler.advance('35d');
+  expect(await first.cancel()).toBe(true);
+  await expect(last.result()).rejects.toMatchObject({ state: 'CANCELLED' });
+  expect([await first.cancel(), calls]).toEqual([false, ['charge 1']]);
 });

@@ -62,7 +62,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     within.getByRole('link', { name, exact: true }).first().click();
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const confirm = () => page.locator('dialog [type=submit]').click();
-  const listed = () => expect.poll(() => card('Results').locator('td.main').allInnerTexts(), POLL);
+  const listed = () => expect.poll(() => card('Results').locator('td.main a').allInnerTexts(), POLL);
   const currentRun = async () => node.api<Execution>(`tasks/${await page.locator('.run-id').innerText()}`);
 
   it("leads from the overview to last week's failure, and retries it", async () => {
@@ -202,6 +202,8 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await node.submit('a', { id: 'delivery', run: { function: 'delivery' } });
     await open('runs/delivery=a');
     await press('Retry from failed step');
+    await text(page.getByRole('dialog')).toMatch(/charge\s*kept\s*ship\s*runs again with the same key/);
+    await confirm();
     await text(card('Result')).toContain('charge 1');
     await text(card('Timeline of 2 steps')).toMatch(/charge.*ship/s);
     await open('runs/delivery=a');

@@ -12,8 +12,8 @@ export async function cancelTask(executionId: string, flags: CancelFlags): Promi
     const result = await client.ask({ verb: 'cancel', executionId, ...(flags.force === true && { force: true }) });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
     else if (result.type === 'cancelled' && result.isRequested === true)
-      output.print(`cancelling ${executionId}; it ends after its compensations, or immediately with --force`);
-    else if (result.type === 'cancelled') output.print(`cancelled ${executionId}`);
+      output.print(`cancelling ${result.executionId}; it ends after its compensations, or immediately with --force`);
+    else if (result.type === 'cancelled') output.print(`cancelled ${result.executionId}`);
     else if (result.type === 'not-cancelled') output.note(`${executionId} was not cancelled: ${result.reason}`);
     return result.type === 'cancelled' ? EXIT.fine : REFUSED;
   });

@@ -1,6 +1,7 @@
 import { SingleBar } from 'cli-progress';
 import { validateMatching, type MatchingChange, type RunOutcome } from '../../../service/client/matching-runs.js';
 import type { Gap } from '../../../service/client/node-archive.js';
+import type { RetryPreview } from '../../../service/client/retry-preview.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { formatCount } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -8,6 +9,9 @@ import { stripControls } from '../../client/format.js';
 import { noteGaps } from '../../client/missing-history.js';
 import { filterOf, type MatchingFlags } from '../../client/search-options.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
+import { previewIfDurable, renderPreview } from './preview-retry.js';
+
+type Outcome = RunOutcome & { readonly preview?: RetryPreview };
 
 const PLAIN_PROGRESS_MS = 10_000;
 
@@ -22,7 +26,7 @@ export async function changeMatchingRuns(
   if (invalid !== undefined) throw new UsageError(invalid);
   const done = dryRun ? `would ${change}` : { cancel: 'cancelled', retry: 'retried' }[change];
   return withNode(flags, async (client, output) => {
-    const outcomes = new Map<string, RunOutcome>();
+    const outcomes = new Map<string, Outcome>();
     const gaps = await changeAll(client, request, outcomes).catch((error: unknown) => {
       if (outcomes.size > 0)
         output.note(`stopped after ${formatCount(outcomes.size, 'run')}; it is safe to repeat the command`);
@@ -31,9 +35,11 @@ export async function changeMatchingRuns(
     const results = [...outcomes.values()];
     const changed = results.filter(({ error }) => error === null).length;
     if (json) output.print(JSON.stringify({ results, gaps }, null, 2));
-    for (const { executionId, error, retriedAs } of json ? [] : results) {
+    for (const { executionId, error, retriedAs, preview } of json ? [] : results) {
       if (error !== null) output.note(`cannot ${change} ${executionId}: ${stripControls(error)}`);
       else output.print(retriedAs ?? executionId);
+      // Standard output has only the ids, for scripts.
+      if (preview?.refusal === null) output.note(renderPreview(output, preview));
     }
     noteGaps(output, gaps);
     const hint =
@@ -49,7 +55,7 @@ export async function changeMatchingRuns(
 async function changeAll(
   client: NodeClient,
   request: MatchingChange,
-  outcomes: Map<string, RunOutcome>,
+  outcomes: Map<string, Outcome>,
 ): Promise<readonly Gap[] | undefined> {
   const format = '{value} runs so far';
   const progress = new SingleBar({ format, clearOnComplete: true });
@@ -63,8 +69,13 @@ async function changeAll(
         ...request,
         cursor,
       })) as Result<'matching-changed'>;
-      for (const outcome of results)
-        if (outcomes.get(outcome.executionId)?.error !== null) outcomes.set(outcome.executionId, outcome);
+      for (const outcome of results) {
+        const { executionId, error } = outcome;
+        if (outcomes.get(executionId)?.error === null) continue;
+        const preview =
+          request.dryRun && request.fromFailedStep && error === null && (await previewIfDurable(client, executionId));
+        outcomes.set(executionId, preview ? { executionId, error: preview.refusal, preview } : outcome);
+      }
       progress.update(outcomes.size);
       if (next === null) return gaps;
       cursor = next;

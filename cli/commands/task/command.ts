@@ -82,7 +82,10 @@ export function registerTaskCommands(program: Command): void {
     .option('--from-failed-step', 'continue a durable run, keeping its recorded results and idempotency keys')
     .action(async (executionId: string | undefined, flags: RetryFlags) => {
       if (executionId === undefined) return changeMatching('retry', flags);
-      process.exitCode = await (await import('./retry-execution.js')).retryExecution(executionId, flags);
+      const retry = flags.dryRun
+        ? (await import('./preview-retry.js')).previewRetry
+        : (await import('./retry-execution.js')).retryExecution;
+      process.exitCode = await retry(executionId, flags);
     });
   addNodeOptions(task.command('workers'))
     .summary('list workers with their queues, labels and types of work')

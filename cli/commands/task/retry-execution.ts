@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { TaskFlags } from '../../client/flags.js';
+import { stripControls } from '../../client/format.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import { keptDespiteChanges } from '../workflow/kept-steps.js';
 import { jsonOption, taskInFile } from './task-arguments.js';
@@ -11,6 +12,7 @@ export interface RetryFlags extends TaskFlags {
   /** The new input for the run, as a JSON string. */
   readonly input?: string;
   readonly fromFailedStep?: boolean;
+  readonly dryRun?: boolean;
 }
 
 /** Returns the exit code. */
@@ -29,7 +31,7 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
     });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
     else if (result.type === 'accepted') output.print(result.executionId);
-    else if ('reason' in result) output.note(`${runId} was not retried: ${result.reason}`);
+    else if ('reason' in result) output.note(`${runId} was not retried: ${stripControls(result.reason)}`);
     else output.note(`${runId} was not retried: ${result.type}`);
     if (result.type !== 'accepted') return REFUSED;
     if (flags.fromFailedStep === true && result.isDuplicate)

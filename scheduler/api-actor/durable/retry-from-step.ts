@@ -85,7 +85,7 @@ function keyIdOf({ task }: Execution): string {
 }
 
 function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyContinuation): void {
-  const { execution, holderId = request.failedId } = request;
+  const { execution, holderId = execution.retryOf! } = request;
   const keys = [openKey(holderId), openKey(execution.executionId), doneKey(execution.executionId)];
   const runs = keys.map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
   readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(execution)) }, ...runs], { ...request, holderId });
@@ -101,7 +101,8 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   const takesKey = task.dedupeWhileOpen === true && (open ?? done) === undefined;
   if (takesKey && holderId !== undefined && holderId !== request.holderId)
     return readKey(context, state, { ...request, holderId });
-  if (takesKey && openHolder !== undefined) {
+  // Once a plain key has expired, a new run can have the id of the first run.
+  if ((open ?? done) === undefined && openHolder !== undefined) {
     const reason = `its key now belongs to ${request.holderId}; retry when that run has ended`;
     return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
   }
@@ -111,7 +112,7 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   const ids = new Set([failedId, retryOf!, ...(hasReusableKey(task) ? [keyId] : [])]);
   const keys = [...[...ids].map(successorKey), ...(takesKey ? [expiringKey(keyId)] : [])];
   createManualRun(context, state, request, execution, {
-    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [],
+    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(retryOf!))],
     then: keys.map((key) => put(key, record)),
   });
 }

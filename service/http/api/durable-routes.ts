@@ -14,6 +14,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest, Signal } from '../../../scheduler/requests/index.js';
 import type { RequestFailure, SchedulerClient } from '../../client/scheduler-client.js';
+import { RETRY_ACTIONS } from '../../client/retry-preview.js';
 import { FOLLOWS_RUNS, SUBMITS_RUNS } from '../../client/roles.js';
 import { readSteps } from '../../durable/read-steps.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
@@ -25,6 +26,7 @@ import { failureReply, schedulerReply } from './responses.js';
 import { onceQuery } from './write-routes.js';
 
 const ms = z.int().describe('Milliseconds since the epoch.');
+const stepKind = z.enum(['step', 'sleep', 'signal', 'call', 'undo']);
 
 const stepListResponse = z.strictObject({
   wait: z
@@ -34,7 +36,7 @@ const stepListResponse = z.strictObject({
   steps: z.array(
     z.strictObject({
       name: z.string().describe('From the second use of a name, a count follows it, as in poll#2.'),
-      kind: z.enum(['step', 'sleep', 'signal', 'call', 'undo']),
+      kind: stepKind,
       state: z.enum(['WAITING', 'RETRYING', 'SUCCEEDED', 'FAILED', 'TIMED_OUT', 'ABANDONED']),
       startedMs: ms,
       endedMs: ms.exactOptional(),
@@ -55,6 +57,18 @@ const stepListResponse = z.strictObject({
   retriedAs: z.string().exactOptional().describe('The id of the run that retries this one from its failed step.'),
 });
 export type StepList = z.infer<typeof stepListResponse>;
+
+const retryPreviewResponse = z.strictObject({
+  refusal: z.string().nullable().describe('Why the retry would be refused.'),
+  steps: z.array(
+    z.strictObject({
+      path: z.array(z.string()).describe("The calls that lead to the step's run, and then the step's name."),
+      kind: stepKind,
+      action: z.enum(RETRY_ACTIONS),
+    }),
+  ),
+  omitted: z.int().describe('The number of steps beyond the 1,000 that are listed. Kept steps are left out first.'),
+});
 
 const signalledResponse = z.strictObject({
   executionId: z.string(),
@@ -98,6 +112,18 @@ export function durableRoutes(
         query: stepsQuery,
         response: stepListResponse,
         handle: ({ named: { id = '' } }, query) => stepsReply(client(), id, query),
+      }),
+    ),
+    cached(
+      getRoute('tasks/{id}/retry-preview', {
+        name: 'previewRetry',
+        summary: 'List what a retry from the failed step would keep, and what would run again',
+        role: FOLLOWS_RUNS,
+        response: retryPreviewResponse,
+        async handle({ named: { id = '' } }) {
+          const preview = await client().previewRetry(id);
+          return 'ok' in preview ? failureReply(preview) : jsonReply(preview);
+        },
       }),
     ),
     postRoute('tasks/{id}/signal', {

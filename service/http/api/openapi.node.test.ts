@@ -60,6 +60,7 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['get /api/v1/tasks/{id}/logs', 'tasks/later=s/logs?tail=5'],
   ['post /api/v1/tasks/{id}/signal', 'tasks/later=s/signal?submission=one', '{"name":"go","payload":[1]}'],
   ['get /api/v1/tasks/{id}/steps', 'tasks/later=s/steps?after=0&limit=5'],
+  ['get /api/v1/tasks/{id}/retry-preview', 'tasks/later=s/retry-preview'],
   ['post /api/v1/tasks/{id}/cancel', 'tasks/later=s/cancel'],
   ['post /api/v1/tasks/{name}/pause', 'tasks/later/pause'],
   ['get /api/v1/paused-tasks', 'paused-tasks?name=later'],

@@ -11,6 +11,7 @@ import { Absolute, Elapsed } from '../components/time.js';
 import { formatDuration, withoutColours } from '../format.js';
 import { href, runHref, taskHref, useLocation } from '../location.js';
 import { DurableSteps, RetriedNotice, SignalAction, useDurableSteps } from './durable.js';
+import { RetrySteps } from './retry-preview.js';
 import { Logs } from './logs.js';
 import { WhyFailed, WhyWaiting } from './run-status.js';
 import { stepTreeOf, trailTo } from './step-tree.js';
@@ -169,8 +170,11 @@ function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
         <Action
           label="Retry from failed step"
           icon={RotateCcw}
+          dialog={`Retry ${executionId} from its failed step?`}
           perform={(submission) => retry({ submission, fromFailedStep: 'true' })}
-        />
+        >
+          <RetrySteps executionId={executionId} />
+        </Action>
       )}
       {canRetry && (
         <Action

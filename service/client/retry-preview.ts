@@ -1,0 +1,51 @@
+import type { Earlier } from '../journal/records.js';
+
+const STEPS_MAX = 1_000;
+
+export const RETRY_ACTIONS = [
+  'keep',
+  'keep-failure',
+  'keep-or-repeat',
+  'repeat',
+  'repeat-with-new-key',
+  'wait',
+  'continue',
+] as const;
+type RetryAction = (typeof RETRY_ACTIONS)[number];
+
+/** What the command line and the dashboard show for each action. */
+export const RETRY_ACTION_LABELS: Readonly<Record<RetryAction, string>> = {
+  keep: 'kept',
+  'keep-failure': 'kept as a failure, which the function caught',
+  'keep-or-repeat': 'runs again with the same key if it is called after the failed step',
+  repeat: 'runs again with the same key',
+  'repeat-with-new-key': 'runs again with a new key, because it was compensated',
+  wait: 'waits again',
+  continue: 'continues where it stopped',
+};
+
+export type PreviewedStep = {
+  /** The ids of the calls that lead to the step's run, and then the step's id. */
+  readonly path: string[];
+  readonly kind: Earlier['kind'];
+  readonly action: RetryAction;
+};
+
+/** What a retry from the failed step would do. */
+export type RetryPreview = {
+  /** Why the retry would be refused. */
+  readonly refusal: string | null;
+  readonly steps: PreviewedStep[];
+  /** The number of steps that are not listed. Kept steps are left out first. */
+  readonly omitted: number;
+};
+
+export function previewOf(all: readonly PreviewedStep[]): RetryPreview {
+  let surplus = all.length - STEPS_MAX;
+  const steps = all.filter(({ action }) => action !== 'keep' || surplus-- <= 0).slice(0, STEPS_MAX);
+  return { refusal: null, steps, omitted: all.length - steps.length };
+}
+
+export function refusedPreview(refusal: string): RetryPreview {
+  return { refusal, steps: [], omitted: 0 };
+}

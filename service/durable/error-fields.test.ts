@@ -1,0 +1,42 @@
+import { EventEmitter } from 'node:events';
+import { AxiosError, AxiosHeaders } from 'axios';
+import { expect, test } from 'vitest';
+import { recordError, restoreError } from './recorded-values.js';
+
+const replayed = (fields: object) => ({ ...restoreError(recordError(Object.assign(new Error('no'), fields)), 'a') });
+
+test('an error of axios keeps its response, and nothing that the request authenticates with', () => {
+  const headers = new AxiosHeaders({ 'Shop-Pass': 'SECRET' });
+  const config = { method: 'post', url: 'https://u:SECRET@bank.invalid/pay?k=SECRET', headers, data: 'SECRET' };
+  const request = Object.assign(new EventEmitter(), { method: 'POST', _header: 'Shop-Pass: SECRET' });
+  const data = { errors: [{ source: { field: 'card' } }] };
+  const received = new AxiosHeaders({ 'retry-after': '3', 'set-cookie': 'SECRET' });
+  const response = { status: 402, statusText: '', data, headers: received, config, request };
+  const error = new AxiosError('declined', 'E', config, request, response);
+  expect(JSON.stringify([recordError(error), replayed({ wrapped: error })])).not.toContain('SECRET');
+  expect({ ...restoreError(recordError(error), 'a') }).toMatchObject({
+    response: { status: 402, data, headers: { 'retry-after': '3' }, config: { url: 'https://bank.invalid/pay' } },
+  });
+});
+
+test.each([
+  [{ data: 'x'.repeat(1e6), status: 500 }, { status: 500 }],
+  [{ data: Array.from({ length: 1_000 }, () => ({ a: 1, b: 2 })), status: 500 }, { status: 500 }],
+  [new Response('', { status: 404 }), { status: 404, statusText: '', ok: false }],
+  [
+    Object.assign(new EventEmitter(), { statusCode: 409, body: 'taken', password: 'p' }),
+    { statusCode: 409, body: 'taken' },
+  ],
+  [
+    { at: new Date(1), ids: new Set([1n]), retry() {}, none: {} },
+    { at: new Date(1), ids: new Set([1n]), none: {} },
+  ],
+])('a part that cannot be stored does not take its siblings with it (%#)', (response, kept) => {
+  expect(replayed({ response }).response).toEqual(kept);
+});
+
+test('the search ends in a graph whose paths multiply', () => {
+  const nodes = Array.from({ length: 50 }, () => ({}));
+  for (const node of nodes) Object.assign(node, nodes);
+  expect(replayed({ graph: nodes[0], code: 7 })).toMatchObject({ code: 7 });
+});
