@@ -16,7 +16,7 @@ import { winElection } from './election.js';
 import { Holders } from './hold.js';
 import { acquireLock } from './lock.js';
 import { ask, askOnce, checkString, interruptionOf, newRequestId, readKey, readPrefix } from './requests.js';
-import { LinkedController } from './signals.js';
+import { LinkedController } from '../requests/signals.js';
 import { eventsFrom, type WatchOptions } from './watch.js';
 
 /** The options of `put` and `delete`. */

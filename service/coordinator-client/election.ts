@@ -6,7 +6,7 @@ import {
 import type { DeadLetterAnswer, LocalClient } from '../../runtime/node/local-clients.js';
 import { RequestError } from '../../runtime/node/request-error.js';
 import type { Claim, Right } from './claim.js';
-import { LinkedController, repeat, sleep, unlessAborted } from './signals.js';
+import { LinkedController, repeat, sleep, unlessAborted } from '../requests/signals.js';
 
 /** The campaign is repeated this often, in case the coordinator actor has restarted and forgotten it. */
 const CAMPAIGN_EVERY_MS = 1000;

@@ -5,7 +5,7 @@ import { withoutEffect } from '../requests/retry.js';
 import { Claim, type Held, type HoldOptions, type Right } from './claim.js';
 import { CoordinationError } from './coordination-error.js';
 import { interruptionOf } from './requests.js';
-import { LinkedController, unlessAborted } from './signals.js';
+import { LinkedController, unlessAborted } from '../requests/signals.js';
 
 const DEFAULT_TTL_MS = 10_000;
 const TTL_MIN_MS = 100;

@@ -4,7 +4,7 @@ import type { LocalClient } from '../../runtime/node/local-clients.js';
 import { RequestError } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
 import { CoordinationError } from './coordination-error.js';
-import { LinkedController, repeat } from './signals.js';
+import { LinkedController, repeat } from '../requests/signals.js';
 
 /** The options of `watch`. */
 export interface WatchOptions {

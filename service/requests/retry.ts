@@ -1,4 +1,5 @@
 import { RequestError, timeoutMsOf, type RequestOptions } from '../../runtime/node/request-error.js';
+import { sleep } from './signals.js';
 
 /** What one attempt may use. Pass it to `RunningNode.ask`. */
 export interface AttemptOptions {
@@ -64,14 +65,6 @@ export function withoutEffect(error: unknown): never {
 }
 
 /** Resolves early if the signal aborts. */
-function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, signal?.aborted === true ? 0 : delayMs);
-    signal?.addEventListener('abort', end);
-  });
+function pause(delayMs: number, signal = new AbortController().signal): Promise<void> {
+  return sleep(delayMs, signal).catch(() => undefined);
 }
