@@ -103,6 +103,8 @@ export interface Disk {
    * Compare with `length` to detect that.
    */
   read(file: string, done: DiskDone<Uint8Array>): void;
+  /** Called while a large log is recovered. Returns an error message if no more of it fits in memory. Optional. */
+  checkMemory?(): string | undefined;
   /** Gets the size of a file in bytes. */
   length(file: string, done: DiskDone<number>): void;
   /** Appends to a file, and creates the file if it does not exist. */

@@ -22,6 +22,7 @@ import { DiskError, type Disk, type DiskDone } from '../ports.js';
 import { assertFileName, isFileName } from '../storage/format/file-names.js';
 import { lockDirectory } from './directory/lock.js';
 import { nextTick } from './real-time.js';
+import { checkHeap } from './directory/heap-check.js';
 
 const openFile = promisify(open);
 const closeFile = promisify(close);
@@ -119,6 +120,10 @@ class NodeDisk implements DirectoryDisk {
     const idle = this.idleFile(file);
     if (idle !== undefined && bytes.length <= SYNCHRONOUS_WRITE_BYTES) return this.appendIdle(file, idle, bytes, done);
     this.appendInTurn(file, done, (descriptor) => writeAll(descriptor, bytes));
+  }
+
+  checkMemory(): string | undefined {
+    return checkHeap(this.directory);
   }
 
   appendPieces(file: string, pieces: readonly Uint8Array[], done: DiskDone): void {

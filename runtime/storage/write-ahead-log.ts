@@ -23,6 +23,7 @@ import {
   type StorageFactory,
   type StorageWrite,
 } from './storage.js';
+import { MemoryCheckingCodec, OutOfMemory } from './memory-check.js';
 
 /**
  * Stores a node's durable state in one directory, as `wal-<n>.log`, `checkpoint-<lsn>.log` and
@@ -79,10 +80,14 @@ class WriteAheadLog implements NodeStorage {
   open(): void {
     assert(this.state === 'new', 'a storage can only be opened once');
     this.state = 'opening';
-    runDiskScript(this.disk, recover(this.codec, this.limits), (outcome) => {
+    runDiskScript(this.disk, recover(new MemoryCheckingCodec(this.disk), this.limits), (outcome) => {
       if (outcome.ok) return this.start(outcome.value);
       const { error } = outcome;
-      this.fail(error instanceof DamagedStorage ? error.message : `cannot read the storage: ${String(error)}`);
+      this.fail(
+        error instanceof DamagedStorage || error instanceof OutOfMemory
+          ? error.message
+          : `cannot read the storage: ${String(error)}`,
+      );
     });
   }
 
