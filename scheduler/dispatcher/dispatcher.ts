@@ -33,6 +33,8 @@ import { leaderRecordSettled, writeLeaderRecord } from './reservation/fence.js';
 import { isLeader, newDispatcherState, startLeadership, type DispatcherState, type LeaderState } from './state.js';
 import { CLOCKS_MIRROR, clocksChanged, probeAnswered } from './workers/liveness.js';
 import { countHeld, releaseGates, updateRoster } from './workers/roster.js';
+import { LOANS_MIRROR } from './room/reserve.js';
+import { loansChanged, pollRoom, ROOM_TIMER, roomSettled } from './room/review.js';
 
 const store = storeHandlers<DispatcherState, DispatcherContext>(onStore, (context, state) =>
   asLeader(wake)(context, state, null),
@@ -42,8 +44,16 @@ const election = leaderElection<DispatcherState, DispatcherContext>({
   key: KEYS.dispatcherElection,
   active: observed.dispatcherActive,
   inactive: observed.dispatcherInactive,
-  mirrors: [...Object.values(MIRRORS), QUOTAS_MIRROR, ORDER_MIRROR, CLOCKS_MIRROR, RATES_MIRROR, SHORT_LEASES_MIRROR],
-  timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'place', 'leader-record', 'queues'],
+  mirrors: [
+    ...Object.values(MIRRORS),
+    QUOTAS_MIRROR,
+    ORDER_MIRROR,
+    CLOCKS_MIRROR,
+    RATES_MIRROR,
+    SHORT_LEASES_MIRROR,
+    LOANS_MIRROR,
+  ],
+  timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'place', 'leader-record', 'queues', ROOM_TIMER],
   onElected,
   onStepDown(context, state, ended) {
     reservation.refuseAll(context, ended.reservations);
@@ -81,6 +91,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       }),
       'write-rate-baseline': asLeader(retryBaseline),
       'store-breakers': asLeader(storeBreakers),
+      'poll-room': asLeader(pollRoom),
       'place-next': asLeader(continueMigration),
       'read-ahead': asLeader(readCorrectionPage),
 
@@ -146,6 +157,7 @@ function onElected(context: DispatcherContext, candidate: DispatcherState, elect
   openMirror(context, state.store, MIRRORS.workers, KEYS.workers);
   openMirror(context, state.store, MIRRORS.work, KEYS.work);
   openMirror(context, state.store, MIRRORS.due, KEYS.due, { firstKeys: state.options.dueInMemory });
+  openMirror(context, state.store, LOANS_MIRROR, KEYS.loans);
   followPausedTasks(context, state.store);
   writeLeaderRecord(context, state);
   followRates(context, state);
@@ -208,6 +220,7 @@ function onChanged(context: DispatcherContext, state: LeaderState, mirror: strin
   if ((mirror === MIRRORS.workers || mirror === VERSION_MIRROR) && changes.length > 0) updateRoster(state);
   if (mirror === MIRRORS.pausedTasks) pausesChanged(leadership.queues, changes);
   if (mirror === QUOTAS_MIRROR) quotasChanged(leadership.queues, changes);
+  if (mirror === LOANS_MIRROR) loansChanged(context, state, changes);
   if (mirror === ORDER_MIRROR) orderKeysChanged(state, changes);
   if (mirror === RATES_MIRROR || mirror === VERSION_MIRROR) followRates(context, state);
   if (mirror === CLOCKS_MIRROR) clocksChanged(context, state, changes);
@@ -229,6 +242,9 @@ function onSettled(context: DispatcherContext, state: LeaderState, settled: Sett
       assignmentSettled(context, state, continuation, settled);
       if (settled.left === 0) fillSlots(context, state);
       return;
+    case 'room':
+      roomSettled(context, state, continuation, settled);
+      return dispatch(context, state);
     case 'reclaim':
       return reclaimSettled(context, state, continuation, settled);
     case 'read-queues':

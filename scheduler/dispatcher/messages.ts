@@ -19,6 +19,7 @@ const dispatcherTimers = messages('dispatcher', {
   'store-breakers': {},
   'write-rate-baseline': {},
   'watch-queues': {},
+  'poll-room': {},
   'release-limit': { limitKey: t.string },
   'read-queue': { queue: t.string },
 });
@@ -40,6 +41,7 @@ export type Continuation =
   | ReclaimContinuation
   | QueueContinuation
   | OutcomeContinuation
+  | RoomContinuation
   | MigrationReadContinuation
   | { readonly kind: 'migrate-run'; readonly lost?: LostAttempt }
   | { readonly kind: 'read-ahead'; readonly reading: Reading }
@@ -56,6 +58,8 @@ export type AssignContinuation = {
 
 /** `lost` describes the attempt of a missing worker. It is absent if that attempt was already cancelled. */
 export type ReclaimContinuation = { readonly kind: 'reclaim'; readonly key: string; readonly lost?: LostAttempt };
+
+export type RoomContinuation = { readonly kind: 'room'; readonly step: 'measure' | 'write' };
 
 export type QueueContinuation =
   /** One page of a scan over all queues. The scan is abandoned if the watch `watchId` ends. */

@@ -16,6 +16,7 @@ import { newQueues, type Queues } from './queues/heads.js';
 import { newReservations, type LastRequests, type Reservations } from './reservation/state.js';
 import { newLiveness, type Liveness } from './workers/liveness.js';
 import { newRoster, type Roster } from './workers/roster.js';
+import { newLedger, type Ledger } from './room/ledger.js';
 
 /**
  * The dispatcher's state for one leadership term. It is built from the store after the election and dropped when the
@@ -37,6 +38,7 @@ export interface DispatcherLeadership extends Leadership {
   readonly breakers: Breakers;
   readonly budgets: Budgets;
   readonly migration: Migration;
+  readonly ledger: Ledger;
 }
 
 /** All fields except `leadership` are kept when a leadership term ends. */
@@ -94,6 +96,7 @@ export function startLeadership(state: DispatcherState, elected: Leadership, now
     breakers: newBreakers(),
     budgets: newBudgets(nowMs),
     migration: newMigration(),
+    ledger: newLedger(),
   };
   return Object.assign(state, { leadership });
 }

@@ -29,6 +29,7 @@ import {
 import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
 import { endsBefore, orderQueueOf, readLastFrom } from '../store/order-keys.js';
 import { putInPlace, type StoredPlaced } from '../store/places.js';
+import { withAncestry } from '../capacity/runs.js';
 
 type Append = JournalCallOf<'append'>;
 
@@ -44,6 +45,8 @@ interface Circumstances {
   readonly isVersion14: boolean;
   /** The first position that may be free in the queues of the children's order keys. */
   readonly positionMs: number;
+  /** The size of the journals of the run and its ancestors. */
+  readonly heldBytes: number;
 }
 
 /**
@@ -53,7 +56,7 @@ interface Circumstances {
 export function appendTransaction(
   assignment: StoredPlaced,
   append: Append,
-  { nowMs, isVersion13, isVersion14, positionMs }: Circumstances,
+  { nowMs, isVersion13, isVersion14, positionMs, heldBytes }: Circumstances,
 ): Transaction | string {
   const { execution } = assignment.value;
   const { executionId, at, records, consume = [], children = [], cancel = [] } = append;
@@ -78,6 +81,7 @@ export function appendTransaction(
     const queue = orderQueueOf(task);
     let child = newChild(execution, step, isVersion13 ? withOpaqueInput(task) : task, nowMs);
     if (isVersion13) child = retryOf === undefined ? withStableKeys(child) : { ...child, retryOf };
+    if (isVersion14) child = withAncestry(child, execution, heldBytes);
     if (queue !== undefined) {
       child = { ...child, notBeforeMs: positions.get(queue) ?? positionMs };
       positions.set(queue, child.notBeforeMs + 1);

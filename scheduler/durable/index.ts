@@ -10,6 +10,7 @@ export type {
   JournalCallOf,
   JournalCursor,
   JournalReply,
+  Shortage,
 } from '../model/durable/protocol.js';
 export { untilRetryMs } from '../model/retry/backoff.js';
 export { journalReplies, type JournalReplies } from '../model/worker-messages.js';

@@ -21,15 +21,16 @@ import type { SchedulerObservation } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { SCHEDULER_ACTOR, type SchedulerRequest } from '../requests/messages.js';
 import { findExecution, lookupOperations, type Found } from '../store/find-execution.js';
-import { CANCEL_CHILD, CANCEL_MESSAGE, putMarker, RUN_ENDED } from '../store/inbox.js';
+import { messageIn, CANCEL_CHILD, CANCEL_MESSAGE, putMarker, RUN_ENDED } from '../store/inbox.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
-import { childrenPrefix, doneKey, inboxKey, KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
+import { inboxPrefix, childrenPrefix, doneKey, inboxKey, KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
 import { decodePlaced, rewriteWaiting } from '../store/places.js';
 import { cancelPlaced, hasReached } from '../upgrade/cluster-version.js';
 import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
-import { announcementType, decode, type Announcement } from '../model/execution/records.js';
+import { announcementType, decode, type Announcement, type Execution } from '../model/execution/records.js';
 import { entriesIn, nextAction, readUnread } from './unread-signals.js';
+import { afterMessages } from '../capacity/runs.js';
 
 /*
  * The conductor's part in durable runs: it processes the wake markers (see `store/inbox.ts`). For each marked run it
@@ -56,6 +57,8 @@ export type WakeContinuation = {
   readonly readRevision?: number;
   /** For a run that has ended: its messages up to this sequence include no signal. */
   readonly after?: number;
+  /** The run waits for room, so its messages are read too. */
+  readonly readsInbox?: true;
 };
 
 type WakerContext = StoreContext & Pick<Context, 'wallMs' | 'node' | 'ask' | 'observe'>;
@@ -154,9 +157,13 @@ function isFor({ executionId, keys }: WakeContinuation, marker: string): boolean
 function furtherReads(wake: WakeContinuation): readonly Operation[] {
   const { executionId, after = 0 } = wake;
   if (isFor(wake, RUN_ENDED)) return readUnread(executionId, after);
+  const sort = { by: 'create', order: 'descending' } as const;
+  if (wake.readsInbox === true) {
+    const newest: Operation = { kind: 'range', prefix: inboxPrefix(executionId), limit: 1, sort };
+    return [{ kind: 'get', key: inboxKey(executionId, CANCEL_MESSAGE), keysOnly: true }, newest];
+  }
   if (!isFor(wake, CANCEL_MESSAGE)) return [];
   // The oldest children are running. Cancelling them first would free their slots for the others.
-  const sort = { by: 'create', order: 'descending' } as const;
   return [{ kind: 'range', prefix: childrenPrefix(executionId), limit: CHILDREN_MAX, sort }];
 }
 
@@ -171,7 +178,9 @@ export function wakeSettled(context: WakerContext, state: WakerState, wake: Wake
   if (found.movedTo !== undefined) return read(context, state, wake, found.movedTo);
   if (isFor(wake, CANCEL_MESSAGE) && cancelsChildren(context, state, wake, entriesIn(further[0]))) return;
   if (isFor(wake, RUN_ENDED) && found.open === undefined && handlesUnread(context, state, wake, found, further)) return;
-  const change = changeOf(context, state, wake, found);
+  if (found.execution?.room?.awaits !== undefined && further.length === 0)
+    return read(context, state, { ...wake, readsInbox: true }, found.placed?.key);
+  const change = changeOf(context, state, wake, found, further);
   if (change === undefined) return finish(context, state, wake, settled.revision);
   const transaction: Transaction = {
     compare: [...change.compare, ...markers.map(({ key, modRevision }) => isUnchanged(key, modRevision))],
@@ -253,6 +262,7 @@ function changeOf(
   state: WakerState,
   wake: WakeContinuation,
   { open, done, placed, execution }: Found,
+  further: readonly OperationResult[],
 ): Transaction | undefined {
   const { executionId } = wake;
   if (open === undefined) {
@@ -264,7 +274,7 @@ function changeOf(
   }
   const before = placed && decodePlaced(placed);
   if (before === undefined) return placed === undefined ? NOTHING : undefined;
-  const run = before.value.execution;
+  const run = withMessagesNoted(before.value.execution, wake, further);
   const nowMs = clusterMs(context, state);
   if (isFor(wake, CANCEL_CHILD)) {
     const reason = 'cancelled by its parent';
@@ -272,7 +282,19 @@ function changeOf(
   }
   if (isFor(wake, CANCEL_MESSAGE) && isSnoozing(run) && hasReached(state.store, VERSION_13))
     return rewriteWaiting(before, urgent(woken(run, Math.min(nowMs, run.notBeforeMs))));
-  return waitOf(run) !== undefined && run.notBeforeMs > nowMs ? rewriteWaiting(before, woken(run, nowMs)) : NOTHING;
+  const after = waitOf(run) !== undefined && run.notBeforeMs > nowMs ? woken(run, nowMs) : run;
+  return after === before.value.execution ? NOTHING : rewriteWaiting(before, after);
+}
+
+function withMessagesNoted(
+  run: Execution,
+  wake: WakeContinuation,
+  [cancel, newest]: readonly OperationResult[],
+): Execution {
+  if (run.room?.awaits === undefined || run.task.durable !== true) return run;
+  if (wake.readsInbox !== true) return afterMessages(run, isFor(wake, CANCEL_MESSAGE), false);
+  const isSignalled = entriesIn(newest).some((entry) => messageIn(entry)?.body.kind === 'signal');
+  return afterMessages(run, foundIn(cancel!) !== undefined, isSignalled);
 }
 
 /** Forgets the request's markers, unless they were written again after `revision`. The others are tried again. */

@@ -1,4 +1,4 @@
-import type { Compare, Operation, OperationResult } from '../../protocols/coordinator/index.js';
+import type { Compare, Operation, OperationResult, StoreUsage } from '../../protocols/coordinator/index.js';
 import { batchLimit, readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import {
   closeMirror,
@@ -29,6 +29,8 @@ import {
 } from './state.js';
 import { plainEqual } from '../../protocols/store/index.js';
 import { prunedRunsIn } from '../store/pruned-runs.js';
+import { LEVELS } from '../capacity/gate.js';
+import { FOR_RUNS } from './requests.js';
 
 /*
  * The leader watches the index of finished runs, and removes runs at the rate at which they finish. A pass measures the
@@ -62,12 +64,25 @@ export function indexChanged(context: RetentionContext, state: RetentionState, c
   const { pass, runs } = state.trim;
   for (const change of changes) applyChange(runs, change);
   if (pass === null) planPass(context, state, BUSY_PAUSE_MS, true);
-  else if (pass.awaitedRevision > 0 && changes.some(({ key, before }) => key === KEYS.spaceWanted && !before))
-    limitArchiveWait(context, state, pass);
+  else if (pass.awaitedRevision > 0 && changes.some(isNewRequest)) limitArchiveWait(context, state, pass);
 }
 
 function isSpaceWanted({ store }: RetentionState): boolean {
   return entriesOf(store, INDEX_MIRROR).has(KEYS.spaceWanted);
+}
+
+function isNewRequest({ key, before, after }: Change): boolean {
+  return key === KEYS.spaceWanted && after !== undefined && before?.value !== after.value;
+}
+
+function areRunsWaiting({ store }: RetentionState): boolean {
+  return entriesOf(store, INDEX_MIRROR).get(KEYS.spaceWanted)?.value === FOR_RUNS;
+}
+
+/** While open runs wait for room, finished runs may take only the space below the level at which runs start. */
+function usageOf(state: RetentionState): StoreUsage | null {
+  const { usage } = state.store;
+  return usage !== null && areRunsWaiting(state) ? { ...usage, maxBytes: LEVELS.start * usage.maxBytes } : usage;
 }
 
 function planPass(context: RetentionContext, state: RetentionState, pauseMs: number, triesArchive: boolean): void {
@@ -118,11 +133,11 @@ function select(
   // An earlier leader may have replaced newer runs than this pass removes.
   const pruned = prunedRunsIn(read && foundIn(read));
   if (pruned !== undefined) notePruned(state, pruned.revision, pruned.endedMs);
-  const { options, store, trim } = state;
+  const { options, trim } = state;
   const nowMs = clusterMs(context, state);
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
   pass.makesRoom = isSpaceWanted(state);
-  pass.removals = selectRemovals(trim.runs, options, store.usage, { nowMs, expiredMs }).reverse();
+  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
     options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
@@ -135,7 +150,9 @@ function select(
 /** Space for new work matters more than a complete archive, which reports the runs that it has missed. */
 function limitArchiveWait(context: RetentionContext, state: RetentionState, { awaitedRevision: revision }: Pass): void {
   const urgentMs = state.trim.isArchiveBehind ? 0 : URGENT_ARCHIVE_TIMEOUT_MS;
-  context.setTimer(ARCHIVE_TIMER, isSpaceWanted(state) ? urgentMs : ARCHIVE_TIMEOUT_MS, {
+  // Accepted runs can wait for an archive that is only slow.
+  const isUrgent = isSpaceWanted(state) && (!areRunsWaiting(state) || state.trim.isArchiveBehind);
+  context.setTimer(ARCHIVE_TIMER, isUrgent ? urgentMs : ARCHIVE_TIMEOUT_MS, {
     type: 'archive-ready',
     revision,
   });
@@ -173,9 +190,10 @@ function proceed(context: RetentionContext, state: RetentionState, pass: Pass): 
   while (removals.length > 0 && pass.batchesInFlight < batchesMax) sendBatch(context, state, pass);
 }
 
-function dropsHistory({ store, trim }: RetentionState, removals: readonly Removal[]): boolean {
+function dropsHistory(state: RetentionState, removals: readonly Removal[]): boolean {
+  const { trim } = state;
   const isUnarchived = ({ entry }: Removal): boolean => entry.createRevision > trim.archivedRevision;
-  return bytesToFree(trim.runs, store.usage) > 0 && removals.some(isUnarchived);
+  return bytesToFree(trim.runs, usageOf(state)) > 0 && removals.some(isUnarchived);
 }
 
 function sendBatch(context: RetentionContext, state: RetentionState, pass: Pass): void {

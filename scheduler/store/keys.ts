@@ -23,6 +23,10 @@ export const KEYS = Object.freeze({
   spaceWanted: 'scheduler-ended/!space',
   /** Large inputs, by run id. They are outside `all`, so that its watchers do not copy them. */
   inputs: 'scheduler-inputs/',
+  /** What open runs have added to a store without room, by run id. See `capacity/loans.ts`. */
+  loans: 'scheduler-loans/',
+  /** The run that may continue on an older worker although the store is full. See `worker/assigned/stalls.ts`. */
+  stalledHolder: 'scheduler-stalled',
   /** How far retention has deleted finished runs. See `pruned-runs.ts`. */
   pruned: 'scheduler-pruned',
   claims: 'scheduler/claims/',
@@ -97,6 +101,10 @@ export const ticksPrefix = (taskId: string): string => `${KEYS.ticks}${taskId}/`
 export const resultKey = (state: string, taskId: string): string => `${KEYS.results}${state}/${taskId}`;
 export const openKey = (executionId: string): string => `${KEYS.openExecutions}${executionId}`;
 export const inputKey = (executionId: string): string => `${KEYS.inputs}${executionId}`;
+export const loansPrefix = (executionId: string): string => `${KEYS.loans}${executionId}/`;
+export const loanKey = (executionId: string, account: string): string => `${loansPrefix(executionId)}${account}`;
+/** Covers the loans for the results of a run's children or steps. */
+export const resultLoansPrefix = (executionId: string): string => `${loansPrefix(executionId)}results/`;
 export const doneKey = (executionId: string): string => `${KEYS.doneExecutions}${executionId}`;
 export const progressKey = (executionId: string): string => `${KEYS.progress}${executionId}`;
 export const claimKey = (executionId: string): string => `${KEYS.claims}${executionId}`;

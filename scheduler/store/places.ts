@@ -15,6 +15,7 @@ import {
   idKeys,
   isPlace,
   lastPartOf,
+  loansPrefix,
   openKey,
   queuedKey,
   queuePrefix,
@@ -32,6 +33,7 @@ import { isProcessable } from './stored-execution.js';
 import { dropLeftProgress } from './progress.js';
 import { messagesOnEnd } from './inbox.js';
 import { deleteReplacedInput, detachInput } from './inputs.js';
+import { hashOf } from '../model/user-key.js';
 
 /*
  * With a dispatcher, each open run is stored at exactly one key, called its "place": under its due time while it waits,
@@ -101,16 +103,25 @@ export function placeOf(execution: Execution): string {
   if (claim !== null) return `${workPrefix(claim.worker)}${executionId}`;
   const { limit, fairnessKey } = task;
   const priority = execution.snooze?.isUrgent === true ? LIMITS.priority : (task.priority ?? DEFAULT_PRIORITY);
-  const routeClass = queueClassOf(execution);
+  const routeClass = queueClassOf(execution) + roomSuffixOf(execution);
   if (priority === DEFAULT_PRIORITY && (limit ?? fairnessKey) === undefined && routeClass === '')
     return dueKey(notBeforeMs, executionId);
   const limitKey = limit?.retryBudget !== undefined && awaitsRetry(execution) ? retriesOfLimit(limit.key) : limit?.key;
   return queuedKey(queuePrefix(limitKey ?? '', priority, routeClass, task), notBeforeMs, executionId);
 }
 
-function queueClassOf({ task, isSetAside, hasOwnQueue }: Execution): string {
+function queueClassOf({ task, isSetAside, hasOwnQueue, room }: Execution): string {
   if (hasOwnQueue === true) return `${routeClassOf(task)}.${runIdOf(task.id)}`;
-  return isSetAside === true || isRouted(task) ? routeClassOf(task) : '';
+  return isSetAside === true || room?.awaits !== undefined || isRouted(task) ? routeClassOf(task) : '';
+}
+
+/** Runs that wait for room share a queue only if the reserve treats them all alike. */
+function roomSuffixOf({ executionId, task, attempt, snooze, parent, stepsBefore, room }: Execution): string {
+  if (room?.awaits === undefined) return '';
+  const owner = stepsBefore === undefined ? parent?.executionId : runIdOf(executionId);
+  const mayHaveChildren = task.durable === true && room.awaits !== 'new' && (attempt > 0 || snooze !== undefined);
+  const group = room.hasBorrowed === true || mayHaveChildren ? `=${executionId}` : owner;
+  return `!${room.awaits}${group === undefined ? '' : `.${hashOf(group)}`}`;
 }
 
 /** Creates a run unless an open or finished run has the same id. */
@@ -151,9 +162,15 @@ export function moveOn(
   }
   const leave: Operation = { kind: 'delete', key: placeOf(execution) };
   const arrive = isTerminal(after.state)
-    ? end(after, form, keys)
+    ? [...end(after, form, keys), ...repayLoans(execution)]
     : putInPlace(after, writes + 1, position, form, keys.open);
   return { compare, then: [leave, ...arrive, ...replaced], else: otherwise };
+}
+
+/** A durable run or a workflow can also have loans that its children or steps have passed on. */
+function repayLoans({ executionId, task, room }: Execution): readonly Operation[] {
+  const mayOwe = room?.hasBorrowed === true || task.durable === true || task.executor.kind === 'workflow';
+  return mayOwe ? [{ kind: 'delete-prefix', prefix: loansPrefix(executionId) }] : [];
 }
 
 /** Moves a waiting run to a queue whose runs all need the same workers. The run's state does not change. */

@@ -22,7 +22,7 @@ import {
   type ConductorContext,
   type ConductorMessage,
   type ConductorState,
-  type MoveContinuation,
+  type ConductorContinuation,
 } from './state.js';
 import {
   forgetMarkers,
@@ -32,7 +32,6 @@ import {
   resubmitted,
   wakeSettled,
   workersChanged,
-  type WakeContinuation,
 } from '../durable/waker.js';
 
 export const CONDUCTOR_ACTOR = 'conductor';
@@ -116,11 +115,7 @@ function onStepDown(_context: ConductorContext, state: ConductorState): void {
   forgetMarkers(state.wakes);
 }
 
-function onStore(
-  context: ConductorContext,
-  state: ConductorState,
-  event: StoreEvent<MoveContinuation | WakeContinuation>,
-): void {
+function onStore(context: ConductorContext, state: ConductorState, event: StoreEvent<ConductorContinuation>): void {
   if (state.leadership === null) {
     if (isAssigning(state.store)) election.join(context, state);
     return;
@@ -128,6 +123,7 @@ function onStore(
   if (event.kind === 'settled') {
     const { continuation } = event.settled;
     if (continuation.kind === 'wake') return wakeSettled(context, state, continuation, event.settled);
+    if (continuation.kind === 'measure') return reviewRuns(context, state);
     return moveSettled(context, state, continuation, event.settled);
   }
   if (event.mirror === NEW_WORKERS_MIRROR) return workersChanged(context, state, event.changes);

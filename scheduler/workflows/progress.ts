@@ -31,14 +31,19 @@ const NESTED_OPEN_MAX = 500;
 const NO_ROOM = 'it has more steps and elements than one run can hold; use shorter lists, or several runs';
 
 /** Starts a workflow run that is due, along with all its steps that have no dependencies. */
-export function startWorkflowRun(waiting: Execution, nowMs: number, random: Random): Progress {
+export function startWorkflowRun(waiting: Execution, nowMs: number, random: Random, isNarrow = false): Progress {
   const run = claimed(waiting, { worker: '', session: '', leaseId: '', claimedMs: nowMs });
   const steps = run.steps ?? stepsIn(run.task).map(({ id }) => notStarted(id));
   const startedRun = { ...run, steps };
   if (startedRun.undo === undefined && new Room(startedRun).isExceeded) {
     return { run: notSucceeded(startedRun, 'failed', nowMs, NO_ROOM, random), started: [] };
   }
-  return moveRun(startedRun, new Map(), nowMs, random) ?? { run: startedRun, started: [] };
+  return (
+    moveRun(startedRun, new Map(), nowMs, random, undefined, undefined, Infinity, isNarrow) ?? {
+      run: startedRun,
+      started: [],
+    }
+  );
 }
 
 /** The next time at which the run or one of its branches times out. */
@@ -59,6 +64,7 @@ export function isOverdue(run: Execution, timeouts: Timeouts): boolean {
 /**
  * Advances a workflow run. The inputs are the finished steps (by execution id), the time and the live workers. Returns
  * undefined if nothing changes. This is a pure function.
+ * @param isNarrow The store lacks room, so the run may have only one open step, unless it is compensating.
  */
 export function moveRun(
   before: Execution,
@@ -68,6 +74,7 @@ export function moveRun(
   liveWorkers: LiveWorkers = () => undefined,
   timeouts = new Timeouts(nowMs),
   startsMax = Infinity,
+  isNarrow = false,
 ): Progress | undefined {
   const room = new Room(before);
   const known = withEnds(before, ends, room);
@@ -77,7 +84,8 @@ export function moveRun(
     return { run: withinRecord(timedOut), started: [] };
   }
   const open = openExecutionsOf(before.executionId, known).length;
-  const started = new Started(Math.min(startsMax, room.canGrow ? NESTED_OPEN_MAX - open : Infinity));
+  const openMax = isNarrow && before.undo === undefined ? 1 : room.canGrow ? NESTED_OPEN_MAX : Infinity;
+  const started = new Started(Math.min(startsMax, openMax - open));
   const turn: Turn = { nowMs, timeouts, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
   const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : advanceCompensation(turn, moved);

@@ -27,6 +27,7 @@ import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { isTerminal } from '../model/execution/execution.js';
 import { listingEnd } from '../upgrade/cluster-version.js';
+import { StoreRoom } from './store-room.js';
 
 /**
  * After a rejected transaction, wait this long before checking the workflow run again. The caches can then catch up.
@@ -55,16 +56,21 @@ export function reviewRuns(context: ConductorContext, state: ConductorState): vo
       // Keep checking the run until it is known to have ended.
       setDue(deadlines, runId, nowMs + options.planEveryMs);
     }
+    const room = new StoreRoom(state);
     const runIds = [...runsToCheck];
     runsToCheck.clear();
     for (const runId of runIds) {
       if (isMoving(context, state, runId)) runsToCheck.add(runId);
-      else checkRun(context, state, runId, nowMs);
+      else checkRun(context, state, runId, nowMs, room);
+    }
+    for (const runId of state.narrowed) {
+      if (room.isShort) break;
+      if (!isMoving(context, state, runId)) checkRun(context, state, runId, nowMs, room);
     }
     if (state.broadcasting.size === 0) closeMirror(context, state.store, WORKERS_MIRROR);
     if (runsToCheck.size > 0) wakeInMs = Math.min(wakeInMs, RETRY_MS);
-    const nextMs = Math.min(startDueRuns(context, state, nowMs), nextDue(deadlines) ?? Infinity);
-    wakeInMs = Math.min(wakeInMs, nextMs - nowMs);
+    const nextMs = Math.min(startDueRuns(context, state, nowMs, room), nextDue(deadlines) ?? Infinity);
+    wakeInMs = Math.min(wakeInMs, nextMs - nowMs, room.poll(context));
   }
   if (wakeInMs === Infinity) context.cancelTimer('review');
   else context.setTimer('review', Math.max(1, Math.ceil(wakeInMs)), { type: 'review-runs' });
@@ -81,24 +87,26 @@ function isMoving(context: ConductorContext, { moves, store }: ConductorState, r
 }
 
 /** Starts every workflow run that is due. Returns the time when the next one is due. */
-function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: number): number {
+function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: number, room: StoreRoom): number {
   for (const entry of firstEntries(state.store, MIRRORS.due, state.moves.size + TRANSACTIONS_MAX)) {
     const dueMs = waitsUntilMs(entry.key);
     if (dueMs > nowMs) return dueMs;
     const before = decodePlaced(entry);
     // A run that this build cannot decode is left for another conductor.
     if (before === undefined || isMoving(context, state, lastPartOf(entry.key))) continue;
-    const progress = startWorkflowRun(before.value.execution, nowMs, context.random('retry-jitter'));
-    sendMove(context, state, progress.run.executionId, moveTransaction(state, before, progress, []));
+    if (!room.mayStartRun(() => [...state.moves.keys()].some((runId) => isMoving(context, state, runId)))) break;
+    const progress = startWorkflowRun(before.value.execution, nowMs, context.random('retry-jitter'), room.isShort);
+    sendMove(context, state, progress.run.executionId, room.counted(moveTransaction(state, before, progress, [])));
   }
   return Infinity;
 }
 
-function checkRun(context: ConductorContext, state: LeaderState, runId: string, nowMs: number): void {
+function checkRun(context: ConductorContext, state: LeaderState, runId: string, nowMs: number, room: StoreRoom): void {
   const entry = entriesOf(state.store, MIRRORS.runs).get(runKey(runId));
   const allEvents = [...(state.events.get(runId)?.values() ?? [])];
   const events = allEvents.slice(0, batchLimit(context, EVENTS_PER_UPDATE));
   state.broadcasting.delete(runId);
+  state.narrowed.delete(runId);
   if (entry === undefined) return cleanUpRun(context, state, runId, events);
   const before = decodePlaced(entry);
   if (before === undefined) return;
@@ -107,14 +115,16 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   const workers = liveWorkersFor(context, state, runId);
   const timeouts = new Timeouts(nowMs, Math.floor(context.nowMs() - state.steadySinceMs));
   const inTime = isOverdue(run, timeouts) ? succeededInTime(run, endsIn(allEvents), nowMs) : undefined;
+  if (room.isShort) state.narrowed.add(runId);
   const startsMax = batchLimit(context, Infinity);
   const progress =
-    inTime ?? moveRun(run, endsIn(events), nowMs, context.random('retry-jitter'), workers, timeouts, startsMax);
+    inTime ??
+    moveRun(run, endsIn(events), nowMs, context.random('retry-jitter'), workers, timeouts, startsMax, room.isShort);
   if (timeouts.nextEndMs < Infinity) {
     setDue(state.deadlines, runId, Math.min(timeouts.nextEndMs, Math.max(nextDeadlineMsOf(run), nowMs + RETRY_MS)));
   }
   if (progress === undefined) return;
-  sendMove(context, state, run.executionId, moveTransaction(state, before, progress, events));
+  sendMove(context, state, run.executionId, room.counted(moveTransaction(state, before, progress, events)));
 }
 
 function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {

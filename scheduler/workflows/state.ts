@@ -47,9 +47,11 @@ export interface Move {
 
 export type MoveContinuation = { readonly kind: 'move'; readonly runId: string };
 
+export type ConductorContinuation = MoveContinuation | WakeContinuation | { readonly kind: 'measure' };
+
 export interface ConductorState extends KnowsTime {
   readonly options: SchedulerOptions;
-  readonly store: StoreClient<MoveContinuation | WakeContinuation>;
+  readonly store: StoreClient<ConductorContinuation>;
   leadership: Leadership | null;
   /** The ids of the workflow runs to check, because they may have changed. */
   readonly runsToCheck: Set<string>;
@@ -71,6 +73,10 @@ export interface ConductorState extends KnowsTime {
   /** The ids of workflow runs with a broadcast. They must be checked again when a worker joins or leaves. */
   readonly broadcasting: Set<string>;
   readonly wakes: Wakes;
+  /** The ids of the workflow runs that may start more steps once the store has room. */
+  readonly narrowed: Set<string>;
+  /** When to measure the store again (monotonic), and its size when retention was last asked for room. */
+  readonly roomPoll: { nextMs: number; requestedAtBytes: number };
 }
 
 export function newConductorState(options: SchedulerOptions): ConductorState {
@@ -88,6 +94,8 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     stopping: new Map(),
     broadcasting: new Set(),
     wakes: newWakes(),
+    narrowed: new Set(),
+    roomPoll: { nextMs: 0, requestedAtBytes: 0 },
   };
 }
 

@@ -5,12 +5,20 @@ import {
   releaseVersionOf,
   VERSION_11,
   VERSION_12,
+  VERSION_14,
   waitOf,
 } from '../../scheduler/model/index.js';
 import { awaitsOrderKey, orderQueueOf } from '../../scheduler/store/index.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
-import { debounceReason, orderReason, pauseReason, reasonToWait, type ClusterState } from './wait-reasons.js';
+import {
+  roomReason,
+  debounceReason,
+  orderReason,
+  pauseReason,
+  reasonToWait,
+  type ClusterState,
+} from './wait-reasons.js';
 
 /** Sends a request to a local or remote node. Rejects if the node does not respond. */
 export type Ask = (request: ControlRequestBody) => Promise<ControlResult>;
@@ -42,11 +50,15 @@ export async function readHeldBack(
   const cluster = await readClusterState(
     ask,
     due.filter(isForWorker).map(({ task }) => task),
+    // The record of any other run shows whether it waits for room.
+    due.some((run) => run.state === 'PENDING' && (!isForWorker(run) || awaitsOrderKey(run))),
   );
   for (const execution of due) {
     const reason =
       orderReason(execution, holders) ??
-      (isForWorker(execution) ? reasonToWait(execution, cluster) : pauseReason(execution.task, cluster));
+      (isForWorker(execution)
+        ? reasonToWait(execution, cluster)
+        : (pauseReason(execution.task, cluster) ?? roomReason(execution, cluster)));
     if (reason !== undefined) held.set(execution.executionId, reason);
   }
   return held;
@@ -85,16 +97,24 @@ function isForWorker({ task }: Execution): boolean {
 }
 
 /** Reads the workers, pauses, quotas and limits that may block `tasks`. Skips features that an old cluster lacks. */
-async function readClusterState(ask: Ask, tasks: readonly TaskDefinition[]): Promise<ClusterState> {
+async function readClusterState(
+  ask: Ask,
+  tasks: readonly TaskDefinition[],
+  needsCapacity: boolean,
+): Promise<ClusterState> {
   const { version = 1, coordinator } = (await ask({ verb: 'status' })) as Result<'status'>;
   const routes = releaseVersionOf(version) >= VERSION_11 && coordinator !== 'gossip';
   const areLimited = tasks.some(({ limit }) => limit !== undefined);
   const running = areLimited || tasks.some(isRouted) ? await readRunning(ask) : [];
+  const readsCapacity = needsCapacity && version >= VERSION_14;
+  const diagnosis =
+    areLimited || readsCapacity ? ((await ask({ verb: 'diagnose' })) as Result<'diagnosis'>) : undefined;
   return {
+    capacity: readsCapacity ? diagnosis?.capacity : undefined,
     workers: routes ? ((await ask({ verb: 'workers' })) as Result<'workers'>).workers : undefined,
     pausedNames: new Set(routes && version >= VERSION_12 ? await readPausedNames(ask) : []),
     quotas: await readQuotas(ask, routes ? tasks : []),
-    openBreakers: new Set(areLimited ? ((await ask({ verb: 'diagnose' })) as Result<'diagnosis'>).openBreakers : []),
+    openBreakers: new Set(diagnosis?.openBreakers),
     runningByLimit: countEach(running.flatMap(({ task }) => task.limit?.key ?? [])),
     runningByNamespace: countEach(running.map(({ task }) => namespaceOf(task.id))),
     runningShards: running.filter(({ task }) => task.route?.shard !== undefined),

@@ -11,6 +11,8 @@ import {
 import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
 import { awaitsOrderKey, orderQueueOf, pauseNamesOf } from '../../scheduler/store/index.js';
 import type { Result } from './control-protocol.js';
+import { levelOf, LEVELS } from '../../scheduler/capacity/index.js';
+import type { Capacity } from '../status/capacity.js';
 
 type Workers = Result<'workers'>['workers'];
 
@@ -24,6 +26,8 @@ export interface ClusterState {
   readonly runningByLimit: ReadonlyMap<string, number>;
   readonly runningByNamespace: ReadonlyMap<string, number>;
   readonly runningShards: readonly Execution[];
+  /** Absent if it was not read, or the cluster does not hold runs back. */
+  readonly capacity?: Capacity | undefined;
 }
 
 /** When no worker matches a run, the message explains the mismatch for at most this many workers. */
@@ -34,7 +38,18 @@ const WORKERS_SHOWN = 5;
  * are therefore listed only as possible reasons, and only if no definite reason is found.
  */
 export function reasonToWait(execution: Execution, cluster: ClusterState): string | undefined {
-  return certainReason(execution.task, cluster) ?? (possibleReasons(execution, cluster).join(', or ') || undefined);
+  return (
+    certainReason(execution.task, cluster) ??
+    roomReason(execution, cluster) ??
+    (possibleReasons(execution, cluster).join(', or ') || undefined)
+  );
+}
+
+export function roomReason(execution: Execution, { capacity }: ClusterState): string | undefined {
+  const level = execution.state === 'PENDING' ? levelOf(execution) : undefined;
+  const isShort = level !== undefined && capacity?.unit === 'bytes' && capacity.used >= LEVELS[level] * capacity.limit;
+  if (!isShort && execution.room?.awaits === undefined) return undefined;
+  return 'waits for room in the store; finish or cancel other runs, or raise the capacity (see "orrery status")';
 }
 
 function certainReason(task: TaskDefinition, cluster: ClusterState): string | undefined {

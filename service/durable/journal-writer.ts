@@ -9,6 +9,9 @@ export type Change =
   | { readonly child: PreparedChild }
   | { readonly cancel: Append['cancel'][number] };
 
+/** Only a reply shows that the store lacks room, so an append creates either one child or a few small ones. */
+const CHILDREN_LENGTH = 64_000;
+
 interface Entry {
   readonly record: JournalRecord;
   readonly change: Change | undefined;
@@ -17,6 +20,10 @@ interface Entry {
 /** Appends records in order. Records that are added while an append is in flight share the next one. */
 export class JournalWriter {
   #queued: Entry[] = [];
+  /** The children that wait for room in the store, in the order of their calls. */
+  readonly #withheld: Entry[] = [];
+  /** The number of children that are queued or withheld. */
+  unwrittenChildren = 0;
   #durable: JournalRecord[] = [];
   /** Messages to remove whenever an append has room for them. */
   readonly #obsolete: string[] = [];
@@ -28,12 +35,17 @@ export class JournalWriter {
     private readonly failed: (error: unknown) => void,
   ) {}
 
-  /** True if every record has been written and taken. */
+  /** True if every record has been written and taken, except for withheld children. */
   get isIdle(): boolean {
     return !this.#isAppending && this.#queued.length === 0 && this.#durable.length === 0;
   }
 
+  get withholdsChildren(): boolean {
+    return this.#withheld.length > 0;
+  }
+
   add(record: JournalRecord, change?: Change): void {
+    if (change !== undefined && 'child' in change) this.unwrittenChildren++;
     this.#queued.push({ record, change });
   }
 
@@ -46,9 +58,12 @@ export class JournalWriter {
     return this.#durable.splice(0);
   }
 
-  flush(): void {
-    if (this.#isAppending || this.#queued.length === 0) return;
+  flush(hasOpenChild: boolean): void {
+    if (this.#isAppending) return;
+    if (this.unwrittenChildren > 0) this.#withholdChildren(hasOpenChild);
+    if (this.#queued.length === 0) return;
     const append = this.#nextAppend();
+    this.unwrittenChildren -= append.children.length;
     this.#isAppending = true;
     this.attachment.port.append(append).then(() => {
       this.#isAppending = false;
@@ -59,9 +74,26 @@ export class JournalWriter {
     }, this.failed);
   }
 
+  /** A run may always have one child, so that it makes progress in a store without room. */
+  #withholdChildren(hasOpenChild: boolean): void {
+    const { shortage } = this.attachment.port;
+    const entries = this.#withheld.splice(0).concat(this.#queued.splice(0));
+    let isFirst = !hasOpenChild && !this.#durable.some((record) => 'taskId' in record);
+    for (const entry of entries) {
+      const { record, change } = entry;
+      if (record.type === 'stopped') this.unwrittenChildren -= this.#withheld.splice(0).length;
+      if (shortage === undefined || change === undefined || !('child' in change)) this.#queued.push(entry);
+      else {
+        const fits = !shortage.mustYield && (isFirst || change.child.length <= shortage.childLength);
+        (fits && !this.withholdsChildren ? this.#queued : this.#withheld).push(entry);
+        isFirst = false;
+      }
+    }
+  }
+
   #nextAppend(): Append {
-    const { appendLength, appendChanges, childrenLength } = DURABLE_LIMITS;
-    const left = { length: appendLength - 1, changes: appendChanges as number, children: childrenLength - 1 };
+    const { appendLength, appendChanges } = DURABLE_LIMITS;
+    const left = { length: appendLength - 1, changes: appendChanges as number, children: CHILDREN_LENGTH };
     let count = 0;
     for (const { record, change } of this.#queued) {
       // A single record always fits, so the usual append of one record is not measured.

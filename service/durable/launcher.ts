@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
-import { untilRetryMs } from '../../scheduler/durable/index.js';
+import { DURABLE_LIMITS, untilRetryMs } from '../../scheduler/durable/index.js';
 import { whyNotKept } from '../../scheduler/model/index.js';
 import type { JournalWriter } from './journal-writer.js';
 import type { Operation, Request, Work } from './operation.js';
@@ -12,6 +12,9 @@ import type { ReadyWait } from './waits.js';
 
 /** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
 export const SHORT_BACKOFF_MS = 1_000;
+
+/** Enough to fill the next append while one is in flight. */
+const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
 
 const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it started, because timeoutMs was 0 or less' };
 
@@ -39,6 +42,11 @@ export class Launcher {
 
   get isIdle(): boolean {
     return this.#attempts.size === 0 && this.#preparing === 0;
+  }
+
+  /** Whether another child may be prepared. Each holds a copy of its input until it is written. */
+  get takesChildren(): boolean {
+    return !this.writer.withholdsChildren && this.#preparing + this.writer.unwrittenChildren < UNWRITTEN_CHILDREN_MAX;
   }
 
   launch(operation: Operation): void {

@@ -1,4 +1,4 @@
-import type { InboxMessage } from '../../scheduler/durable/index.js';
+import type { InboxMessage, Shortage } from '../../scheduler/durable/index.js';
 import type { StoredValue } from '../../scheduler/model/index.js';
 import type { StallTotal } from '../executors/attempt-timer.js';
 import type { RunLogger } from '../executors/run-logger.js';
@@ -77,6 +77,8 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
    * and this is called after each attempt that says something about the health of a service.
    */
   readonly countAttempt?: ((outcome: 'succeeded' | 'failed') => void) | undefined;
+  /** Set while the store lacks room. It can change with each append. */
+  readonly shortage?: Shortage | undefined;
   /** Once this is aborted, no step starts, and the run is suspended as soon as its running steps have ended. */
   readonly closing?: AbortSignal | undefined;
 }

@@ -32,6 +32,10 @@ const FOREIGN_WAIT_MS = 30_000;
 /** A replay lets the event loop run after this many records, so that the worker can renew its lease. */
 const RECORDS_PER_TURN = 1_000;
 
+/** A run whose next child does not fit in the store tries again after this long, or when another child ends. */
+const ROOM_POLL_MS = 10_000;
+const WAITS_FOR_ROOM = 'waiting for room in the store for its next child';
+
 const STOP_MESSAGES = {
   finished: 'the run has finished',
   failed: 'the run has failed',
@@ -300,13 +304,16 @@ class Execution {
       this.#endReadyWaits();
       this.#launchRunnable();
     }
-    this.#writer.flush();
+    this.#writer.flush(this.#waits.awaitsChildren);
     const dueMs = this.#waits.nextDueMs;
     const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.#port.nowMs());
     if (this.#isReadingInbox) await this.#changes.next(undefined);
     else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
       await this.#changes.next(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
-    } else if (this.#runnable.size > 0) this.#suspend(this.#port.nowMs(), 'waiting for another worker');
+    } else if (this.#writer.withholdsChildren && !this.#mustYield())
+      this.#suspend(Math.min(dueMs ?? Infinity, this.#port.nowMs() + ROOM_POLL_MS), WAITS_FOR_ROOM);
+    else if (this.#runnable.size > 0 || this.#writer.withholdsChildren)
+      this.#suspend(this.#port.shortage === undefined ? this.#port.nowMs() : 0, 'waiting for another worker');
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
     else if (this.#isElsewhere()) await this.#awaitElsewhere();
     else this.#compensateOrEnd();
@@ -393,10 +400,15 @@ class Execution {
     );
   }
 
+  #mustYield(): boolean {
+    return this.#port.closing?.aborted === true || this.#port.shortage?.mustYield === true;
+  }
+
   #launchRunnable(): void {
-    const holdsSteps = this.#decisions.size > 0 || this.#port.closing?.aborted === true;
+    const holdsSteps = this.#decisions.size > 0 || this.#mustYield();
     for (const operation of this.#runnable) {
       if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
+      if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;
       this.#runnable.delete(operation);
       this.#launcher.launch(operation);
     }
@@ -419,7 +431,7 @@ class Execution {
       reason,
       seen: this.#waits.seen,
       isUrgent: this.#isWoundDown || this.#waits.racesChildren,
-      ...(!this.#isWoundDown && { resumption }),
+      ...(!this.#isWoundDown && !this.#writer.withholdsChildren && { resumption }),
     });
   }
 

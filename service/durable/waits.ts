@@ -42,6 +42,10 @@ export class Waits {
     return this.#byChildRunId.size > 0 && this.size > 1;
   }
 
+  get awaitsChildren(): boolean {
+    return this.#byChildRunId.size > 0;
+  }
+
   get awaitsMessages(): boolean {
     return this.#byChildRunId.size + this.#bySignalName.size > 0;
   }

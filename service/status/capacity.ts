@@ -4,6 +4,7 @@ import { registersWhenFull } from '../../protocols/gossip/capacity.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { KEYS } from '../../scheduler/store/index.js';
 import { askActor } from '../client/node-queries.js';
+import { LEVELS } from '../../scheduler/capacity/index.js';
 
 /** How full the store is. It refuses new runs while `used` is at least `limit`. */
 export type Capacity = { readonly used: number; readonly limit: number; readonly unit: 'bytes' | 'registers' };
@@ -17,6 +18,10 @@ export function isFull({ used, limit }: Capacity): boolean {
 
 export function isNearlyFull({ used, limit }: Capacity): boolean {
   return used >= NEARLY_FULL_SHARE * limit;
+}
+
+function holdsBackRuns({ used, limit, unit }: Capacity): boolean {
+  return unit === 'bytes' && used >= LEVELS.start * limit;
 }
 
 export function capacityOf({ bytes, maxBytes }: StoreUsage): Capacity {
@@ -62,5 +67,6 @@ export function capacityRemedy(coordinator: string): string {
 export function describeShortage(capacity: Capacity | undefined, coordinator: string): string | undefined {
   if (capacity === undefined || !isNearlyFull(capacity)) return undefined;
   const consequence = isFull(capacity) ? 'refuses new runs' : 'will refuse new runs at 100%';
-  return `the store is ${describeCapacity(capacity)} and ${consequence}; ${capacityRemedy(coordinator)}`;
+  const holding = holdsBackRuns(capacity) ? ', holds back durable runs and workflows until others have finished,' : '';
+  return `the store is ${describeCapacity(capacity)}${holding} and ${consequence}; ${capacityRemedy(coordinator)}`;
 }

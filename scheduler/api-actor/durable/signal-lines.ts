@@ -19,6 +19,9 @@ import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import type { ApiContext, ApiState, SignalLine } from '../state.js';
+import { wouldOverfill } from '../../capacity/gate.js';
+import { bytesOfValue } from '../../model/values/opaque.js';
+import { LARGE_BYTES } from '../../store/inputs.js';
 
 /*
  * Writes the signals for one run in groups, one group at a time. The store cannot compare a number of keys. So every
@@ -136,6 +139,9 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
     const reason = `the run has ${why}; retry when it has received some`;
     respond(context, waiting.shift()!, { type: 'not-signalled', executionId, code: 'inbox-full', reason });
   }
+  // Signals to many runs can arrive together, before any response shows that the store is full.
+  while (waiting[0] !== undefined && bytesOfValue(waiting[0].signal) >= LARGE_BYTES && wouldOverfill(state.store))
+    askToRetry(context, waiting.shift()!);
   if (waiting.length === 0) return void state.signalLines.delete(executionId);
   const room = DURABLE_LIMITS.bufferedMessages - count;
   const atMs = clusterMs(context, state);

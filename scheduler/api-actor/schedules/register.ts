@@ -5,7 +5,7 @@ import type { TaskDefinition } from '../../model/task.js';
 import { observed } from '../../observations.js';
 import { scheduleKey } from '../../store/keys.js';
 import { withMissedTicks } from '../../store/tick-timing.js';
-import { isAbsent, put } from '../../store/operations.js';
+import { isPresent, isAbsent, put } from '../../store/operations.js';
 import { adoptedSchedule, isKnown, newSchedule, nextGeneration } from '../../store/schedule.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
 import { versionStatus } from '../version-gate.js';
@@ -15,6 +15,9 @@ import { askToRetry, respond } from '../../requests/responses.js';
 import { entriesIn } from '../../store/pages.js';
 import { readSchedule, replaceSchedule, scheduleIn } from './schedule-changes.js';
 import type { RegisterContinuation } from '../continuations.js';
+import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
+import { LARGE_BYTES } from '../../store/inputs.js';
+import { STORE_IS_FULL } from '../submit/capacity.js';
 
 /**
  * Registers a schedule. If the task already has one, an identical definition is acknowledged as a duplicate, and a
@@ -25,8 +28,21 @@ export function register(context: ApiContext, state: ApiState, submissionId: str
   const replyTo = context.replyTo();
   const request: RegisterContinuation = { kind: 'register', submissionId, task, generation: 1, triesLeft: 10, replyTo };
   const cursor = newSchedule(task, clusterMs(context, state), submissionId);
+  // An application registers its schedules at every start, and must be able to start in order to drain the store.
+  // So a large schedule is first only read, by a transaction that cannot succeed.
+  if (lacksRoomFor(state, task))
+    return transact(
+      context,
+      state.store,
+      { compare: [isAbsent(key), isPresent(key)], then: [], else: readSchedule(task.id) },
+      request,
+    );
   const then = [put(key, cursor), ...roomForTicks(state, task)];
   transact(context, state.store, { compare: [isAbsent(key)], then, else: readSchedule(task.id) }, request);
+}
+
+function lacksRoomFor({ store }: ApiState, task: TaskDefinition): boolean {
+  return plainSizeBytes(task) >= LARGE_BYTES && wouldOverfill(store);
 }
 
 /** Continues after the write. If the write lost a race, the store has returned the existing schedule. */
@@ -44,6 +60,9 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
     const accepted = { submissionId, taskId, executionId: '', generation, isDuplicate };
     return respond(context, request, { type: 'accepted', ...accepted });
   }
+  const addedBytes = plainSizeBytes(task) - plainSizeBytes(found?.value.task ?? null);
+  if (addedBytes >= LARGE_BYTES && !hasRoom(state.store, 'intake'))
+    return respond(context, request, { type: 'rejected', submissionId, reason: STORE_IS_FULL });
   if (entriesIn(results).entries.length === 0) return askToRetry(context, request);
   if (found === undefined) {
     const reason =

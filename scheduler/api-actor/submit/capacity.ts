@@ -15,9 +15,10 @@ import { accept, createQueued, createWithSlotIfFree } from './create.js';
 import { debounce } from './debounce.js';
 import { createFromRow } from './outbox.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
+import { IN_FLIGHT_SHARE } from '../../capacity/gate.js';
 
 /*
- * The store accepts every write, so that a full store can be drained. Only this file keeps new runs out. Submissions
+ * The store accepts every write, so that a full store can be drained. This is the gate for submissions. They
  * wait here, in order, while the ones in flight could fill the store. If the store is full, the API actor asks
  * retention to remove finished runs, and refuses the submissions only if the store is still full afterwards.
  */
@@ -28,8 +29,6 @@ export const STORE_IS_FULL =
 
 export const SPACE_MIRROR = 'space-wanted';
 
-/** Other members write too, so one member's submissions in flight may take only this share of the capacity. */
-const IN_FLIGHT_SHARE = 1 / 8;
 const IN_FLIGHT_BYTES_MAX = 32 * 1024 * 1024;
 /** The limit until the response to the first submission reports the store's size, or shows that it has none. */
 const UNMEASURED_BYTES = 256 * 1024;

@@ -20,6 +20,7 @@ import { releaseLoad, respond } from '../../requests/responses.js';
 import { awaitSlot, claimSlot, type Create, type Slot } from '../../dispatcher/reservation/api-side.js';
 import { knownPausesOf } from '../../store/paused-tasks.js';
 import { signalExisting } from '../durable/signals.js';
+import { hasRoom } from '../../capacity/gate.js';
 
 export function validateSubmissionId(submissionId: string): string | undefined {
   return isSubmissionKey(submissionId) ? undefined : `submissionId: use ${KEY_FORM}`;
@@ -35,7 +36,13 @@ export function createWithSlotIfFree(context: ApiContext, state: ApiState, submi
     return createQueued(context, state, { ...submission, execution: { ...submission.execution, hasOwnQueue: true } });
   }
   const first = task.orderKey === undefined ? submission : goFirst(state, submission);
-  if (first === undefined || first.signal !== undefined || !awaitSlot(context, state, first))
+  // The dispatcher applies the capacity gate only to runs that it takes from the store.
+  if (
+    first === undefined ||
+    first.signal !== undefined ||
+    !hasRoom(state.store, 'start') ||
+    !awaitSlot(context, state, first)
+  )
     createQueued(context, state, first ?? submission);
 }
 

@@ -40,6 +40,9 @@ import {
 import { findFreeWorkers, hasSlot, suspendPrefetch, takeSlot } from '../workers/slots.js';
 import { assignmentOf, forgetAssignments, noteAssignment } from './assignments.js';
 import { startRound, extendRound, hasDueWork, nextCandidate, takeCandidate, untilNextMs } from './fair-order.js';
+import { withRoom } from '../../capacity/runs.js';
+import { admit, awaitRoom, withLoan, type Grant } from '../room/reserve.js';
+import { grantSettled, pollRoomLater } from '../room/review.js';
 
 const LANE = 'assign';
 /** The maximum number of assignments in flight. */
@@ -79,6 +82,7 @@ export function dispatch(context: DispatcherContext, state: LeaderState): void {
   const wakeInMs = holdMs > 0 ? holdMs : untilNextMs(leadership.queues, round);
   if (wakeInMs === Infinity) context.cancelTimer('dispatch');
   else context.setTimer('dispatch', Math.max(1, Math.ceil(wakeInMs)), { type: 'dispatch-now' });
+  pollRoomLater(context, state);
   if (parts.length === 0) return;
   transactAll(context, state.store, LANE, parts);
   // Lets the simulator depose the leader while the assignments are in flight.
@@ -120,7 +124,9 @@ function assignOrQueue(
   // A workflow comes here only to take its order key. The conductor then starts it.
   const isWorkflow = task.executor.kind === 'workflow';
   const isPaused = knownPausesOf(state.store, task).length > 0;
-  const worker = isPaused || isWorkflow ? undefined : takeSlot(workers, workerFilter(roster, task, queue));
+  const room = admit(state, before.value.execution);
+  const lacksRoom = typeof room === 'string';
+  const worker = isPaused || isWorkflow || lacksRoom ? undefined : takeSlot(workers, workerFilter(roster, task, queue));
   noteAssignment(assignments, executionId, {
     worker: worker?.name ?? '',
     queue,
@@ -132,8 +138,9 @@ function assignOrQueue(
   const continuation: AssignContinuation = { kind: worker === undefined ? 'set-aside' : 'assign', executionId, queue };
   if (isWorkflow) return { transaction: leaveOrderQueue(before, guard, clusterMs(context, state)), continuation };
   if (isPaused) return { transaction: moveToOwnQueue(before, guard), continuation };
+  if (lacksRoom) return { transaction: awaitRoom(before, guard), continuation };
   if (worker === undefined) return { transaction: setAside(before, guard), continuation };
-  return assignmentPart(context, state, before, worker, continuation);
+  return assignmentPart(context, state, before, worker, continuation, room);
 }
 
 function assignmentPart(
@@ -142,11 +149,13 @@ function assignmentPart(
   before: StoredPlaced,
   worker: FreeWorker,
   continuation: AssignContinuation,
+  loan: Grant | undefined,
 ): Part<Continuation> {
-  const { guard, token, roster } = state.leadership;
+  const { guard, token, roster, ledger } = state.leadership;
   const { name, entry: workerEntry, announcement } = worker;
-  const { execution } = before.value;
+  const execution = withRoom(before.value.execution, loan && { loan, hasBorrowed: true });
   const { executionId, task } = execution;
+  if (loan !== undefined) ledger.granted = { executionId, revision: Infinity };
   // A retry budget counts only attempts that this dispatcher assigned, so the run must record the dispatcher's token.
   // Older nodes cannot read that field, but they also support neither retry budgets nor packed records.
   const needsToken = before.form === 'packed' || task.limit?.retryBudget !== undefined;
@@ -162,7 +171,12 @@ function assignmentPart(
       claimed(holdingOrderKey(execution, timeMs), claim),
       announcement,
       (after) =>
-        withRateRecords(state, task, timeMs, takingOrderKey(execution, moveOn(before, after, state.position, guards))),
+        withRateRecords(
+          state,
+          task,
+          timeMs,
+          takingOrderKey(execution, withLoan(after, moveOn(before, after, state.position, guards))),
+        ),
     ),
     continuation,
     // A failed merge delays its runs, which would let later runs of the same limit overtake them.
@@ -196,6 +210,7 @@ export function assignmentSettled(
   const unsettled = isStart ? unsettledStart(leadership.counts, executionId, settled) : undefined;
   if (unsettled !== undefined) return transactAll(context, state.store, LANE, [unsettled]);
   if (isStart) releaseGates(leadership, startSettled(state, executionId, settled, context.nowMs()));
+  if (isStart) grantSettled(state, executionId, settled);
   if (settled.kind === 'done') takingSettled(state, queue, settled.revision);
   const assignment = assignmentOf(assignments, executionId);
   if (assignment !== undefined && settled.kind === 'done') {

@@ -16,6 +16,7 @@ import { firstRun } from '../queues/queues.js';
 import type { LeaderState } from '../state.js';
 import { awaitWorkers, candidatesFor, matches, noteMissingHandler, type FreeWorker } from '../workers/roster.js';
 import { hasSlot } from '../workers/slots.js';
+import { findRoomGate } from '../room/reserve.js';
 
 /**
  * Checks whether a queue's first run may start. If not, returns a string that names the obstacle (a "gate", see
@@ -38,7 +39,11 @@ export function findGate(
   const limitGate =
     task.limit && (findBudgetGate(context, state, prefix, task.limit) ?? findLimitGate(context, state, task.limit));
   if (limitGate !== undefined || !isQueueOfClass(prefix)) return limitGate;
-  return findQuotaGate(context, state, namespaceOf(task.id)) ?? findWorkerGate(state, task, workers, context.nowMs());
+  const gate =
+    findQuotaGate(context, state, namespaceOf(task.id)) ?? findWorkerGate(state, task, workers, context.nowMs());
+  // In any other queue, a run without room would block runs of other kinds. It is moved when it is taken.
+  const waitsHere = execution.room?.awaits !== undefined || isOrderQueue(prefix);
+  return gate ?? (waitsHere ? findRoomGate(state, prefix, execution) : undefined);
 }
 
 /** Returns `gate` and sets a timer to unblock its queues after `waitMs`. Returns undefined if `waitMs` is 0. */

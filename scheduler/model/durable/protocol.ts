@@ -44,11 +44,25 @@ export type JournalCursor = Infer<typeof journalCursorType>;
 /** Within an attempt, `callId` increases with each call. */
 const callFields = { executionId: t.string, fencingToken: t.int, callId: t.int };
 
+/** The worker obeys the `shortage` in the reply. Since cluster version 14. */
+const canYield = t.optional(t.bool);
+
+/** What a run must hold back because the store lacks room. It applies until the reply to the next append. */
+const shortageType = t.object({
+  /** Start no step or child, and suspend the run once its running steps are recorded. */
+  mustYield: t.bool,
+  /** While the run has an open child, create no child with more characters of JSON than this. */
+  childLength: t.int,
+});
+export type Shortage = Infer<typeof shortageType>;
+const shortage = t.optional(shortageType);
+
 /** An attempt may have one call of each kind in flight. */
 export const journalCallType = t.variants({
   /** Reads a page of the journal, by default the first. Reply: `records`. */
   read: {
     ...callFields,
+    canYield,
     cursor: t.optional(journalCursorType),
     /** Reads the journal of the run whose compensation this run resumes. */
     ofRetriedRun: t.optional(t.bool),
@@ -58,6 +72,7 @@ export const journalCallType = t.variants({
   /** Adds at least one record to a journal that has `at` records. All changes are one transaction. Reply: `appended`. */
   append: {
     ...callFields,
+    canYield,
     at: t.int,
     records: t.array(t.plain),
     /** The ids of the messages to remove from the inbox. */
@@ -75,9 +90,9 @@ export type JournalCallOf<Kind> = Extract<JournalCall, { readonly kind: Kind }>;
 
 export const journalReplyType = t.variants({
   /** `next` is absent on the last page. */
-  records: { ...callFields, records: t.array(t.plain), next: t.optional(journalCursorType) },
+  records: { ...callFields, records: t.array(t.plain), next: t.optional(journalCursorType), shortage },
   messages: { ...callFields, messages: t.array(inboxMessageType), hasMore: t.bool },
-  appended: callFields,
+  appended: { ...callFields, shortage },
   /** `lost`: the attempt no longer owns the run, and must stop. `invalid`: the call had no effect. */
   refused: { ...callFields, code: t.oneOf('lost', 'invalid'), message: t.string },
 });

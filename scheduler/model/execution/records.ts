@@ -4,6 +4,7 @@ import { taskDefinitionType, tickRulesType } from '../task.js';
 import { shardType, stepEndType, stepRunType } from '../workflow/steps.js';
 import { offerType } from '../routing/offer.js';
 import { traceHeadersType } from './trace.js';
+import { roomType } from './room.js';
 
 /**
  * The outcome of an attempt. `lost`: the worker's lease expired before it could report. `handed-over`: the worker was
@@ -168,6 +169,8 @@ export const executionType = t.object({
   retryOf: t.optional(t.string),
   /** For a durable child or tick: its idempotency keys depend only on its id. Since cluster version 13. */
   hasStableKeys: t.optional(t.bool),
+  /** The state of the capacity gate. Since cluster version 14. */
+  room: t.optional(roomType),
 });
 export type Execution = Infer<typeof executionType>;
 

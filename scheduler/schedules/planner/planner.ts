@@ -177,6 +177,7 @@ function onSettled(context: PlannerContext, state: LeaderState, settled: Settled
     case 'prune-read':
       if (settled.kind === 'done') pruneFound(context, state, settled.results);
       return;
+    case 'measure':
     case 'prune':
       return;
   }

@@ -116,7 +116,7 @@ export type PlannerContinuation =
   | PlanContinuation
   | WaitingContinuation
   | ReapContinuation
-  | { readonly kind: 'prune-read' | 'prune' };
+  | { readonly kind: 'prune-read' | 'prune' | 'measure' };
 
 export interface PlannerState extends KnowsTime {
   readonly options: SchedulerOptions;

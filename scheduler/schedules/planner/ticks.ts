@@ -43,6 +43,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { withStableKeys } from '../../model/durable/durable-run.js';
 import { VERSION_13, VERSION_14 } from '../../model/cluster-versions.js';
 import { withOpaqueInput } from '../../model/values/opaque.js';
+import { mustAwaitRoom } from './room.js';
 
 /**
  * After this many consecutive rejections, the planner assumes that it has lost leadership, whatever the coordinator
@@ -202,6 +203,7 @@ function planOne(
     awaitLast(state, planning, cursor.value, isPlaced);
     return isPlaced && watchRun(context, state, task.id, lastExecutionId) ? 'watches-last' : undefined;
   }
+  if (mustAwaitRoom(context, state, plan)) return;
   planning.inFlight = true;
   if (plan.replacesLast === true && stopsFirst(context, state, planning, cursor)) return;
   const { guard, sinceMs } = state.leadership;

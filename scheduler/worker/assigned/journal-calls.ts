@@ -5,7 +5,7 @@ import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { appendTransaction, whyNotAppended } from '../../durable/append.js';
 import { VERSION_13, VERSION_14 } from '../../model/cluster-versions.js';
 import { JOURNAL_DELETED } from '../../model/durable/durable-run.js';
-import type { JournalCall, JournalCallOf } from '../../model/durable/protocol.js';
+import type { JournalCall, JournalCallOf, Shortage } from '../../model/durable/protocol.js';
 import type { Execution } from '../../model/execution/records.js';
 import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js';
 import { doneKey, openKey } from '../../store/keys.js';
@@ -22,6 +22,8 @@ import {
   type RunnerContext,
   type RunnerState,
 } from './state.js';
+import { countRecords, gatedAppend, heldBytesOf, shortageFor } from './room.js';
+import { stallPolled, stalls } from './stalls.js';
 
 const LANE = 'journal';
 
@@ -35,8 +37,9 @@ export function takeCalls(context: RunnerContext, state: RunnerState, calls: rea
     const attempt = attemptOfCall(state, call);
     if (attempt === undefined) refuseAsLost(state, call);
     else if (attempt.execution.task.durable !== true) refuse(state, call, 'the run is not durable');
-    else if (call.kind === 'append') append(context, state, attempt, call);
-    else if (call.kind === 'read') read(context, state, attempt, call);
+    else if (call.kind === 'append') {
+      if (!stalls(context, state, attempt, call, false)) append(context, state, attempt, call);
+    } else if (call.kind === 'read') read(context, state, attempt, call);
     else inboxCalls.push(call);
   }
   // The executor has already collected the calls of one tick.
@@ -57,10 +60,34 @@ export function journalSettled(
     const { call } = continuation;
     const attempt = attemptOfCall(state, call);
     if (attempt === undefined) refuseAsLost(state, call);
+    else if (continuation.step === 'stall') stallSettled(context, state, attempt, call, settled);
     else if (call.kind === 'append') appendSettled(context, state, attempt, call, settled);
     else readSettled(context, state, attempt, call, settled);
   }
   if (settled.left === 0) sendReplies(context, state);
+}
+
+function stallSettled(
+  context: RunnerContext,
+  state: RunnerState,
+  attempt: AssignedAttempt,
+  { callId }: JournalCall,
+  outcome: Outcome,
+): void {
+  const { stall } = attempt;
+  if (stall?.call.callId !== callId || !stallPolled(context, state, attempt, stall, outcome)) return;
+  attempt.stall = undefined;
+  if (stall.isStored) state.journal.replies.push({ kind: 'appended', ...idOf(stall.call) });
+  else append(context, state, attempt, stall.call);
+}
+
+function shortageField(
+  { store }: RunnerState,
+  attempt: AssignedAttempt,
+  { canYield }: JournalCallOf<'append' | 'read'>,
+): { readonly shortage: Shortage } | undefined {
+  const shortage = canYield === true ? shortageFor(store, attempt) : undefined;
+  return shortage && { shortage };
 }
 
 function append(
@@ -74,10 +101,12 @@ function append(
   const circumstances = {
     nowMs,
     positionMs: positionMs ?? nowMs,
+    heldBytes: heldBytesOf(attempt),
     isVersion13: hasReached(state.store, VERSION_13),
     isVersion14: hasReached(state.store, VERSION_14),
   };
-  const transaction = appendTransaction(attempt.assignment, call, circumstances);
+  const valid = appendTransaction(attempt.assignment, call, circumstances);
+  const transaction = typeof valid === 'string' ? valid : gatedAppend(state.store, attempt, call, valid, nowMs);
   if (typeof transaction === 'string') return refuse(state, call, transaction);
   const continuation = { kind: 'journal', step: 'journal', call } as const;
   transactTogether(context, state.store, LANE, fenced(state, transaction), continuation, MERGE);
@@ -102,7 +131,9 @@ function appendSettled(
   // A worker that still has the start of the journal has read only its end.
   const earlierBytes = Math.max(attempt.journalBytes ?? 0, attempt.execution.journalBytes ?? 0);
   attempt.journalBytes = earlierBytes + plainSizeBytes(call.records);
-  state.journal.replies.push({ kind: 'appended', ...idOf(call) });
+  countRecords(attempt, call.at, call.records, call);
+  if (stalls(context, state, attempt, call, true)) return;
+  state.journal.replies.push({ kind: 'appended', ...idOf(call), ...shortageField(state, attempt, call) });
 }
 
 /** The earlier run whose journal the call reads, if it does not read the attempt's own. */
@@ -138,5 +169,6 @@ function readSettled(
   const page = journalPageIn(source?.executionId ?? executionId, cursor, outcome.results);
   if (page === undefined) return refuse(state, call, `the journal is damaged after record ${cursor.from}`);
   if (source === undefined) attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(page.records);
-  state.journal.replies.push({ kind: 'records', ...idOf(call), ...page });
+  if (source === undefined) countRecords(attempt, cursor.from, page.records);
+  state.journal.replies.push({ kind: 'records', ...idOf(call), ...page, ...shortageField(state, attempt, call) });
 }

@@ -1,6 +1,8 @@
 import { giveBack, startAssigned } from './assignments.js';
 import { offerSlots } from './session.js';
 import { slotsToAnnounce, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
+import { hasRoom } from '../../capacity/gate.js';
+import { levelOf } from '../../capacity/runs.js';
 
 /*
  * A slot is idle while its next assignment is written, and that write takes longer than a short task does. A worker can
@@ -25,11 +27,19 @@ export function startPrefetched(context: RunnerContext, state: RunnerState): voi
     if (first.phase === 'prefetched') {
       const waitedMs = context.nowMs() - first.startedMs;
       if (waitedMs >= PREFETCH_WAIT_MS || state.isDraining) return giveAllBack(context, state);
+      if (waitedMs > 0 && hasLostRoom(state, first)) return giveAllBack(context, state);
       if (state.running >= slotsToAnnounce(state)) return wakeIn(context, state, PREFETCH_WAIT_MS - waitedMs);
       startAssigned(context, state, first, Math.floor(waitedMs));
     }
     queue.shift();
   }
+}
+
+/** Whether the store has filled up since the dispatcher admitted the attempt. */
+function hasLostRoom({ store }: RunnerState, { execution }: AssignedAttempt): boolean {
+  if (hasRoom(store, 'start') || execution.room?.loan !== undefined) return false;
+  const level = levelOf(execution);
+  return level !== undefined && !hasRoom(store, level);
 }
 
 /** The queue is in order of arrival, so a timer that is already set fires early enough. */

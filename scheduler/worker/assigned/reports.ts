@@ -1,5 +1,5 @@
 import type { OperationResult } from '../../../protocols/coordinator/index.js';
-import type { Outcome } from '../../../protocols/recipes/client/client.js';
+import { transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
 import { isTerminal } from '../../model/execution/execution.js';
@@ -26,6 +26,7 @@ import {
 import { listingEnd } from '../../upgrade/cluster-version.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
 import { operationsOnReport } from '../../durable/attempt-end.js';
+import { settleLoans, withGrowth } from './room.js';
 
 /** The state machine for assigned attempts. The store accepts a result unless the run was reclaimed or cancelled. */
 export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAttempt>({
@@ -39,15 +40,22 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     release(context, state, attempt.hold, result.isStillRunning === true);
     return 'released';
   },
-  sendReport(context, state, attempt, after, continuation) {
+  sendReport(context, state, attempt, ended, continuation) {
+    const after = withGrowth(state.store, attempt, ended);
     const move = listingEnd(state.store, after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
     const { execution, seenSequence = 0, token } = attempt;
     const writes =
       after.task.durable === true ? [...then, ...operationsOnReport(execution, after, seenSequence, token)] : then;
-    const report = fenced(state, { compare, then: writes, else: otherwise });
-    transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
+    const report = fenced(state, {
+      compare,
+      then: writes.concat(settleLoans(state.store, attempt, after)),
+      else: otherwise,
+    });
+    // A batch could also delete the loan that this report passes on, and etcd rejects that.
+    if (execution.room?.loan !== undefined) transact(context, state.store, report, continuation);
+    else transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
   },
   findRun,
 });

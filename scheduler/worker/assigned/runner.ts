@@ -42,6 +42,8 @@ import {
 } from './state.js';
 import { followWakes, messagesArrived, pollInboxes, WAKES_MIRROR, wokenRunsIn } from './inbox-calls.js';
 import { journalSettled, takeCalls } from './journal-calls.js';
+import { failedIfTooLarge } from './room.js';
+import { pollStall } from './stalls.js';
 
 const store = storeHandlers<RunnerState, RunnerContext>(onStore, wake);
 const leases = leaseHandlers(onLease, store.failed);
@@ -53,6 +55,7 @@ export type AttemptMessage = Extract<
       | keyof typeof store
       | 'end-overdue'
       | 'poll-inboxes'
+      | 'poll-stall'
       | 'prefetched-due'
       | 'review-depth'
       | 'tell-ended'
@@ -75,6 +78,10 @@ export const attemptHandlers: {
     startPrefetched(context, state);
   },
   'poll-inboxes': pollInboxes,
+  'poll-stall'(context, state, id) {
+    const attempt = findAttempt(state, id, 'running');
+    if (attempt !== undefined) pollStall(context, state, attempt);
+  },
   'prefetched-due': prefetchedDue,
   'review-depth': reviewDepth,
   'tell-ended'(context, state) {
@@ -172,7 +179,7 @@ export function finishAttempt(
   attempt: AssignedAttempt,
   result: AttemptResult,
 ): void {
-  machine.workEnded(context, state, attempt, result);
+  machine.workEnded(context, state, attempt, failedIfTooLarge(state.store, attempt, result));
   countIfShort(context, state, attempt);
   startPrefetched(context, state);
 }

@@ -30,6 +30,7 @@ import type { StoredValue } from '../../model/values/value-types.js';
 const runnerTimers = messages('runner', {
   'end-overdue': {},
   'poll-inboxes': {},
+  'poll-stall': { executionId: t.string, token: t.int },
   'prefetched-due': {},
   'review-attempts': {},
   'review-depth': {},
@@ -61,6 +62,7 @@ export type AnnounceContinuation = {
 };
 export type JournalContinuation = { readonly kind: 'journal' } & (
   | { readonly step: 'journal'; readonly call: JournalCallOf<'append' | 'read'> }
+  | { readonly step: 'stall'; readonly call: JournalCallOf<'append'> }
   | { readonly step: 'probe'; readonly calls: readonly JournalCallOf<'inbox'>[] }
   | { readonly step: 'inbox'; readonly call: JournalCallOf<'inbox'>; readonly upTo?: number }
 );
@@ -71,6 +73,27 @@ export type RunnerContinuation =
   | ProgressContinuation
   | AnnounceContinuation
   | (AttemptId & { readonly kind: 'checkpoint' });
+
+/** What a durable attempt has read from its journal and added to the store, as the store counts bytes. */
+export interface Growth {
+  readBytes: number;
+  recordBytes: number;
+  childBytes: number;
+  /** The records before this index have been counted. */
+  recordCount: number;
+  /** The function has stopped, and the run only winds down. */
+  isStopping: boolean;
+}
+
+/** An older worker's append that waits for room. See `stalls.ts`. */
+export interface Stall {
+  readonly call: JournalCallOf<'append'>;
+  /** If true, only the reply waits. */
+  readonly isStored: boolean;
+  /** The run that may continue, and the monotonic time at which this attempt first saw it. */
+  holder: string;
+  sinceMs: number;
+}
 
 export interface AssignedAttempt extends Attempt {
   /** The store key of the assignment. */
@@ -85,6 +108,8 @@ export interface AssignedAttempt extends Attempt {
   progressRevision?: number;
   /** For a durable run: the `inbox` call that has no reply yet. */
   inboxCall?: JournalCallOf<'inbox'> | undefined;
+  growth?: Growth;
+  stall?: Stall | undefined;
 }
 
 interface Prefetch {

@@ -1,6 +1,6 @@
 import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { InboxMessage, JournalCursor, JournalReply } from '../../../scheduler/durable/index.js';
+import type { InboxMessage, JournalCursor, JournalReply, Shortage } from '../../../scheduler/durable/index.js';
 import type { TaskDefinition, WorkInput } from '../../../scheduler/model/index.js';
 import type { Append, PreparedChild } from '../../durable/port.js';
 import { inAppends } from '../../journal/appends.js';
@@ -32,6 +32,8 @@ export class AttemptJournal {
   seen = 0;
   /** When the last complete read of the inbox started. */
   inboxReadMs = -Infinity;
+  /** From the reply to the last read or append. */
+  shortage: Shortage | undefined;
   #listener: ((message: InboxMessage) => void) | undefined;
   #recordCount = 0;
   readonly #loadedMessages: InboxMessage[] = [];
@@ -85,8 +87,9 @@ export class AttemptJournal {
   }
 
   async append({ records, consume, children, cancel }: Append<Child>): Promise<void> {
-    await this.#call({
+    const reply = await this.#call<'appended'>({
       kind: 'append',
+      ...this.#yieldField,
       at: this.#recordCount,
       records: records as readonly Plain[],
       ...(consume.length > 0 && { consume }),
@@ -99,6 +102,7 @@ export class AttemptJournal {
       }),
       ...(cancel.length > 0 && { cancel }),
     });
+    this.shortage = reply.shortage;
     this.#recordCount += records.length;
   }
 
@@ -114,6 +118,11 @@ export class AttemptJournal {
     this.#calls.clear();
   }
 
+  /** Members report the cluster version from version 14. Older ones would reject the field. */
+  get #yieldField(): { readonly canYield: true } | undefined {
+    return this.work.details?.clusterVersion === undefined ? undefined : { canYield: true };
+  }
+
   async #loadRecords(from: number): Promise<void> {
     this.records = await this.#read(from);
     this.#recordCount = from + this.records.length;
@@ -125,10 +134,12 @@ export class AttemptJournal {
     do {
       const page: ReplyOf<'records'> = await this.#call<'records'>({
         kind: 'read',
+        ...this.#yieldField,
         ...options,
         ...(cursor && { cursor }),
       });
       pages.push(page.records);
+      this.shortage = page.shortage;
       cursor = page.next;
     } while (cursor !== undefined);
     return pages.flat() as unknown as JournalRecord[];

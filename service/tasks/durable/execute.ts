@@ -153,6 +153,9 @@ function portOf(
     },
     signal: context.signal,
     closing: context[CLOSING],
+    get shortage() {
+      return journal.shortage;
+    },
     log: context.log,
     progress: context.progress,
     nowMs: journal.nowMs,

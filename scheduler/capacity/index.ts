@@ -1,0 +1,2 @@
+export { LEVELS } from './gate.js';
+export { levelOf } from './runs.js';

@@ -1,0 +1,109 @@
+import { readStore, transact, type Settled } from '../../../protocols/recipes/client/client.js';
+import type { Change } from '../../../protocols/recipes/client/mirror.js';
+import { hasRoom } from '../../capacity/gate.js';
+import { ACCOUNTS } from '../../model/execution/room.js';
+import { requestRoom } from '../../retention/requests.js';
+import { KEYS } from '../../store/keys.js';
+import { foundIn } from '../../store/operations.js';
+import { mirrorRevision } from '../base-state.js';
+import type { DispatcherContext, RoomContinuation } from '../messages.js';
+import { holdBack, isAwaited, releaseQueues } from '../queues/heads.js';
+import type { LeaderState } from '../state.js';
+import { applyLoanChange, newestLoan } from './ledger.js';
+import { LOANS_MIRROR } from './reserve.js';
+
+/* Keeps the ledger and the store's size current while runs wait for room, and unblocks their queues. */
+
+export const ROOM_TIMER = 'room';
+/** The intervals while the store's size changes, and while it does not. */
+const BUSY_POLL_MS = 25;
+const IDLE_POLL_MS = 500;
+
+export function loansChanged(context: DispatcherContext, state: LeaderState, changes: readonly Change[]): void {
+  const { ledger } = state.leadership;
+  for (const change of changes) applyLoanChange(ledger, change);
+  if (!hasRoom(state.store, 'intake') && changes.some(({ after }) => after === undefined)) {
+    ledger.cleanup = 'owed';
+    pollRoom(context, state);
+  }
+  releaseWaiting(state);
+}
+
+/** Call with the outcome of every assignment. */
+export function grantSettled(state: LeaderState, executionId: string, settled: Settled): void {
+  const { granted } = state.leadership.ledger;
+  if (granted?.executionId !== executionId) return;
+  granted.revision = settled.kind === 'done' ? settled.revision : 0;
+  releaseWaiting(state);
+}
+
+function releaseWaiting({ store, leadership: { ledger, queues } }: LeaderState): void {
+  const { granted, gates, queuesByRoot } = ledger;
+  if (granted !== null && granted.revision <= mirrorRevision(store, LOANS_MIRROR)) ledger.granted = null;
+  releaseQueues(queues, [...gates]);
+  const isWaiting = (prefix: string): boolean => {
+    const queue = queues.byPrefix.get(prefix);
+    return queue?.atGate === 'held' && gates.has(queue.gate);
+  };
+  // The newest borrowers may pass the queues that are ahead of theirs.
+  for (const account of ACCOUNTS) {
+    const root = newestLoan(ledger, account)?.root ?? '';
+    for (const prefix of queuesByRoot.get(root) ?? []) if (isWaiting(prefix)) holdBack(queues, prefix, '');
+    queuesByRoot.delete(root);
+  }
+  if (queuesByRoot.size <= 2 * queues.byPrefix.size) return;
+  // A shared queue has had many first runs, and only the last one counts.
+  const seen = new Set<string>();
+  for (const [root, prefixes] of [...queuesByRoot].reverse()) {
+    for (const prefix of prefixes)
+      if (!isWaiting(prefix) || seen.size === seen.add(prefix).size) prefixes.delete(prefix);
+    if (prefixes.size === 0) queuesByRoot.delete(root);
+  }
+}
+
+/** Call after each round of assignments. */
+export function pollRoomLater(
+  context: DispatcherContext,
+  { store, leadership: { ledger, queues } }: LeaderState,
+): void {
+  if (ledger.gates.size + ledger.loans.size === 0 || ledger.isPolling || context.hasTimer(ROOM_TIMER)) return;
+  const isNeeded =
+    [...ledger.gates].some((gate) => isAwaited(queues, gate)) || (ledger.loans.size > 0 && hasRoom(store, 'start'));
+  const isBusy = ledger.cleanup !== 'done' || store.usage?.bytes !== ledger.requestedAtBytes;
+  if (isNeeded) context.setTimer(ROOM_TIMER, isBusy ? BUSY_POLL_MS : IDLE_POLL_MS, { type: 'poll-room' });
+}
+
+export function pollRoom(context: DispatcherContext, { store, leadership: { ledger } }: LeaderState): void {
+  if (ledger.isPolling) return;
+  ledger.isPolling = true;
+  context.cancelTimer(ROOM_TIMER);
+  readStore(context, store, [{ kind: 'get', key: KEYS.spaceWanted }], { kind: 'room', step: 'measure' });
+}
+
+export function roomSettled(
+  context: DispatcherContext,
+  state: LeaderState,
+  { step }: RoomContinuation,
+  settled: Settled,
+): void {
+  const { store, leadership } = state;
+  const { ledger, guard } = leadership;
+  ledger.isPolling = false;
+  if (step === 'write' || settled.kind === 'failed') return;
+  const bytes = store.usage?.bytes ?? 0;
+  const isCleaning = foundIn(settled.results[0]!) !== undefined;
+  if (hasRoom(store, 'intake') || (ledger.cleanup === 'requested' && !isCleaning)) ledger.cleanup = 'done';
+  if (hasRoom(store, 'start')) {
+    // The borrowers fit without the reserve now. They may wait for weeks, and the next shortage needs all of it.
+    const then = [{ kind: 'delete-prefix', prefix: KEYS.loans }] as const;
+    ledger.isPolling = ledger.loans.size > 0;
+    if (ledger.isPolling)
+      transact(context, store, { compare: [guard], then, else: [] }, { kind: 'room', step: 'write' });
+  } else if (!isCleaning && (ledger.cleanup === 'owed' || bytes !== ledger.requestedAtBytes)) {
+    if (ledger.cleanup === 'owed') ledger.cleanup = 'requested';
+    ledger.requestedAtBytes = bytes;
+    ledger.isPolling = true;
+    transact(context, store, requestRoom(), { kind: 'room', step: 'write' });
+  }
+  releaseWaiting(state);
+}

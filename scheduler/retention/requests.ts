@@ -1,0 +1,11 @@
+import type { Transaction } from '../../protocols/recipes/client/client.js';
+import { KEYS } from '../store/keys.js';
+import { isAbsent, put } from '../store/operations.js';
+
+/** The value of a request for accepted runs that wait for room. A request for submissions is empty. */
+export const FOR_RUNS = 'runs';
+
+/** Asks retention to remove the finished runs that keep open runs waiting. Since cluster version 14. */
+export function requestRoom(): Transaction {
+  return { compare: [isAbsent(KEYS.spaceWanted)], then: [put(KEYS.spaceWanted, FOR_RUNS)], else: [] };
+}

@@ -1,0 +1,142 @@
+import type { Operation } from '../../../protocols/coordinator/index.js';
+import type { StoreClient, Transaction } from '../../../protocols/recipes/client/client.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
+import { capacityOf, hasRoom } from '../../capacity/gate.js';
+import { ADVANCE_BYTES, passLoanOn, putLoan } from '../../capacity/loans.js';
+import { levelOf, withRoom } from '../../capacity/runs.js';
+import { VERSION_14 } from '../../model/cluster-versions.js';
+import type { JournalCallOf, Shortage } from '../../model/durable/protocol.js';
+import { isTerminal } from '../../model/execution/execution.js';
+import type { Execution } from '../../model/execution/records.js';
+import { ACCOUNTS } from '../../model/execution/room.js';
+import type { AttemptResult } from '../../model/executors/work.js';
+import { requestCancellation } from '../../store/inbox.js';
+import { LARGE_BYTES } from '../../store/inputs.js';
+import { loanKey, resultLoansPrefix } from '../../store/keys.js';
+import { hasReached } from '../../upgrade/cluster-version.js';
+import type { AssignedAttempt, Growth } from './state.js';
+
+/*
+ * The worker's part of the capacity gate. A step's result is always stored. The reply then says whether the run may
+ * start its next step, or must suspend and let the dispatcher find room for it.
+ */
+
+type Append = JournalCallOf<'append'>;
+
+/** A child up to this length takes hardly more space than the records of its call. */
+const SMALL_CHILD_LENGTH = 2_000;
+/** A run as large as the store may add small records up to this share, because it may be about to finish. */
+const LAST_RECORDS_SHARE = 1.25;
+/** A run that is being stopped for its size may store the results of its running steps up to this share. */
+const LAST_RESULTS_SHARE = 2;
+
+export function growthOf(attempt: AssignedAttempt): Growth {
+  const isStopping = attempt.growth === undefined && levelOf(attempt.execution) === undefined;
+  return (attempt.growth ??= { readBytes: 0, recordBytes: 0, childBytes: 0, recordCount: 0, isStopping });
+}
+
+/** Counts the records at index `at`, unless this attempt has already done so. A call can arrive twice. */
+export function countRecords(attempt: AssignedAttempt, at: number, records: readonly Plain[], append?: Append): void {
+  const growth = growthOf(attempt);
+  if (at < growth.recordCount) return;
+  growth.recordCount = at + records.length;
+  growth[append === undefined ? 'readBytes' : 'recordBytes'] += estimatedBytes(records);
+  if (append?.children !== undefined) growth.childBytes += estimatedBytes(append.children);
+  growth.isStopping ||= records.some((record) => (record as PlainObject | null)?.['type'] === 'stopped');
+}
+
+/** The run's record misses the appends of a lost attempt, and a resumed function reads only the journal's end. */
+function journalBytesOf(attempt: AssignedAttempt): number {
+  const { readBytes, recordBytes } = growthOf(attempt);
+  return Math.max(readBytes, attempt.execution.room?.bytes ?? 0) + recordBytes;
+}
+
+/** The size of the journals that cannot be freed before this run ends. */
+export function heldBytesOf(attempt: AssignedAttempt): number {
+  return journalBytesOf(attempt) + (attempt.execution.room?.ancestry?.bytes ?? 0);
+}
+
+function addedBytesOf({ growth }: AssignedAttempt): number {
+  return growth === undefined ? 0 : growth.recordBytes + growth.childBytes;
+}
+
+/** Undefined while the store has room for everything. */
+export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Shortage | undefined {
+  if (hasRoom(store, 'start') || growthOf(attempt).isStopping) return undefined;
+  const loan = attempt.execution.room?.loan;
+  const allowedBytes = loan === undefined ? LARGE_BYTES : loan.isExclusive ? Infinity : ADVANCE_BYTES;
+  return {
+    mustYield: !hasRoom(store, 'step') && addedBytesOf(attempt) >= allowedBytes,
+    childLength: hasRoom(store, 'intake') ? SMALL_CHILD_LENGTH : 0,
+  };
+}
+
+/** Adds the attempt's loan to an append, and stops a run that can never fit. A string is the reason for a refusal. */
+export function gatedAppend(
+  store: StoreClient,
+  attempt: AssignedAttempt,
+  { records, children = [] }: Append,
+  transaction: Transaction,
+  nowMs: number,
+): Transaction | string {
+  if (hasRoom(store, 'start')) return transaction;
+  const { execution } = attempt;
+  const then = [...transaction.then];
+  const [heldBytes, capacity, bytes] = [heldBytesOf(attempt), capacityOf(store), estimatedBytes(records)];
+  const loan = execution.room?.loan;
+  const addedBytes = addedBytesOf(attempt) + bytes + estimatedBytes(children);
+  if (loan !== undefined && addedBytes > ADVANCE_BYTES)
+    then.push(putLoan(execution, loan.account, loan.bytes + addedBytes));
+  if (!growthOf(attempt).isStopping && heldBytes >= (bytes < LARGE_BYTES ? LAST_RECORDS_SHARE : 1) * capacity) {
+    const reason =
+      `the run can never fit in the store: it has recorded ${heldBytes} bytes, and the capacity is ${capacity}; ` +
+      'return references to large data, continue the run as new, or raise the heap limit or maxStateBytes';
+    if (bytes >= LARGE_BYTES && heldBytes >= LAST_RESULTS_SHARE * capacity) return reason;
+    // Workers of every release react to this message by cancelling the run's children and compensating.
+    then.push(...requestCancellation(execution.executionId, nowMs, reason).then);
+  }
+  return { ...transaction, then };
+}
+
+/** A run that was stopped for its size has failed. */
+export function failedIfTooLarge(store: StoreClient, attempt: AssignedAttempt, result: AttemptResult): AttemptResult {
+  if (result.durable?.kind !== 'cancelled' || heldBytesOf(attempt) < capacityOf(store)) return result;
+  return { ...result, durable: { ...result.durable, kind: 'failed' } };
+}
+
+/** The record to store when an attempt ends. */
+export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: Execution): Execution {
+  if (isTerminal(after.state)) {
+    if (after.room === undefined) return after;
+    const { room: _room, ...ended } = after;
+    return ended;
+  }
+  if (attempt.growth === undefined || !hasReached(store, VERSION_14)) return withRoom(after);
+  if (after.continued !== attempt.execution.continued) return withRoom(after, { bytes: 0, isStopping: false });
+  return withRoom(after, { bytes: journalBytesOf(attempt), ...(attempt.growth.isStopping && { isStopping: true }) });
+}
+
+/** The operations that replace an attempt's advance with what it has really added. */
+export function settleLoans(store: StoreClient, attempt: AssignedAttempt, after: Execution): readonly Operation[] {
+  const { execution } = attempt;
+  const { executionId, room, task, continued } = execution;
+  const loan = room?.loan;
+  if (isTerminal(after.state)) {
+    const passed = loan && passLoanOn(execution, loan.account, estimatedBytes(after.result));
+    return passed === undefined ? [] : [passed];
+  }
+  const operations: Operation[] = [];
+  if (task.durable === true && hasReached(store, VERSION_14))
+    operations.push({ kind: 'delete-prefix', prefix: resultLoansPrefix(executionId) });
+  const isContinued = after.continued !== continued;
+  for (const account of isContinued && room?.hasBorrowed === true ? ACCOUNTS : [])
+    if (account !== loan?.account) operations.push({ kind: 'delete', key: loanKey(executionId, account) });
+  if (loan === undefined) return operations;
+  const otherBytes = isContinued ? 0 : loan.bytes + addedBytesOf(attempt) - estimatedBytes(withoutClaim(execution));
+  return [...operations, putLoan(execution, loan.account, otherBytes + estimatedBytes(after))];
+}
+
+function withoutClaim(run: Execution): Execution {
+  return { ...withRoom(run), claim: null };
+}
