@@ -6,6 +6,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     archive: 'bench/archive/main',
     backlog: 'bench/backlog/main',
     bugs: 'bench/bugs/main',
+    'capacity-drill': 'bench/capacity/drill',
     databases: 'bench/databases/main',
     debugger: 'bench/debugger/main',
     durable: 'bench/durable/main',

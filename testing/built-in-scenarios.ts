@@ -68,6 +68,7 @@ export const BUILT_IN_NAMES: readonly string[] = Object.keys(BUILT_IN);
 const PRODUCT: Readonly<Record<string, string>> = {
   'product-embedded': 'productEmbeddedScenario',
   'product-cluster': 'productClusterScenario',
+  'product-capacity': 'productCapacityScenario',
 };
 
 export const PRODUCT_NAMES: readonly string[] = Object.keys(PRODUCT);

@@ -15,6 +15,8 @@ import { productProperties } from './properties/index.js';
 import { isInstalled } from './application/packages.js';
 import { InvalidRun } from '../../sim/world/inputs/prepared-run.js';
 
+export { productCapacityScenario } from './capacity/scenario.js';
+
 const HAS_PG = isInstalled('pg');
 const NODE_FAULTS = ['crash', 'pause', 'slow-disk', 'stalled-disk', 'unsynced-lost', 'rename-lost', 'torn-sectors'];
 

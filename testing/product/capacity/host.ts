@@ -1,0 +1,37 @@
+// The member `n1`, or the remote worker.
+import { writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { Scheduler } from '../../../service/tasks/index.js';
+import { observe } from '../../../sim/process/observe.js';
+import { insist } from './insist.js';
+import { CAPACITY_BYTES, CONNECTION, readPlan, TOKEN } from './plan.js';
+import { registerTasks, registerWorkflow } from './tasks.js';
+
+const { slots, isRemote } = readPlan();
+const isMember = hostname() === 'n1';
+const config = {
+  node: 'n1',
+  cluster: 'small',
+  coordinator: 'raft',
+  listen: '0.0.0.0:7100',
+  allowPlaintext: true,
+  dataDirectory: '/data',
+  coordinatorOptions: { maxStateBytes: CAPACITY_BYTES },
+  http: { listen: '0.0.0.0:7200', tokenFile: 'token' },
+  archive: { enabled: false },
+  slots,
+};
+writeFileSync('/tmp/token', TOKEN, { mode: 0o600 });
+writeFileSync('/tmp/orrery.json', JSON.stringify(config));
+observe({ type: 'host-started' });
+const scheduler = new Scheduler({
+  ...(isMember ? { config: '/tmp/orrery.json' } : { ...CONNECTION, concurrency: slots }),
+  log(level, message, fields) {
+    if (level === 'error') observe({ type: 'error-logged', message: `${message}: ${JSON.stringify(fields)}` });
+  },
+});
+if (isMember !== isRemote) {
+  registerTasks(scheduler);
+  registerWorkflow(scheduler);
+}
+await insist(() => scheduler.start());

@@ -1,0 +1,74 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { DurableContext, Scheduler } from '../../../service/tasks/index.js';
+import { observe } from '../../../sim/process/observe.js';
+import { value, VALUES } from './plan.js';
+
+const PATIENT = { retry: { maxAttempts: 50 } };
+
+async function produce({ idempotencyKey }: { readonly idempotencyKey: string }): Promise<string> {
+  observe({ type: 'effect', key: idempotencyKey });
+  await sleep(20);
+  return value();
+}
+
+/** The user signals a run only once it has asked for that. */
+async function review(run: DurableContext): Promise<void> {
+  const ask = async (): Promise<string> => (await fetch('http://user', { method: 'POST', body: run.id })).text();
+  await run.step('ask', ask, PATIENT);
+  await run.waitFor('review');
+}
+
+function times<T>(count: number, make: (index: number) => T): Promise<Awaited<T>[]> {
+  return Promise.all(Array.from({ length: count }, (_, index) => make(index)));
+}
+
+/** Registers a task for each writer. The user pauses `sink` until the store has had time to overflow. */
+export function registerTasks(scheduler: Scheduler): void {
+  const sink = scheduler.handle('sink', (_input: string) => null, PATIENT);
+  const results = scheduler.handle('results', value, PATIENT);
+  scheduler.handle('checkpoints', (_input, { checkpoint, progress }) => {
+    if (checkpoint !== undefined) return;
+    progress('x'.repeat(4_000));
+    throw new Error('interrupted');
+  });
+  const durable = (name: string, body: (run: DurableContext, input: unknown) => Promise<unknown>) =>
+    scheduler.durable(name, async (input: unknown, run) => void (await body(run, input)));
+  const steps = durable('steps', async (run) => {
+    await run.step('read', produce);
+    await run.step('translate', produce);
+    await review(run);
+    await run.step('publish', produce);
+  });
+  durable('concurrent-steps', (run) => times(3, () => run.step('part', produce)).then(() => review(run)));
+  durable('steps-after-signal', async (run) => {
+    await run.waitFor('start');
+    await run.step('read', produce);
+    await run.step('translate', produce);
+    await review(run);
+  });
+  durable('child-inputs', (run) => times(VALUES / 2, () => run.call('page', sink, value())));
+  durable('child-results', (run) => times(3, () => run.call('page', results, null)).then(() => review(run)));
+  const chapter = durable('chapter', (run) => times(5, () => run.call('page', steps, null)));
+  durable('grandchildren', (run) => times(VALUES / 10, () => run.call('chapter', chapter, null)));
+  durable('signals', (run) => run.waitFor('page').then(() => review(run)));
+  durable('continuations', async (run, input) => (input === null ? run.continueAsNew(value()) : review(run)));
+  durable('compensations', async (run) => {
+    const undo = (): void => observe({ type: 'compensated' });
+    await run.step('read', produce, { undo });
+    await run.step('translate', produce, { undo });
+    await run.waitFor('never');
+  });
+  durable('oversized', async (run) => {
+    for (let count = 0; count < VALUES; count++) await run.step('page', produce);
+  });
+}
+
+/** The user needs the workflow's definition too. Each of its later steps holds a copy of the first step's result. */
+export function registerWorkflow(scheduler: Scheduler) {
+  const slow = (): Promise<null> => sleep(500, null);
+  return scheduler
+    .workflow<null>('workflows')
+    .step('read', [], value, PATIENT)
+    .step('left', ['read'], slow, PATIENT)
+    .step('right', ['read'], slow, PATIENT);
+}

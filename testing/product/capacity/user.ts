@@ -1,0 +1,108 @@
+// Starts the writers, lets their work pile up, and then helps every run to its end.
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Scheduler, type Run } from '../../../service/tasks/index.js';
+import { observe } from '../../../sim/process/observe.js';
+import { insist } from './insist.js';
+import { CONNECTION, readPlan, TOKEN, value, VALUES, type Writer } from './plan.js';
+import { registerWorkflow } from './tasks.js';
+
+const PILE_UP_MS = 20_000;
+const DEADLINE_MS = 900_000;
+const SCHEDULES = 6;
+const RUNS: Partial<Record<Writer, number>> = {
+  checkpoints: 4 * VALUES,
+  ticks: SCHEDULES,
+  workflows: VALUES / 3,
+  steps: VALUES / 2,
+  'concurrent-steps': VALUES / 3,
+  'steps-after-signal': VALUES / 2,
+  'child-inputs': 2,
+  'child-results': VALUES / 3,
+  grandchildren: 1,
+  compensations: VALUES / 2,
+  oversized: 1,
+};
+
+const scheduler = new Scheduler({ ...CONNECTION, concurrency: 0, log() {} });
+const workflow = registerWorkflow(scheduler);
+const sink = scheduler.task('sink');
+const open = new Set<string>();
+/** The runs that have asked for their signal. */
+const asked = new Set<string>();
+
+async function measure(): Promise<never> {
+  const headers = { authorization: `Bearer ${TOKEN}` };
+  for (;;) {
+    const status = await fetch(`${CONNECTION.url}/api/v1/status`, { headers, signal: AbortSignal.timeout(5_000) })
+      .then((response) => response.json() as Promise<{ capacity?: { used: number } }>)
+      .catch(() => undefined);
+    if (status?.capacity !== undefined) observe({ type: 'store-measured', bytes: status.capacity.used });
+    await sleep(1_000);
+  }
+}
+
+/** A signalled run must finish while all the others still wait, and whichever of them holds the reserve. */
+async function review(): Promise<never> {
+  for (let count = 0; ; count++) {
+    const runId = [...asked].at(count % 2 === 0 ? 0 : -1);
+    if (runId === undefined) await sleep(200);
+    else {
+      const run = scheduler.run(runId);
+      open.add(`the signalled run ${runId}`);
+      await signal(run, 'review', null);
+      await insist(() => run.result());
+      open.delete(`the signalled run ${runId}`);
+      asked.delete(runId);
+    }
+  }
+}
+
+function signal(run: Run<unknown>, name: string, sent: unknown): Promise<unknown> {
+  return insist(() => run.signal(name, sent, { key: name }));
+}
+
+async function tick(id: string): Promise<void> {
+  await insist(() => sink.schedule(id, { cron: '* * * * * *', overlap: 'allow' }, value()));
+  await released;
+  await sleep(5_000);
+  await insist(() => scheduler.schedules.remove(id));
+}
+
+async function submit(writer: Writer, key: string): Promise<void> {
+  const run = await insist((): Promise<Run<unknown>> => {
+    if (writer === 'inputs') return sink.submit(value(), { key });
+    if (writer === 'workflows') return workflow.submit(null, { key });
+    return scheduler.task(writer, { retry: { maxAttempts: 50, initialMs: 20_000 } }).submit(null, { key });
+  });
+  const ended = insist(() => run.result()).then(() => 'succeeded', String);
+  if (writer === 'signals') await signal(run, 'page', value());
+  if (writer === 'steps-after-signal') await sleep(3_000).then(() => signal(run, 'start', null));
+  if (writer === 'compensations') await released.then(() => insist(() => run.cancel()));
+  observe({ type: 'run-ended', writer, outcome: await ended });
+}
+
+async function write(writer: Writer, index: number): Promise<void> {
+  const key = `${writer}-${index}`;
+  open.add(key);
+  await (writer === 'ticks' ? tick(key) : submit(writer, key));
+  open.delete(key);
+}
+
+createServer((request, response) => {
+  text(request).then(
+    (runId) => response.end(String(asked.add(runId).size)),
+    () => undefined,
+  );
+}).listen(80);
+await insist(() => scheduler.start());
+await insist(() => sink.pause());
+void measure();
+const released = sleep(PILE_UP_MS).then(() => insist(() => sink.resume()));
+void released.then(review);
+const writes = readPlan().writers.flatMap((writer) =>
+  Array.from({ length: RUNS[writer] ?? VALUES }, (_, index) => write(writer, index)),
+);
+await Promise.race([Promise.all(writes), sleep(DEADLINE_MS)]);
+observe({ type: 'user-finished', unfinished: [...open].slice(-5) });
