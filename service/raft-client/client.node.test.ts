@@ -315,14 +315,16 @@ describe('members that could differ', () => {
     const machine = stateMachine({
       init: () => [3, 1, 2],
       commands: {},
-      queries: { lowest: (state) => state.sort()[0], all: (state) => state.join() },
+      queries: { lowest: (state) => state.sort()[0], last: (state) => state.pop(), all: (state) => state.join() },
     });
     const start = await cluster(THREE);
     const members = await Promise.all(THREE.map((id) => start(id, machine)));
     await members[1].group.lowest(undefined, PATIENT);
-    await expect.poll(() => members.flatMap(({ warnings }) => warnings).join()).toMatch(/differs.*lowest/);
+    await expect.poll(() => members.flatMap(({ warnings }) => warnings).join()).toMatch(/differ.*lowest/);
     const readAll = () => Promise.all(members.map(({ group }) => group.all(undefined, PATIENT)));
     await expect.poll(async () => new Set(await readAll()).size).toBe(1);
+    await members[1].group.last(undefined, PATIENT);
+    await expect.poll(() => members.flatMap(({ warnings }) => warnings).join()).toMatch(/check .*last/);
   });
 
   it('do not found a group until they have the same `members`', async () => {

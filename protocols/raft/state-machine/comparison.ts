@@ -20,6 +20,8 @@ export interface Comparison {
   /** Leader: the log index of the current round, and the members' hashes at that index. */
   index: number;
   readonly hashes: Map<NodeId, MemberHash>;
+  /** The commands and queries that a warning has named. Only a new name causes another warning. */
+  readonly named: Set<string>;
 }
 
 type MemberHash = Pick<StateHash, 'hash' | 'calls'>;
@@ -62,15 +64,20 @@ export function reportHash({ context, state }: RaftTurn, comparison: Comparison)
 }
 
 /** Leader: compares the hashes of the current round with its own. */
-export function compareHashes({ context, state }: RaftTurn, { index, hashes }: Comparison, upgrade: Upgrade): void {
+export function compareHashes(
+  { context, state }: RaftTurn,
+  { index, hashes, named }: Comparison,
+  upgrade: Upgrade,
+): void {
   const own = hashes.get(state.self);
   for (const [peer, { hash, calls }] of hashes) {
     if (own === undefined || hash === own.hash) continue;
     upgrade.differedAt = index;
-    const suspects = [...new Set([...own.calls, ...calls])].sort().join(', ');
+    const suspects = [...new Set([...own.calls, ...calls])].sort();
+    for (const name of suspects) named.add(name);
     const warning =
-      `the state of ${peer} differs from the leader's at log index ${index}, so all members get the state of ${state.self}. ` +
-      `A command must depend only on the state and its input, and a query must not change the state; check ${suspects || 'them all'}`;
-    warn(context, `differs-${peer}`, warning);
+      `the states of ${state.self} and ${peer} differ at log index ${index}. Either may be wrong; all members get the state of the leader ${state.self}. ` +
+      `A command must depend only on the state and its input, and a query must not change the state; check ${suspects.join(', ') || 'them all'}`;
+    warn(context, `differs-${named.size}`, warning);
   }
 }

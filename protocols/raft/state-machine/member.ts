@@ -59,7 +59,8 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
   const extend = (state: RaftState): MemberState => {
     const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
     const upgrade: Upgrade = { first, confirmedMs: new Map(), differedAt: -1, writing: undefined, failure: undefined };
-    return Object.assign(state, { upgrade, comparison: { nextAtMs: 0, index: 0, hashes: new Map() } });
+    const comparison: Comparison = { nextAtMs: 0, index: 0, hashes: new Map(), named: new Set() };
+    return Object.assign(state, { upgrade, comparison });
   };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
     ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
