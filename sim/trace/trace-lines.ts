@@ -74,14 +74,14 @@ export function aroundStep(
  * Describes the target of a planned fault.
  * @param triggeredBy The node whose event started the fault. If it is unknown, the text names the event instead.
  */
-export function describeTarget({ target, at }: PlannedFault, triggeredBy = describeTriggeringNode(at)): string {
+export function describeTarget({ fault, target, at }: PlannedFault, triggeredBy = describeTriggeringNode(at)): string {
   switch (target.kind) {
     case 'node':
       return target.node;
     case 'observer':
       return target.others === undefined ? triggeredBy : `the links between ${triggeredBy} and the other servers`;
     case 'links':
-      return `${target.from.join(', ')} -> ${target.to.join(', ')}`;
+      return `${target.from.join(', ')} ${fault === 'partition' ? '<->' : '->'} ${target.to.join(', ')}`;
     case 'all':
       return 'all';
   }

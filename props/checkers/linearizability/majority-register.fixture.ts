@@ -2,7 +2,7 @@ import { actor, messages, t, type Context, type MessageOf } from '../../../runti
 import { scenario, type Scenario, type WorkItem } from '../../../sim/index.js';
 import { casRegister, linearizableHistory, type ToldEvent } from './index.js';
 
-export type RegisterBug = 'none' | 'never-saves' | 'reads-one-replica' | 'skips-write-back';
+export type RegisterBug = 'none' | 'never-saves' | 'replies-early' | 'reads-one-replica' | 'skips-write-back';
 
 const REPLICAS = Object.freeze(['r1', 'r2', 'r3']);
 const CLIENTS = Object.freeze(['c1', 'c2', 'c3']);
@@ -38,7 +38,7 @@ function replicaWith(bug: RegisterBug) {
       store(context, state, { id, stamp, value }) {
         if (stamp > state.stamp) Object.assign(state, { stamp, value });
         if (bug !== 'never-saves') context.save(state);
-        context.reply({ type: 'stored', id });
+        context.reply({ type: 'stored', id }, bug === 'replies-early' ? { beforeDurable: true } : {});
       },
     },
   });

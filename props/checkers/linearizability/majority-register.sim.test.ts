@@ -58,6 +58,15 @@ describe('the explanation of a violation', () => {
     );
   });
 
+  it('shows the reply that left before the write was on disk', () => {
+    const stalls = restarts.flatMap((crash) => [
+      { ...crash, name: `${crash.name}-disk`, fault: 'stalled-disk', at: { ms: 60 }, forMs: crash.at.ms - 59 },
+      { ...crash, params: { loss: 'power' } },
+    ]);
+    const saves = explained('replies-early', 20, stalls).match(/calls save.*\n.*/g);
+    for (const save of saves) expect(save).toContain('without waiting for its disk');
+  });
+
   it('shows the write that a stale replica missed, and blames no crash if the state was saved', () => {
     const text = explained('reads-one-replica', 30, [...lossy, ...restarts]);
     expect(text).toMatch(

@@ -202,7 +202,7 @@ export class TurnWriter {
     const isEarly = ({ message }: Sent): boolean => sentEarly.includes(message.type);
     const isLost = ({ to, message }: Sent): boolean =>
       sentToDownNodes.some((lost) => lost.to === to && lost.message.type === message.type);
-    const notable = turn.sent.filter((one) => room !== ROOM.other || !arrives(one));
+    const notable = turn.sent.filter((one) => room !== ROOM.other || !arrives(one) || isEarly(one));
     const worthOf = (one: Sent): number => this.said(one.message) + (arrives(one) || isLost(one) ? 1 : 0);
     const shown = topItems(notable, room.sends, worthOf, ({ message }) => message.type);
     const texts = shown.map((one, place) => {
