@@ -321,6 +321,8 @@ test('an open retry holds the key of the first run, and is cancelled through its
   const first = await plan.submit(null, { key: 'k' });
   const last = await retry(await retry(first, 'charge'));
   await scheduler.advance('35d');
+  for (const options of [{}, { delayMs: 5 }, { orderKey: 'o' }])
+    expect(await plan.submit(null, { key: 'k', ...options })).toMatchObject({ id: last.id, isDuplicate: true });
   expect(await first.cancel()).toBe(true);
   await expect(last.result()).rejects.toMatchObject({ state: 'CANCELLED' });
   expect([await first.cancel(), calls]).toEqual([false, ['charge 1']]);

@@ -1,9 +1,11 @@
-import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
+import type { Compare, KeyValue, Operation, OperationResult } from '../../../protocols/coordinator/index.js';
 import { MERGE, transact, type Merging, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
-import { idKeys, scheduleKey, type IdKeys } from '../../store/keys.js';
-import { createExecution, isAbsent, isUnchanged, put, readExecution } from '../../store/operations.js';
+import { isToBeRemembered } from '../../retention/remembered-key.js';
+import { expiringKeyIn, readSuccessor } from '../../store/expiring-key.js';
+import { idKeys, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
+import { createExecution, foundIn, isAbsent, isUnchanged, put, readExecution } from '../../store/operations.js';
 import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey } from '../../store/order-keys.js';
 import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type Execution } from '../../model/execution/records.js';
@@ -59,11 +61,11 @@ function createAssigned(context: ApiContext, state: ApiState, submission: Create
   const { execution } = submission;
   const keys = idKeys(execution.executionId);
   const { compare, then } = claimSlot(context, state, holdingOrderKey(execution, execution.notBeforeMs), slot, keys);
-  const transaction = {
+  const transaction = unlessRetried(execution, {
     compare: [...compare, ...scheduleGuards(submission)],
     then,
     else: keyOnlyReads(keys, scheduleKey(execution.task.id)),
-  };
+  });
   const slotFrom = { node: slot.node, token: slot.slots.token };
   transactTogether(
     context,
@@ -81,6 +83,21 @@ function createAssigned(context: ApiContext, state: ApiState, submission: Create
  */
 function mergingOf({ execution, inOrder }: CreateContinuation): Merging | undefined {
   return execution.task.dedupeKey === '' && inOrder?.isAlone !== false ? MERGE : undefined;
+}
+
+/** A retry from a failed step holds the key of the first run, also after retention has forgotten that run. */
+function unlessRetried({ executionId }: Execution, creation: Transaction): Transaction {
+  if (!isToBeRemembered(executionId)) return creation;
+  return {
+    compare: [...creation.compare, isAbsent(successorKey(executionId))],
+    then: creation.then,
+    else: [...creation.else, readSuccessor(executionId)],
+  };
+}
+
+/** The id of the retry that made a creation fail, if there is one. */
+export function retryAmong({ executionId }: Execution, results: readonly OperationResult[]): string | undefined {
+  return expiringKeyIn(results.map(foundIn).find((entry) => entry?.key === successorKey(executionId)))?.executionId;
 }
 
 /** The task must have no schedule, unless the submission leaves the schedule alone. */
@@ -108,11 +125,12 @@ export function createQueued(
   const isPlaced = options.assigns && isAssigning(store);
   const { compare, then } = isPlaced ? placeNew(execution, recordFormOf(store)) : createExecution(execution);
   const guards = options.assigns && !isPlaced ? [isVersionUnchanged(store)] : [];
-  const transaction: Transaction = {
+  const creation: Transaction = {
     compare: [...compare, ...schedule.compare, ...guards, ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : [])],
     then: [...then, ...schedule.then, ...(signal ? signalWrites(execution, signal, execution.createdMs) : [])],
     else: [...conflictReads(execution, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
   };
+  const transaction = isPlaced ? unlessRetried(execution, creation) : creation;
   if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, { transaction, continuation });
   else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation, mergingOf(submission));
   else if (!options.assigns || !joinWriteInFlight(state, continuation))

@@ -8,6 +8,7 @@ import {
   accept,
   createInOrder,
   createQueued,
+  retryAmong,
   scheduleRemoval,
   takeDuplicates,
   validateSubmissionId,
@@ -161,9 +162,10 @@ function finishSubmission(
   const isDone = settled.kind === 'done';
   const { execution, triesLeft } = submission;
   const [open, done, schedule] = settled.results.map(foundIn);
-  const hasRun = (open ?? done) !== undefined;
+  const retryId = isDone || (open ?? done) ? undefined : retryAmong(execution, settled.results);
+  const hasRun = (open ?? done ?? retryId) !== undefined;
   if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
-  if (isDone || hasRun) return accept(context, state, submission, execution.executionId, !isDone);
+  if (isDone || hasRun) return accept(context, state, submission, retryId ?? execution.executionId, !isDone);
   if (hasReusableKey(execution.task)) return createUnlessKeyIsHeld(context, state, submission);
   const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
