@@ -20,6 +20,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     processes: 'bench/processes/main',
     protocols: 'bench/protocols/main',
     'remote-drill': 'bench/remote/drill',
+    'remote-path': 'bench/peers/remote-path',
     schedules: 'bench/schedules',
     sessions: 'bench/remote/idle',
     'state-machine': 'bench/state-machine',
