@@ -1,6 +1,6 @@
 // Keeps a command and all its descendants from connecting to anything but the private server.
 #pragma once
-#include "helper.h"
+#include "request-loop.h"
 #include <netinet/in.h>
 
 struct destinations {

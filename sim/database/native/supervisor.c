@@ -1,7 +1,7 @@
 // Usage: supervisor FOLDER LIBRARY [UID GID]
 //
 // Runs one server at a time in FOLDER, and gives its tasks turns.
-#include "helper.h"
+#include "request-loop.h"
 #include "lockstep.h"
 #include <errno.h>
 #include <fcntl.h>

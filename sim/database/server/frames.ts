@@ -1,4 +1,4 @@
-// The frames that pass between the simulator and `native/helper.c`: a kind, an id, a length and a body.
+// The frames that pass between the simulator and `native/request-loop.c`: a kind, an id, a length and a body.
 import { Buffer } from 'node:buffer';
 import { readSync } from 'node:fs';
 

@@ -88,8 +88,8 @@ export function compileNative(folder: string, moreFlags: readonly string[]): voi
   const parts = readdirSync(SOURCES).filter((name) => name.startsWith('preload-'));
   const inputs = {
     [LIBRARY]: ['-shared', '-fPIC', ...parts.sort(), '-ldl', '-pthread'],
-    [COMMAND_RUNNER]: ['command-runner.c', 'command-isolation.c', 'helper.c', '-pthread'],
-    [SUPERVISOR]: ['supervisor.c', 'helper.c'],
+    [COMMAND_RUNNER]: ['command-runner.c', 'command-isolation.c', 'request-loop.c', '-pthread'],
+    [SUPERVISOR]: ['supervisor.c', 'request-loop.c'],
   };
   for (const [name, files] of Object.entries(inputs)) {
     const args = [...FLAGS, ...moreFlags, '-o', join(folder, name), ...files];

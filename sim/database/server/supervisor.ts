@@ -3,18 +3,18 @@ import { onAbandon } from '../../process/tracing/thread-control.js';
 import { DataFolder } from './data-folder.js';
 import { serverUser } from './folders.js';
 import { frame } from './frames.js';
-import { Helper } from './helper.js';
+import { NativeProgram } from './native-program.js';
 import { LIBRARY, nativeFolder, SUPERVISOR } from './native-build.js';
 
 const IDLE_MAX = 8;
 
 /** Starting a program from Node is slow, so a thread reuses its supervisors. They run no server while they are idle. */
 const idle: Supervisor[] = [];
-// A terminated run closes all helpers.
+// A terminated run closes all programs.
 onAbandon(() => void idle.splice(0));
 
 /** A running `native/supervisor.c`. */
-export class Supervisor extends Helper {
+export class Supervisor extends NativeProgram {
   readonly data = new DataFolder(this.folder);
 
   private constructor(private readonly kind: string) {

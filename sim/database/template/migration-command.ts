@@ -8,7 +8,7 @@ import { reportCompile } from '../../process/tracing/thread-control.js';
 import type { NodePlan } from '../../setup.js';
 import type { CommandStep } from '../params.js';
 import { frame, type Reply } from '../server/frames.js';
-import { Helper } from '../server/helper.js';
+import { NativeProgram } from '../server/native-program.js';
 import type { Lockstep } from '../server/lockstep.js';
 import { COMMAND_RUNNER } from '../server/native-build.js';
 import { ServerError, ServerUnavailable, type Input } from '../server/server.js';
@@ -25,7 +25,7 @@ const READY_FOR_QUERY = 'Z\0\0\0\x05';
 const NAME_SERVICE = /^(\/var)?\/(run\/(nscd|systemd)|lib\/sss)\//;
 
 export function runMigrationCommand(server: Lockstep, step: CommandStep, node: NodePlan): void {
-  const runner = new Helper(COMMAND_RUNNER, [String(server.params.port)]);
+  const runner = new NativeProgram(COMMAND_RUNNER, [String(server.params.port)]);
   try {
     const home = join(runner.folder, 'home');
     mkdirSync(home);
@@ -50,7 +50,7 @@ class Relay {
 
   constructor(
     private readonly server: Lockstep,
-    private readonly runner: Helper,
+    private readonly runner: NativeProgram,
     private readonly step: CommandStep,
     private readonly node: NodePlan,
   ) {}

@@ -91,20 +91,22 @@ const HTTP2 = `import http2 from 'node:http2'; import { once } from 'node:events
     stream = quiet((await once(server, 'stream'))[0]);
     (await call())?.on?.('error', none);
   });
-  let response, settle;
-  server.on('stream', (stream) => stream.on('error', settle).resume().on('end', () => stream.closed || (stream.respond(response), stream.writableEnded || stream.end('é'))));
+  // With a later nghttp2, Node's client never finishes a response that has the wrong length.
+  const reportsBadLength = Number(process.versions.nghttp2.split('.')[1]) < 67;
+  let response;
+  server.on('stream', (stream) => quiet(stream).resume().on('end', () => stream.closed || (stream.respond(response), stream.writableEnded || stream.end('é'))));
   await each([
     ...[{ ':path': 'users' }, { ':path': '/a b' }, { ':path': '' }, { ':status': 200 }, { ':method': 'A B' }, { ':authority': 'http://a' }, { 'content-length': 1 }, { ':method': 'OPTIONS', ':path': '*' }].map((headers) => [headers]),
     ...[1, 2, 3, 'x'].flatMap((length) => [[{ ':method': 'POST', 'content-length': length }], [{}, { 'content-length': length }]]),
     [{ ':method': 'HEAD' }, { 'content-length': 9 }], ...[204, 304].map((status) => [{}, { ':status': status, 'content-length': 9 }]),
     ...['a b', 'a\\nb', ' a', ''].map((note) => [{}, { note }]),
-  ].map((pair) => JSON.stringify(pair)), async (pair) => {
+  ].filter(([, response]) => reportsBadLength || !response?.['content-length']).map((pair) => JSON.stringify(pair)), async (pair) => {
     let headers, note;
     [headers, response] = JSON.parse(pair);
     request = client.request(headers).on('response', (received) => (note = received.note)).resume();
     if (!request.writableEnded) request.end('é');
     // Depending on the version of nghttp2, a malformed message ends its stream or the whole session.
-    const error = await new Promise((resolve) => request.on('error', (settle = resolve)).on('close', resolve));
+    const error = await new Promise((resolve) => request.on('error', resolve).on('close', resolve));
     return error ? 'a protocol error' : [note];
   });
   server.close();`;

@@ -4,7 +4,7 @@ import { invalidType } from '../builtins/host-modules.js';
 import { currentProcess } from '../globals.js';
 import { http2Error } from './errors.js';
 import type { Frame } from './frames.js';
-import { copyHeaders, decodeHeaders, encodeHeaders, type Headers } from './headers.js';
+import { copyHeaders, decodeHeaders, encodeValidHeaders, type Headers } from './headers.js';
 import { IncomingMessage } from './incoming-message.js';
 import { Http2Session, type SessionSocket } from './session.js';
 import { Http2Stream } from './stream.js';
@@ -41,7 +41,7 @@ class ClientHttp2Session extends Http2Session {
       headers[':scheme'] ??= this.#scheme;
       headers[':path'] ??= '/';
     }
-    const block = encodeHeaders(headers, 'request', this.options);
+    const block = encodeValidHeaders(headers);
     const stream = new Http2Stream(this);
     this.streams.add(stream);
     stream.start(headers, block, { ...options, endStream: options.endStream ?? /^(GET|HEAD|DELETE)$/.test(method) });

@@ -34,11 +34,18 @@ export function copyHeaders(given: Headers | string[] | null | undefined): Heade
 export function encodeHeaders(headers: Headers, kind: keyof typeof PSEUDO_HEADERS, options: object): Buffer {
   const fields = Object.entries(headers).filter(([name]) => !name.startsWith(':'));
   validator(options).request(Object.fromEntries(fields) as never);
+  const misplaced = Object.keys(headers).find(
+    (name) => name.startsWith(':') && headers[name] !== undefined && !PSEUDO_HEADERS[kind].test(name.toLowerCase()),
+  );
+  if (misplaced !== undefined) throw http2Error('INVALID_PSEUDOHEADER', misplaced);
+  return encodeValidHeaders(headers);
+}
+
+export function encodeValidHeaders(headers: Headers): Buffer {
   const [pseudo, regular]: [Buffer[], Buffer[]] = [[], []];
   for (const [key, given] of Object.entries(headers)) {
     if (given === undefined || key === '') continue;
     const [name, values] = [key.toLowerCase(), [given].flat().map(String)];
-    if (name.startsWith(':') && !PSEUDO_HEADERS[kind].test(name)) throw http2Error('INVALID_PSEUDOHEADER', name);
     for (const value of values)
       (name.startsWith(':') ? pseudo : regular).push(Buffer.of(0), encodeString(name), encodeString(value));
   }

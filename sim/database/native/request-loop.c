@@ -1,4 +1,4 @@
-#include "helper.h"
+#include "request-loop.h"
 #include <dirent.h>
 #include <errno.h>
 #include <ftw.h>

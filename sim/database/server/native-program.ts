@@ -10,14 +10,14 @@ import { ServerError } from './server.js';
 
 const LOG_TAIL_BYTES = 2_000;
 
-const open = new Set<Helper>();
-onAbandon(() => open.forEach((helper) => helper.close()));
+const open = new Set<NativeProgram>();
+onAbandon(() => open.forEach((program) => program.close()));
 
 /**
  * A running program of `native/`, with which this thread talks synchronously through two named pipes. The pipes close
  * however the thread ends, and the program then cleans up.
  */
-export class Helper {
+export class NativeProgram {
   readonly folder = newWorkFolder();
   isClosed = false;
   private readonly fds: readonly [requests: number, replies: number, log: number];

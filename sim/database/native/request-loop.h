@@ -1,5 +1,5 @@
 // What the supervisor and the command runner share. Requests arrive on standard input, and replies leave on standard
-// output (see server/frames.ts). When the simulator goes away for any reason, a helper kills its children and removes
+// output (see server/frames.ts). When the simulator goes away for any reason, a program kills its children and removes
 // its folder.
 #pragma once
 #define _GNU_SOURCE
@@ -14,7 +14,7 @@ struct header {
   int32_t kind, id, length;
 };
 
-// Each helper defines these two.
+// Each program defines these two.
 void handle(struct header request, void *body);
 void kill_children(void);
 
