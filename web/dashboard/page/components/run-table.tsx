@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { TaskList, TaskRow } from '../../../../service/http/api/response-schemas.js';
-import { formatDuration, formatTime, withoutColours } from '../format.js';
+import { escapeControls, formatDuration, formatTime, withoutColours } from '../format.js';
 import { runHref } from '../location.js';
 import { Notice } from './layout.js';
 import { Badge } from './state.js';
@@ -46,6 +46,26 @@ export function summaryOf({ state, reason, output, wait }: TaskRow): ComponentCh
   );
 }
 
+function nameOf(row: TaskRow): VNode {
+  return (
+    <>
+      <RunLink row={row} />
+      <div class="id">{/[=@~][^+]*/.exec(row.executionId)?.[0].slice(1)}</div>
+    </>
+  );
+}
+
+function detailsOf(row: TaskRow): ComponentChildren {
+  const summary = summaryOf(row);
+  return (
+    summary && (
+      <div class="details" title={escapeControls(row.wait?.reason ?? row.reason)}>
+        {summary}
+      </div>
+    )
+  );
+}
+
 type Props = {
   readonly rows: readonly TaskRow[];
   readonly empty: ComponentChildren;
@@ -60,13 +80,12 @@ export function RunTable({ rows, empty, checkboxes = false }: Props): VNode {
       empty={empty}
       columns={[
         checkboxes,
-        { title: 'Task', kind: 'main', cell: (row) => <RunLink row={row} /> },
+        { title: 'Task and id', kind: 'main', cell: nameOf },
         { title: 'State', kind: 'plain', cell: ({ state }) => <Badge state={state} /> },
-        { title: 'Id', kind: 'id', cell: ({ executionId }) => /[=@~][^+]*/.exec(executionId)?.[0].slice(1) },
-        { title: 'Details', kind: 'text', cell: summaryOf },
+        { title: 'Details', kind: 'text', cell: detailsOf },
         { title: 'Retries', kind: 'number', cell: ({ attempt }) => (attempt > 1 ? attempt - 1 : null) },
         { title: 'Duration', kind: 'number', cell: durationOf },
-        { title: 'Worker', cell: ({ worker }) => worker || null },
+        { title: 'Worker', cell: ({ worker }) => (worker ? <span class="worker">{worker}</span> : null) },
         { title: 'Time', kind: 'plain', cell: (row) => <RunTime row={row} /> },
       ]}
     />

@@ -8,9 +8,9 @@ export type Column<Row> = {
   readonly header?: ComponentChildren;
   /**
    * Decides the column's width, and its place on a phone, where each row becomes a small card. `main` holds the row's
-   * link, `text` takes the remaining width, `plain` has no label on a phone, and `id` is hidden there.
+   * link, `text` takes the remaining width, and `plain` has no label on a phone.
    */
-  readonly kind?: 'main' | 'text' | 'number' | 'plain' | 'id' | 'check' | 'buttons';
+  readonly kind?: 'main' | 'text' | 'number' | 'plain' | 'check' | 'buttons';
   readonly sorted?: 'ascending' | 'descending' | undefined;
   readonly cell: (row: Row) => ComponentChildren;
 };
