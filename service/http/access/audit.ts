@@ -46,6 +46,5 @@ function asInQuery(value: unknown): string | undefined {
 /** The runs that a bulk request has reached, for the audit log. */
 export function runsIn(results: readonly RunOutcome[]): Details {
   const ids = results.map(({ executionId }) => executionId);
-  const failed = results.filter(({ error }) => error !== null).length;
-  return { count: String(ids.length), runs: ids.join(), ...(failed > 0 && { failed: String(failed) }) };
+  return { count: String(ids.length), runs: ids.join() };
 }
