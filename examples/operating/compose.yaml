@@ -1,4 +1,4 @@
-# Three members with TLS, two workers and a backup job. Create the secrets first: see docs/operating/deploying.md.
+# Three members with TLS, two workers and a backup job. Create the secrets and config/peers first: see docs/operating/deploying.md.
 name: orrery
 
 x-service: &service
@@ -10,7 +10,8 @@ x-service: &service
 x-member: &member
   ORRERY_CLUSTER: orrery
   ORRERY_MEMBERS: n1,n2,n3
-  ORRERY_PEERS: n1=n1:7101,n2=n2:7101,n3=n3:7101
+  # SIGHUP rereads this file. Its folder is mounted, so that the members see the file after an editor has replaced it.
+  ORRERY_PEERS_FILE: /etc/orrery/peers
   ORRERY_LISTEN: 0.0.0.0:7101
   ORRERY_DATA_DIRECTORY: /var/lib/orrery/data
   ORRERY_TLS_CA: /run/secrets/ca.pem
@@ -32,21 +33,21 @@ services:
     environment: { <<: *member, ORRERY_NODE: n1 }
     ports: ['127.0.0.1:7201:7200']
     secrets: [ca.pem, tokens.json, n1.pem, n1.key]
-    volumes: ['n1:/var/lib/orrery']
+    volumes: ['n1:/var/lib/orrery', './config:/etc/orrery:ro']
   n2:
     <<: *service
     command: [node]
     environment: { <<: *member, ORRERY_NODE: n2 }
     ports: ['127.0.0.1:7202:7200']
     secrets: [ca.pem, tokens.json, n2.pem, n2.key]
-    volumes: ['n2:/var/lib/orrery']
+    volumes: ['n2:/var/lib/orrery', './config:/etc/orrery:ro']
   n3:
     <<: *service
     command: [node]
     environment: { <<: *member, ORRERY_NODE: n3 }
     ports: ['127.0.0.1:7203:7200']
     secrets: [ca.pem, tokens.json, n3.pem, n3.key]
-    volumes: ['n3:/var/lib/orrery']
+    volumes: ['n3:/var/lib/orrery', './config:/etc/orrery:ro']
   # This worker runs shell commands. For handlers, use your application's image and command.
   worker:
     <<: *service

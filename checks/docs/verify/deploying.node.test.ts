@@ -36,16 +36,16 @@ class Hosts extends Deployment {
       );
   }
 
-  /** Runs the `orrery` commands under a heading of the page, and notes the secrets that it creates. */
+  /** Runs the commands that write files under a heading of the page, and notes the secrets that it creates. */
   prepare(heading: string): void {
     const section = page.split(/\n#+ /).find((text) => text.startsWith(heading))!;
-    for (const [, command] of section.matchAll(/^ *npx (.*)/gm)) this.shell(command!);
+    for (const [, command] of section.matchAll(/^ *(?:npx |(?=mkdir |echo |sed ))(.*)/gm)) this.shell(command!);
     for (const [, name, files] of section.matchAll(/secret generic (\S+) --from-file=(\S+)/g))
       this.secrets.set(name!, this.shell(`echo ${files}`).trim().split(' '));
   }
 
   mount(host: string, path: string, file: string): void {
-    this.write(this.local(host, path), readFileSync(join(this.folder, file), 'utf8'));
+    this.write(this.local(host, path), this.local(host, this.read(file)));
   }
 
   run(host: string, command: readonly string[], env: Variables, cwd = '/var/lib/orrery'): Started {
@@ -69,6 +69,7 @@ class Hosts extends Deployment {
   async expectWork(host: string, startWorker: () => Started): Promise<void> {
     await expect.poll(() => this.admin(host, 'status'), WAIT).toMatch(/cluster version 1[3-9]/);
     const worker = startWorker();
+    await expect.poll(() => worker.output, WAIT).toContain('worker-connected');
     this.write('job.yaml', 'tasks: [{ id: job, schedule: now, run: { shell: echo it works } }]');
     await expect
       .poll(() => this.admin(host, 'task', 'submit', 'job.yaml', '--submission-id', 's'), WAIT)
@@ -153,7 +154,7 @@ it('a pod that has lost its volume rejoins under a new name', { tags: 'long', ti
   await restartEmpty();
   await Promise.all([0, 1].map(reload));
   await expect
-    .poll(() => hosts.admin('orrery', .../member replace .*/.exec(page)![0].split(' ')), WAIT)
+    .poll(() => hosts.admin('orrery', .../member replace orrery.*/.exec(page)![0].split(' ')), WAIT)
     .toContain('members are now');
   await expect.poll(() => hosts.admin('orrery-2', 'member', 'list'), WAIT).toBe('orrery-0\norrery-1\norrery-2b\n');
   configMap.peers = configMap.peers.replace(/^orrery-2=.*/m, '');
@@ -163,21 +164,33 @@ it('a pod that has lost its volume rejoins under a new name', { tags: 'long', ti
 });
 
 it(
-  'the Compose example runs a task on a worker, and takes a backup',
+  'the Compose example runs a task on a worker, replaces a member without a restart, and takes a backup',
   { tags: 'long', timeout: TIMEOUT_MS },
   async () => {
-    const { services, secrets } = parse(example('compose.yaml').replaceAll('$$', '$'), { merge: true });
     const hosts = new Hosts();
+    hosts.write('compose.yaml', example('compose.yaml').replaceAll('$$', '$'));
+    const mountPeers = (name: string): void => hosts.mount(name, '/etc/orrery/peers', 'config/peers');
     const start = (name: string): Started => {
-      const { entrypoint = ['orrery'], command, environment, secrets: used } = services[name];
+      const { services, secrets } = parse(hosts.read('compose.yaml'), { merge: true });
+      const { entrypoint = ['orrery'], command, environment, secrets: used, volumes = [] } = services[name];
+      if (volumes.includes('./config:/etc/orrery:ro')) mountPeers(name);
       for (const secret of used) hosts.mount(name, `/run/secrets/${secret}`, secrets[secret].file);
       return hosts.run(name, [...entrypoint, ...command], environment);
     };
     const members = ['n1', 'n2', 'n3'];
     for (const name of members) await hosts.add(name);
     hosts.prepare('Compose');
-    members.forEach(start);
+    const started = members.map(start);
     await hosts.expectWork('n2', () => start('worker'));
+    await hosts.kill(started[2]!);
+    rmSync(join(hosts.folder, 'n3'), { recursive: true });
+    hosts.prepare('After a container');
+    start('n3');
+    members.forEach(mountPeers);
+    for (const { child } of started.slice(0, 2)) child.kill('SIGHUP');
+    const replace = /member replace n3.*/.exec(page)![0].split(' ');
+    await expect.poll(() => hosts.admin('n1', ...replace), WAIT).toContain('members are now');
+    await expect.poll(() => hosts.admin('n3', 'member', 'list'), WAIT).toBe('n1\nn2\nn3b\n');
     await hosts.expectBackup('backup', '/var/backups/orrery', () => start('backup'));
   },
 );

@@ -1,6 +1,6 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { onTestFailed, onTestFinished } from 'vitest';
@@ -28,6 +28,10 @@ export class Deployment {
     const file = resolve(this.folder, path);
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, contents, { mode });
+  }
+
+  read(path: string): string {
+    return readFileSync(resolve(this.folder, path), 'utf8');
   }
 
   /** Returns the script's output, or throws if a command fails. */
