@@ -199,7 +199,7 @@ test('an invalid child fails only its call, and a forced cancellation skips the 
     await run.call('workflow', workflow, null).catch(keep);
     await run.call('options', defineTask('slow', { timeoutMs: -1 }), null).catch(keep);
     await run.call('ordered', defineTask('next', { orderKey: 'account' }), null).catch(keep);
-    await run.call('large', defineTask('echo'), '"'.repeat(260_000)).catch(keep);
+    await run.call('large', defineTask('echo'), '"'.repeat(450_000)).catch(keep);
     await run.waitFor('never');
   });
   await scheduler.start();
