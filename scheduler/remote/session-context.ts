@@ -51,8 +51,9 @@ export function sessionContext(context: SessionsContext, session: Session, answe
 
 function startCommand({ details: all, ...work }: WorkInput): WorkerCommand {
   if (all === undefined) return { kind: 'start', work };
+  if (all.clusterVersion === undefined) return { kind: 'start', work, details: all };
   const { clusterVersion, ...details } = all;
-  return { kind: 'start', work, details, ...(clusterVersion !== undefined && { clusterVersion }) };
+  return { kind: 'start', work, details, clusterVersion };
 }
 
 function noteStored({ stored }: Session, observation: SchedulerObservation): void {

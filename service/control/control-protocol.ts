@@ -32,7 +32,7 @@ import { isCursor } from '../run-logs/cursor.js';
 import { LOG_LIMITS, type LogPage } from '../run-logs/lines.js';
 import { REQUESTS, rowOf, type FieldTypes, type Verb } from '../client/request-table.js';
 import type { Caller } from '../client/roles.js';
-import { decodeOpaqueLine } from './opaque-lines.js';
+import { decodeOpaqueLine } from './wire.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { TaskStatsPage, WithGaps } from '../client/node-archive.js';

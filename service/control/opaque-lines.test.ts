@@ -2,8 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { functionCall, type StoredValue } from '../../scheduler/model/index.js';
 import { encodeValue } from '../values/encode.js';
-import { decodeOpaqueLine, encodeOpaqueLine, responseEncoderOf } from './opaque-lines.js';
-import { decodeLine } from './wire.js';
+import { decodeOpaqueLine, encodeOpaqueLine, responseEncoderOf, decodeLine } from './wire.js';
 
 const commandsOf = (values: StoredValue[]) => ({
   commands: values.map((value) => ({ work: { executor: functionCall('f', value) } })),

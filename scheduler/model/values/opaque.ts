@@ -23,7 +23,7 @@ import { whyNotKept } from './not-kept.js';
  *     verbatim   The value is unchanged, because it is a string or contains bytes.
  *     detached   The value is a size in bytes, and the input itself is under its own key (`store/inputs.ts`).
  *
- * These types are never sent to clients or remote workers. See `service/control/opaque-lines.ts`.
+ * These types are never sent to clients or remote workers. See `service/control/wire.ts`.
  */
 
 type Form = 'json' | 'verbatim' | 'detached';

@@ -1,8 +1,7 @@
 import { z } from 'zod';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { ANY_ROLE } from '../../client/roles.js';
-import { responseEncoderOf } from '../../control/opaque-lines.js';
-import { LINES_TYPE, MAX_BATCH_LINES, REQUESTS_PATH } from '../../control/wire.js';
+import { responseEncoderOf, LINES_TYPE, MAX_BATCH_LINES, REQUESTS_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
 import { ConcurrencyLimit, type RateLimit } from '../access/client-limits.js';

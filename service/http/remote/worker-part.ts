@@ -9,8 +9,7 @@ import {
   type SessionRequest,
 } from '../../../scheduler/remote/index.js';
 import type { WorkerRequest, WorkerResponse } from '../../../scheduler/remote-client/index.js';
-import { decodeOpaqueLine, responseEncoderOf } from '../../control/opaque-lines.js';
-import { WORKER_PATH } from '../../control/wire.js';
+import { decodeOpaqueLine, responseEncoderOf, WORKER_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
 import { audit } from '../access/audit.js';

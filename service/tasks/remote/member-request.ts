@@ -1,6 +1,5 @@
 import { isFromMember, UNREADY_HEADER, type HeaderReader } from '../../control/member-headers.js';
-import { decodeOpaqueLine } from '../../control/opaque-lines.js';
-import type { Refusal } from '../../control/wire.js';
+import { decodeOpaqueLine, type Refusal } from '../../control/wire.js';
 import type { Cluster } from './settings.js';
 import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Transport } from './transport.js';
 

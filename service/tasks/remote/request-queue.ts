@@ -1,6 +1,5 @@
 import { failOver, newFailover, skipBusyAddresses, type Failover } from '../../../scheduler/remote-client/index.js';
-import { encodeOpaqueLine, OPAQUE_VALUES } from '../../control/opaque-lines.js';
-import { KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH } from '../../control/wire.js';
+import { encodeOpaqueLine, OPAQUE_VALUES, KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH } from '../../control/wire.js';
 import type { RequestKind } from '../../client/request-table.js';
 import type { Clock } from '../clock.js';
 import { UNKNOWN_OUTCOME_TIMEOUTS } from '../requests.js';

@@ -25,8 +25,7 @@ import {
   type WorkerRequest,
   type WorkerResponse,
 } from '../../../scheduler/remote-client/index.js';
-import { encodeOpaqueLine, OPAQUE_VALUES } from '../../control/opaque-lines.js';
-import { WORKER_PATH } from '../../control/wire.js';
+import { encodeOpaqueLine, OPAQUE_VALUES, WORKER_PATH } from '../../control/wire.js';
 import type { Executor } from '../../executors/executor.js';
 import type { ClusterLink } from '../../executors/supervised-attempt.js';
 import { traced } from '../../executors/traced-executor.js';
