@@ -18,24 +18,23 @@ const scheduler = new Scheduler({
   concurrency: CONCURRENCY,
   log: (level, message, fields) => level === 'error' && console.error(message, fields),
 });
+/** The runs that are about to wait. Polling all runs would cost more than executing them. */
+const arrived = new Set<string>();
 const count = scheduler.handle('count', (length: number) => length);
 const document = scheduler.durable('document', async (_input: null, run) => {
   const original = await run.step('read', text);
   const translation = await run.step('translate', text);
   const length = await run.call('count', count, original.length + translation.length);
+  arrived.add(run.id);
   await run.waitFor('review');
   return length;
 });
 
-/** Returns true if the run has succeeded. */
-async function review(run: Run<number>): Promise<boolean> {
-  if (['PENDING', 'RUNNING'].includes((await run.state()) ?? '')) {
-    if ((await run.heldBack())?.includes('"review"') === true) await run.signal('review', null, { key: 'once' });
-    return false;
-  }
-  const length = await run.result();
-  if (length !== 2 * RESULT_BYTES) throw new Error(`${run.id} has returned ${JSON.stringify(length)}`);
-  return true;
+/** Signals a run if it waits for its review. Returns false if it does not. */
+async function review(run: Run<unknown>): Promise<boolean> {
+  const isWaiting = (await run.heldBack())?.includes('"review"') === true;
+  if (isWaiting) await run.signal('review', null, { key: 'once' });
+  return isWaiting;
 }
 
 process.on('disconnect', () => process.exit());
@@ -47,7 +46,8 @@ const runs = await Promise.all(
 );
 // No run is signalled until the store is full of waiting runs.
 const last = runs.at(-1)!;
-for (let polls = 0; polls < 120; polls++) {
+const isRestart = last.isDuplicate;
+for (let polls = 0; polls < 600 && !isRestart; polls++) {
   const heldBack = await last.heldBack();
   if (heldBack?.includes('room in the store') === true) {
     report({ heldBack });
@@ -55,13 +55,27 @@ for (let polls = 0; polls < 120; polls++) {
   }
   await sleep(500);
 }
-const open = new Set(runs);
-// Runs start roughly in order, so the first open ones are polled. The window widens if none of them ends.
-for (let window = 64; open.size > 0; await sleep(100)) {
-  const before = open.size;
-  await Promise.all([...open].slice(0, window).map(async (run) => (await review(run)) && open.delete(run)));
-  window = open.size < before ? 64 : window + 16;
-  report({ succeeded: runs.length - open.size });
+const open = new Set(runs.map(({ id }) => id));
+for (const run of runs) {
+  void run.result().then((length) => {
+    if (length !== 2 * RESULT_BYTES) throw new Error(`${run.id} has returned ${JSON.stringify(length)}`);
+    open.delete(run.id);
+    report({ succeeded: runs.length - open.size });
+  });
+}
+// An earlier process may have left waiting runs.
+for (let from = 0; isRestart && from < runs.length; from += 100)
+  await Promise.all(
+    runs
+      .slice(from, from + 100)
+      .filter(({ id }) => open.has(id))
+      .map(review),
+  );
+while (open.size > 0) {
+  await Promise.all(
+    [...arrived].map(async (id) => (!open.has(id) || (await review(scheduler.run(id)))) && arrived.delete(id)),
+  );
+  await sleep(250);
 }
 await scheduler.close();
 process.disconnect();

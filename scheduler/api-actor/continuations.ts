@@ -46,7 +46,8 @@ export type SignalGroupContinuation = {
   readonly group: readonly SignalContinuation[];
 };
 
-export type CopyContinuation = Caller & { readonly kind: 'copy-journal' };
+/** With `waiting`, the transaction has only measured a store that seemed full. */
+export type CopyContinuation = Caller & { readonly kind: 'copy-journal'; readonly waiting?: RequestOf<'copy-journal'> };
 
 /** Reads the holder of the dedupe key that a retry from a failed step is about to take. */
 export type RetryKeyContinuation = Submitter & {

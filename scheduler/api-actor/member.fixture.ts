@@ -14,8 +14,13 @@ export const MAIL = { ...taskOf('mail'), leaseMs: DEFAULT_LEASE_MS };
 
 /** A member with a dispatcher and a worker. */
 export class Member extends SingleNode {
-  constructor(slots = SLOTS, version = NEWEST_VERSION, options: Partial<SchedulerOptions> = {}) {
-    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots, ...options }));
+  constructor(
+    slots = SLOTS,
+    version = NEWEST_VERSION,
+    options: Partial<SchedulerOptions> = {},
+    coordinator = raftCoordinator,
+  ) {
+    super(coordinator, ...schedulerActors(coordinator.guarantees, { slots, ...options }));
     this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(5_000, 20);
   }

@@ -11,15 +11,16 @@ import { dedupedExecutionId, runIdOf } from '../../model/execution/ids.js';
 import type { Execution } from '../../model/execution/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
-import { callerOf, respond } from '../../requests/responses.js';
+import { reject, callerOf, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { doneKey, expiringKey, inboxKey, journalKey, openKey, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import { resumesCompensation } from '../../workflows/resumed-compensation.js';
 import type { CopyContinuation, RetryContinuation, RetryKeyContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { createManualRun } from '../submit/capacity.js';
+import { STORE_IS_FULL, createManualRun } from '../submit/capacity.js';
 import { isBlockedByVersion } from '../version-gate.js';
+import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 
 /*
  * A retry from a failed step is a new run whose journal is written before the run exists. The node's client builds that
@@ -29,8 +30,17 @@ import { isBlockedByVersion } from '../version-gate.js';
 /** A journal that was copied for a retry is kept at least this long, and until the retry has ended. */
 const PREPARED_MS = 3_600_000;
 
-export function copyJournal(context: ApiContext, state: ApiState, request: RequestOf<'copy-journal'>): void {
+export function copyJournal(
+  context: ApiContext,
+  state: ApiState,
+  request: RequestOf<'copy-journal'>,
+  caller = callerOf(context),
+): void {
   const { executionId, retryId, at, records, messages } = request;
+  if (wouldOverfill(state.store)) {
+    const measuring = { kind: 'copy-journal', waiting: request, ...caller } as const;
+    return transact(context, state.store, { compare: [], then: [], else: [] }, measuring);
+  }
   const untilMs = clusterMs(context, state) + PREPARED_MS;
   const cleanup: ExpiringKey = { executionId: retryId, untilMs, whileOpen: true, preparedFor: executionId };
   const then = [put(signalKey(executionId, 'journal'), cleanup)];
@@ -39,11 +49,14 @@ export function copyJournal(context: ApiContext, state: ApiState, request: Reque
   for (const { id, atMs, body } of messages) then.push(put(inboxKey(executionId, id), { atMs, body }));
   // If the retry exists, another request has written the same records.
   const compare = [isAbsent(openKey(retryId)), isAbsent(doneKey(retryId))];
-  transact(context, state.store, { compare, then, else: [] }, { kind: 'copy-journal', ...callerOf(context) });
+  transact(context, state.store, { compare, then, else: [] }, { kind: 'copy-journal', ...caller });
 }
 
-export function journalCopied(context: ApiContext, _state: ApiState, settled: Completed<CopyContinuation>): void {
-  respond(context, settled.continuation, { type: 'journal-copied' });
+export function journalCopied(context: ApiContext, state: ApiState, settled: Completed<CopyContinuation>): void {
+  const { waiting, replyTo } = settled.continuation;
+  if (waiting === undefined) respond(context, { replyTo }, { type: 'journal-copied' });
+  else if (hasRoom(state.store, 'intake')) copyJournal(context, state, waiting, { replyTo });
+  else reject(context, { replyTo }, STORE_IS_FULL);
 }
 
 export function retryFromFailedStep(

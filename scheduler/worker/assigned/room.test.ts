@@ -1,0 +1,76 @@
+import { expect, it } from 'vitest';
+import type { Coordinator } from '../../../protocols/coordinator/index.js';
+import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
+import { MAIL } from '../../api-actor/member.fixture.js';
+import { DurableMember } from '../../durable/durable-member.fixture.js';
+import { NEWEST_VERSION } from '../../model/cluster-versions.js';
+import type { SchedulerRequest } from '../../requests/messages.js';
+import { KEYS } from '../../store/keys.js';
+import { put } from '../../store/operations.js';
+
+const LARGE = 'x'.repeat(20_000);
+const STEP = { kind: 'append', at: 0, records: [LARGE] } as const;
+const SMALL_STORE: Coordinator = {
+  ...raftCoordinator,
+  memberActors: (node, cluster) => raftCoordinator.memberActors(node, cluster, { maxStateBytes: 100_000 }),
+};
+
+/** A member whose store has filled up while the runs `a`, `b` and `c` were running. */
+function fullMember() {
+  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const [a, b, c] = [member.start('a'), member.start('b'), member.start('c')];
+  member.write([put('ballast', LARGE.repeat(5))]);
+  return { member, a, b, c };
+}
+
+it('one run borrows the reserve, and a signal or a cancellation lets the others pass it', () => {
+  const { member, a, b, c } = fullMember();
+  // The dispatcher learns the store's size from this assignment.
+  member.end(a, { kind: 'suspended', seen: 0, untilMs: 0 });
+  for (const work of [member.attemptOf('order=a')!, b, c]) {
+    expect(member.call(work, { ...STEP, canYield: true })()).toMatchObject({ shortage: { mustYield: true } });
+    member.end(work, { kind: 'suspended', seen: 0, untilMs: 0 });
+  }
+  member.passMs(1_000, 20);
+  expect(member.running).toEqual(['order=a']);
+  member.signal('order=b', 'approved');
+  member.request({ type: 'cancel', executionId: 'order=c' });
+  member.passMs(1_000, 20);
+  expect(member.running).toEqual(['order=a', 'order=b', 'order=c']);
+  for (const id of member.running) member.finish(member.attemptOf(id)!, { ok: true, value: null });
+  expect(member.read(KEYS.loans)).toEqual([]);
+});
+
+it("an older worker's results are stored, and its runs continue one at a time", () => {
+  const { member, a, b } = fullMember();
+  const replies = [a, b].map((work) => member.call(work, STEP));
+  member.passMs(1_000, 20);
+  expect(member.read(KEYS.durable)).toHaveLength(2);
+  expect(replies.map((reply) => reply()?.kind)).toEqual(['appended', undefined]);
+  expect(replies[0]!()).not.toHaveProperty('shortage');
+  member.finish(a, { ok: true, value: null });
+  member.passMs(1_000, 20);
+  expect(replies[1]!()?.kind).toBe('appended');
+});
+
+it("an older worker's second child waits for room, and the run gives up its slot without using an attempt", () => {
+  const { member, a } = fullMember();
+  const task = { ...MAIL, executor: { kind: 'function', name: 'noop', input: LARGE.slice(10_000) } } as const;
+  const call = (at: number) =>
+    member.call(a, { kind: 'append', at, records: [at], children: [{ step: `${at}`, task }] });
+  const replies = [call(0), call(1)];
+  member.skipMs(31_000);
+  expect(replies.map((reply) => reply()?.kind)).toEqual(['appended', undefined]);
+  expect(member.show('order=a')).toMatchObject({ history: [], snooze: { count: 1 } });
+});
+
+it.each([
+  { type: 'copy-journal', executionId: 'order=r', retryId: 'order=r', at: 0, records: [LARGE], messages: [] },
+  { type: 'signal', executionId: 'order=a', signal: { id: 'large', name: 'page', value: LARGE } },
+])('a full store refuses a large $type until it has room', (request) => {
+  const { member } = fullMember();
+  member.show('order=a');
+  expect(member.request(request as SchedulerRequest).type).toBe('rejected');
+  member.write([{ kind: 'delete', key: 'ballast' }]);
+  expect(member.request(request as SchedulerRequest).type).toMatch(/journal-copied|signalled/);
+});
