@@ -104,5 +104,5 @@ void released.then(review);
 const writes = readPlan().writers.flatMap((writer) =>
   Array.from({ length: RUNS[writer] ?? VALUES }, (_, index) => write(writer, index)),
 );
-await Promise.race([Promise.all(writes), sleep(DEADLINE_MS)]);
-observe({ type: 'user-finished', unfinished: [...open].slice(-5) });
+const isLate = await Promise.race([Promise.all(writes).then(() => false), sleep(DEADLINE_MS, true)]);
+observe({ type: 'user-finished', unfinished: isLate ? [...open].slice(-5) : [] });
