@@ -91,6 +91,12 @@ describe.skipIf(!hasServer('postgresql'))('the outbox', () => {
     const { query } = new DataSource(pool);
     for (const outside of [query, { query }]) await submit(outside);
     expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('a rollback will not'));
+    // The caller rolls back without waiting, as `Promise.all` does after another error.
+    const hasty = { query: (text, values) => client.query(text, values).finally(() => client.query('ROLLBACK')) };
+    for (const racing of [hasty, new DataSource(hasty)]) {
+      await client.query('BEGIN');
+      await submit(racing).catch(() => undefined);
+    }
     expect((await pool.query('DELETE FROM orrery_outbox')).rowCount).toBe(2);
   });
 

@@ -60,6 +60,8 @@ export interface ClaimedRow {
   readonly rejections: number;
 }
 
+const TRANSACTION_ID = 'pg_current_xact_id()::text';
+
 function selectResult(expression: string): string {
   return `SELECT '${RESULT_PREFIX}' || coalesce(to_json(${expression})::text, 'null') AS result`;
 }
@@ -76,8 +78,13 @@ function resultIn(value: unknown, depth = RESULT_DEPTH): string | undefined {
 export class OutboxTable {
   constructor(private readonly driver: Driver) {}
 
-  /** Inserts the rows. PostgreSQL notifies the relays when the transaction commits. */
-  async insert(rows: readonly NewRow[]): Promise<void> {
+  /**
+   * Inserts the rows, and returns the id of the last statement's transaction. PostgreSQL notifies the relays when it
+   * commits. With `requiredId`, a statement in any other transaction inserts nothing.
+   */
+  async insert(rows: readonly NewRow[], requiredId?: string): Promise<string | undefined> {
+    const condition = requiredId === undefined ? '' : ` WHERE ${TRANSACTION_ID} = '${BigInt(requiredId)}'`;
+    let transactionId = requiredId;
     let chunk: object[] = [];
     let length = 0;
     for (const [index, { id, runId, task }] of rows.entries()) {
@@ -85,22 +92,22 @@ export class OutboxTable {
       chunk.push({ id, run_id: runId, task: encoded });
       length += encoded.length;
       if (length < INSERT_LENGTH && index < rows.length - 1) continue;
-      await this.#read(
+      transactionId = await this.#read(
         `WITH inserted AS (
           INSERT INTO orrery_outbox (id, run_id, task)
-          SELECT * FROM json_to_recordset($1::text::json) AS given (id text, run_id text, task text)
-        ) ${selectResult('true')} FROM pg_notify('${CHANNEL}', '')`,
+          SELECT * FROM json_to_recordset($1::text::json) AS given (id text, run_id text, task text)${condition}
+        ) ${selectResult(TRANSACTION_ID)} FROM pg_notify('${CHANNEL}', '')`,
         JSON.stringify(chunk),
       );
       chunk = [];
       length = 0;
     }
+    return transactionId;
   }
 
-  /** Whether two statements in a row belong to one transaction. */
-  async isInTransaction(): Promise<boolean> {
-    const readId = (): Promise<string> => this.#read(selectResult('pg_current_xact_id()::text'));
-    return (await readId()) === (await readId());
+  /** Outside a transaction, every statement has another id. */
+  transactionId(): Promise<string> {
+    return this.#read(selectResult(TRANSACTION_ID));
   }
 
   /** The id that tells this table from those in other databases. */

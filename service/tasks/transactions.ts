@@ -43,17 +43,22 @@ export async function submitInTransaction<Result>(
   if (driver.isTransaction === false) throw new TaskRejected(`transaction: is a pool, which ${NO_TRANSACTION}`);
   const rows = tasks.map((task) => rowOf(submitter.client(), task));
   const table = new OutboxTable(driver);
-  const isKnown = driver.isTransaction === true || driver.isConnection === true;
-  if (!isKnown && !(await table.isInTransaction())) reportNoTransaction(submitter, transaction);
-  await table.insert(rows);
+  if (driver.isTransaction === true || driver.isConnection === true) await table.insert(rows);
+  else if (typeof transaction === 'object' && isInstance(transaction)) {
+    const id = await table.transactionId();
+    if ((await table.insert(rows, id)) !== id)
+      throw new TaskRejected(`transaction: this ${transaction.constructor.name} ${NO_TRANSACTION}`);
+  } else await insertAndWarn(submitter, table, rows);
   return rows.map(({ runId }) => relayedRun(submitter, runId));
 }
 
-/** An application's own function or wrapper may autocommit on purpose, so only a library's object is refused. */
-function reportNoTransaction(submitter: Submitter, given: DatabaseClient): void {
-  if (typeof given === 'object' && isInstance(given))
-    throw new TaskRejected(`transaction: this ${given.constructor.name} ${NO_TRANSACTION}`);
-  if (warned.has(submitter)) return;
+/**
+ * An application's own function or wrapper may autocommit on purpose, so it is not refused. The check comes last, because
+ * a rollback during an earlier check would leave the insert outside the transaction.
+ */
+async function insertAndWarn(submitter: Submitter, table: OutboxTable, rows: readonly NewRow[]): Promise<void> {
+  const id = await table.insert(rows);
+  if (id === undefined || warned.has(submitter) || (await table.transactionId().catch(() => id)) === id) return;
   warned.add(submitter);
   process.emitWarning(`a rollback will not undo this submission, because its query function ${NO_TRANSACTION}`);
 }
