@@ -327,6 +327,24 @@ describe('members that could differ', () => {
     await expect.poll(() => members.flatMap(({ warnings }) => warnings).join()).toMatch(/check .*last/);
   });
 
+  it('get a whole state, although a query changes it while the leader encodes it', async () => {
+    const length = 300_000;
+    const definition = {
+      init: () => Array.from({ length }, (_, item) => item),
+      commands: {},
+      queries: { rotate: (state) => state.push(state.shift()), distinct: (state) => new Set(state).size },
+    };
+    const start = await cluster(['n1']);
+    const first = await start('n1', stateMachine(definition));
+    await first.group.distinct(undefined, PATIENT);
+    await first.node.stop();
+    const { node, group } = await start('n1', stateMachine({ ...definition, version: 2, migrate: (old) => old }));
+    const timer = setInterval(() => node.ask('raft', { type: 'read', query: { name: 'rotate' } }).catch(() => {}), 2);
+    onTestFinished(() => clearInterval(timer));
+    await expect.poll(() => group.status().version).toBe(2);
+    expect(await group.distinct(undefined, PATIENT)).toBe(length);
+  });
+
   it('do not found a group until they have the same `members`', async () => {
     const start = await cluster(THREE);
     const [first, mistaken] = await Promise.all([

@@ -83,6 +83,18 @@ describe('a follower that rejects an entry that it has acknowledged', () => {
     expect(afterRejection(20)).toMatchObject([[{ prevIndex: 0 }], [expect.stringContaining('n2 has lost')]]);
   });
 
+  it('no longer counts towards the commit of that entry', () => {
+    const leader = new MemberUnderTest(['n1', 'n2', 'n3', 'n4', 'n5']).lead(['n2', 'n3']);
+    leader.accept('n2', 1, 0);
+    leader.advance(20);
+    const { term, round } = leader.last('n2', 'append-entries');
+    leader.from('n2', { type: 'append-rejected', term, round, prevIndex: 1, hintIndex: 0, hintTerm: 0 });
+    leader.accept('n3', 1);
+    expect(leader.state.commit).toBe(0);
+    leader.accept('n4', 1);
+    expect(leader.state.commit).toBe(1);
+  });
+
   it('is ignored if the rejection may be older than the acknowledgement', () => {
     expect(afterRejection(0)).toEqual([[], []]);
   });

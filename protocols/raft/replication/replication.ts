@@ -183,6 +183,7 @@ export function onAppendRejected(turn: RaftTurn, message: RaftMessageOf<'append-
     const warning = `${peer} has lost log entries that it had acknowledged, and gets them again. This can lose committed data: never put a backup into a running group, and check that the disk honours syncs`;
     warn(turn.context, `lost-${peer}`, warning);
     progress.match = 0;
+    progress.counted = Math.min(progress.counted, turn.state.commit);
   }
   const most = Math.min(hintIndex, prevIndex - 1);
   // If the hint precedes the start of the log, the follower needs the snapshot.

@@ -27,6 +27,7 @@ export interface Comparison {
 type MemberHash = Pick<StateHash, 'hash' | 'calls'>;
 
 const INTERVAL_MIN_MS = 1000;
+const PARTIAL_INTERVAL_MS = 60_000;
 /** Hashing blocks the member, so the interval grows with the state. This keeps the cost below 1 % of the time. */
 const INTERVAL_MS_PER_BYTE = 0.02;
 
@@ -56,8 +57,9 @@ export function reportHash({ context, state }: RaftTurn, comparison: Comparison)
   const { latest, unreportedIndex: index } = hashing;
   if (latest === undefined || index === undefined) return;
   hashing.unreportedIndex = undefined;
-  const { hash, calls, bytes, error } = latest;
-  comparison.nextAtMs = context.nowMs() + Math.max(INTERVAL_MIN_MS, bytes * INTERVAL_MS_PER_BYTE);
+  const { hash, calls, bytes, isPartial, error } = latest;
+  const leastMs = isPartial ? PARTIAL_INTERVAL_MS : INTERVAL_MIN_MS;
+  comparison.nextAtMs = context.nowMs() + Math.max(leastMs, bytes * INTERVAL_MS_PER_BYTE);
   if (error !== undefined) warn(context, 'unstorable', `the next snapshot will fail: ${error}`);
   else if (state.leader !== '')
     context.send(`${state.leader}/${state.actorPath}`, { type: 'state-hashed', index, hash, calls });
@@ -77,7 +79,7 @@ export function compareHashes(
     for (const name of suspects) named.add(name);
     const warning =
       `the states of ${state.self} and ${peer} differ at log index ${index}. Either may be wrong; all members get the state of the leader ${state.self}. ` +
-      `A command must depend only on the state and its input, and a query must not change the state; check ${suspects.join(', ') || 'them all'}`;
+      `A command must depend only on the state and its input, and must copy a constant object that it stores. A query must not change the state; check ${suspects.join(', ') || 'them all'}`;
     warn(context, `differs-${named.size}`, warning);
   }
 }

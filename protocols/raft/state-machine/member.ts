@@ -113,6 +113,7 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   const isDue = isUpgradeDue(turn, upgrade, own);
   if (isDue) continueUpgrade(turn, upgrade, own, encoders);
   else upgrade.writing = undefined;
+  replicaOfMember(state).isBeingEncoded = upgrade.writing !== undefined && upgrade.writing.bytes === undefined;
   if (!isDue && needsUpgrade(state, own)) {
     for (const peer of state.peers)
       context.send(`${peer}/${state.actorPath}`, { type: 'confirm-definition', signature: own });

@@ -24,6 +24,8 @@ export interface MachineReplica {
   /** The size of the results since `dropOldResults` last ran. It is not replicated. */
   newResultBytes: number;
   hashing: Hashing;
+  /** Whether the leader is encoding `data` over several turns. A query that changed it meanwhile would corrupt the copy. */
+  isBeingEncoded?: boolean;
 }
 
 /** A log entry with a part of the state that all members adopt, together with the definition `upgrade`. */
@@ -56,7 +58,7 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
       return { result: null };
     },
     query: (replica, query) => (isCall(query) ? runQuery(definition, version, replica, query) : null),
-    toImage({ data, newResultBytes: _bytes, hashing: _hashing, ...rest }) {
+    toImage({ data, newResultBytes: _bytes, hashing: _hashing, isBeingEncoded: _flag, ...rest }) {
       if (isProvisional(rest, version))
         throw new Error(`version ${version} of the state is stored only once every member runs it`);
       return { ...rest, graph: toGraph(data, 'state') };
@@ -118,6 +120,7 @@ function runQuery({ queries = {} }: AnyDefinition, version: number, replica: Mac
   const { name } = call;
   if (!Object.hasOwn(queries, name)) throw new TypeError(`the state machine has no query named ${name}`);
   if (replica.agreed === null) return { notReady: 'the group is starting' };
+  if (replica.isBeingEncoded === true) return { notReady: 'the leader is replicating its state' };
   if (isProvisional(replica, version) && !replica.agreed.queries.includes(name))
     return { notReady: `the query ${name} is available once every member runs version ${version}` };
   replica.hashing.calls.add(name);

@@ -2,10 +2,14 @@ import { messageOfThrown } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { graphInSlices } from './graph.js';
 
-/** A hash of everything that a snapshot would store of the user's state. */
+/** Hashing blocks the member, so it ends after this many slices. A longer pause could cause an election. */
+const SLICES_MAX = 4;
+
+/** A hash of what a snapshot would store of the user's state, up to `SLICES_MAX`. */
 export interface StateHash {
   readonly hash: number;
   readonly bytes: number;
+  readonly isPartial: boolean;
   /** The commands and queries that ran since the hash before this one. */
   readonly calls: readonly string[];
   /** Why the state cannot be stored. The hash is incomplete then. */
@@ -39,10 +43,14 @@ export function hashIfRequested(hashing: Hashing, data: unknown, appliedIndex: n
 function hashOf(data: unknown, calls: readonly string[]): StateHash {
   const digest = new Digest();
   let error: string | undefined;
+  let slices = 0;
   try {
-    for (const slice of graphInSlices(data, 'state')) digest.plain(slice);
+    for (const slice of graphInSlices(data, 'state')) {
+      digest.plain(slice);
+      if (++slices === SLICES_MAX) break;
+    }
   } catch (thrown) {
     error = messageOfThrown(thrown);
   }
-  return { hash: digest.value(), bytes: digest.bytes, calls, error };
+  return { hash: digest.value(), bytes: digest.bytes, isPartial: slices === SLICES_MAX, calls, error };
 }

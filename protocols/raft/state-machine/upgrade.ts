@@ -52,7 +52,7 @@ export function replicaOfMember({ replica }: RaftState): MachineReplica {
   return replica.machine as MachineReplica;
 }
 
-export function isWritingState(state: RaftState, { writing }: Upgrade): boolean {
+function isWritingState(state: RaftState, { writing }: Upgrade): boolean {
   return state.role === 'leader' && writing?.term === state.term;
 }
 
