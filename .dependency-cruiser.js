@@ -27,7 +27,7 @@ function only(name, comment, from, may, { builtins = false } = {}) {
 
 /** The subfolders and top-level files of scheduler/ and service/, lowest first. Each may import only earlier ones. */
 const ORDER = {
-  scheduler: `model options observations store definitions upgrade capacity election clock effects requests rollouts retention durable
+  scheduler: `model options observations store definitions task-files upgrade capacity election clock effects requests rollouts retention durable
     discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index exports service`,
   service: `packaging parsing requests coordinator-client log process values journal config tracing client lifecycle certificates membership status backup
     autoscaling self-healing definitions etcd metrics run-logs executors durable control archive recording http grpc node outbox tasks guards

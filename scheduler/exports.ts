@@ -10,7 +10,7 @@ export {
 } from './api-actor/state.js';
 export { /** @deprecated */ LIST_LIMIT } from './requests/messages.js';
 export { /** @deprecated */ DURATION_FORM } from '../runtime/parsing/duration.js';
-export { /** @deprecated */ readJson, /** @deprecated */ type JsonRead } from './definitions/parse/json.js';
+export { /** @deprecated */ readJson, /** @deprecated */ type JsonRead } from './task-files/json.js';
 export { /** @deprecated */ observed } from './observations.js';
 export {
   /** @deprecated */ claimKey,

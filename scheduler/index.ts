@@ -40,7 +40,7 @@ export {
   type TaskDefinition,
 } from './model/task.js';
 export type { StartLimit } from './model/start-limit.js';
-export { readDefinitions, type DefinitionsRead } from './definitions/parse/read-definitions.js';
+export { readDefinitions, type DefinitionsRead } from './task-files/read-definitions.js';
 export { findDefinitionFault } from './definitions/validate/validate-definition.js';
 export {
   formatFault,
@@ -48,7 +48,7 @@ export {
   type Position,
   type SourceEntry,
   type SourceNode,
-} from './definitions/parse/source.js';
+} from './task-files/source.js';
 export { formatDuration, parseDurationMs } from '../runtime/parsing/duration.js';
 export type { Quota } from './model/namespaces/quota.js';
 export type { Offer } from './model/routing/offer.js';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { parseYamlText, toSourceNode } from '../../service/parsing/yaml-text.js';
 import { changedFields } from './changed-fields.js';
-import { readDefinitions } from './parse/read-definitions.js';
+import { readDefinitions } from '../task-files/read-definitions.js';
 import type { TaskDefinition } from '../model/task.js';
 
 const calendar = createCalendar();

@@ -1,14 +1,4 @@
 export { changedFields } from './changed-fields.js';
-export { readJson } from './parse/json.js';
-export { FILE_FIELDS, readDefinitions, TASK_FIELDS, type ReadOptions } from './parse/read-definitions.js';
-export { GRPC_FIELDS, HTTP_FIELDS, RUN_FIELDS, SCRIPT_FIELDS } from './parse/read-executor.js';
-export { NOTIFICATION_FIELDS } from './parse/read-work.js';
-export { HASH_FIELDS, ROLLOUT_FIELDS, VERSION_FIELDS } from './parse/read-rollout.js';
-export { LIMIT_FIELDS } from './parse/read-routing.js';
-export { SCHEDULE_FIELDS, SCHEDULE_KINDS } from './parse/read-schedule.js';
-export { COMPARISON_FIELDS, FOR_EACH_FIELDS, STEP_FIELDS, UNDO_FIELDS } from './parse/read-steps.js';
-export { RETRY_FIELDS } from './parse/read-work.js';
-export type { DefinitionFault, Position, SourceEntry, SourceNode } from './parse/source.js';
 export { findDefinitionFault } from './validate/validate-definition.js';
 export { validateLimit } from './validate/validate-routing.js';
 export { variableOf } from './validate/validate-steps.js';

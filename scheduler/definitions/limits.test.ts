@@ -1,8 +1,8 @@
 import { assert, expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { findDefinitionFault } from './validate/validate-definition.js';
-import { readJson } from './parse/json.js';
-import { readDefinitions, type DefinitionsRead } from './parse/read-definitions.js';
+import { readJson } from '../task-files/json.js';
+import { readDefinitions, type DefinitionsRead } from '../task-files/read-definitions.js';
 
 const calendar = createCalendar();
 const SHELL = { shell: 'true' };

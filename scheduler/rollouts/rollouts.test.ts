@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { parseSource } from '../../service/parsing/source-text.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
-import { readDefinitions } from '../definitions/parse/read-definitions.js';
+import { readDefinitions } from '../task-files/read-definitions.js';
 import { DEFAULT_ROLL_BACK } from '../model/rollout.js';
-import { formatFault } from '../definitions/parse/source.js';
+import { formatFault } from '../task-files/source.js';
 import { intendedVersion } from './choice.js';
 import { newRolloutStatus, resumed, rolledBackByHand, rolledBackIn, VERSIONS_KEPT, withOutcome } from './status.js';
 

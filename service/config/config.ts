@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { findNotPlain } from '../../runtime/schema/data.js';
 import { isNodeId } from '../../runtime/actor/address.js';
 import { findInsecurity } from '../../runtime/node/transport/security.js';
-import type { SourceNode } from '../../scheduler/definitions/index.js';
+import type { SourceNode } from '../../scheduler/task-files/index.js';
 import { issueMessage, unknownFieldMessage } from '../parsing/issue-message.js';
 import { keyFile, mayHoldSecret, quoted } from '../parsing/secrets.js';
 import { interpretFile, positionOf, valueOf, type Path } from '../parsing/source-text.js';

@@ -1,6 +1,6 @@
 import type { Calendar } from '../../runtime/ports.js';
 import { LIMITS, type TaskDefinition } from '../../scheduler/model/index.js';
-import { readDefinitions, type ReadOptions } from '../../scheduler/definitions/index.js';
+import { readDefinitions, type ReadOptions } from '../../scheduler/task-files/index.js';
 import { interpretFile } from '../parsing/source-text.js';
 import { FileFaultsError } from '../parsing/yaml-text.js';
 

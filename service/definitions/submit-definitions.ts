@@ -1,7 +1,7 @@
 import { sleep as wait } from '../../runtime/node/real-time.js';
 import { isDeclared } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
-import type { ReadOptions } from '../../scheduler/definitions/index.js';
+import type { ReadOptions } from '../../scheduler/task-files/index.js';
 import type { Log } from '../log/log.js';
 import { allSchedules, orphans, resultOf, submissionIdOf } from './declared-schedules.js';
 import { SchedulerClient } from '../client/scheduler-client.js';

@@ -1,7 +1,7 @@
-import type { WorkHost } from '../../runtime/node/index.js';
+import type { RunningNode, WorkHost } from '../../runtime/node/index.js';
 import type { NodeConfig } from '../config/config.js';
 import type { FailureLog } from '../log/failure-log.js';
-import type { InstanceFinder } from './http/service-executor.js';
+import type { Log } from '../log/log.js';
 import type { StallTotal } from './attempt-timer.js';
 import { WorkRouter } from './work-router.js';
 import {
@@ -14,19 +14,26 @@ import { traced } from './traced-executor.js';
 import type { Executor } from './executor.js';
 import type { ClusterLink } from './supervised-attempt.js';
 
-/**
- * Loads the HTTP, gRPC, shell and script executors if the configuration enables any of them. Resolves to a function
- * that creates the enabled ones.
- */
-export async function loadExternalExecutors(
-  config: NodeConfig,
-  findInstances: InstanceFinder,
-): Promise<(host: WorkHost) => ReadonlyMap<string, Executor>> {
+export interface ExternalExecutors {
+  create(host: WorkHost): ReadonlyMap<string, Executor>;
+  started(node: RunningNode): void;
+}
+
+/** Loads the HTTP, gRPC, shell and script executors if the configuration enables any of them. */
+export async function loadExternalExecutors(config: NodeConfig, log: Log): Promise<ExternalExecutors> {
   const { http, grpc, shell, interpreters } = config.executors;
   if (http.allow.length === 0 && grpc === undefined && !shell.enabled && interpreters === undefined)
-    return () => new Map();
+    return { create: () => new Map(), started: () => undefined };
   const { externalExecutors } = await import('./external-executors.js');
-  return (host) => externalExecutors(config, host, findInstances);
+  const { warnOfIgnoredHttpSettings } = await import('./http/http-settings.js');
+  const instances = (await import('./http/service-executor.js')).instanceFinder();
+  return {
+    create: (host) => externalExecutors(config, host, instances.find),
+    started(node) {
+      warnOfIgnoredHttpSettings(config.executors, log);
+      instances.started(node);
+    },
+  };
 }
 
 /** Creates a work router with the function executor and the `external` executors. */

@@ -10,9 +10,7 @@ import { loadExternalExecutors, routerOf } from '../executors/configured-executo
 import type { WorkRouter } from '../executors/work-router.js';
 import { loadFunctions, pausingDurableRuns, type TaskFunction } from '../executors/function/function-executor.js';
 import { logObservation } from '../log/observation-log.js';
-import { warnOfIgnoredHttpSettings } from '../executors/http/http-settings.js';
 import { FailureLog } from '../log/failure-log.js';
-import { instanceFinder } from '../executors/http/service-executor.js';
 import { WorkerOffer } from './worker-offer.js';
 import type { ThreadsConfig } from '../config/executors-config.js';
 import type { ThreadFunctions } from '../executors/threads/thread-functions.js';
@@ -30,8 +28,7 @@ export async function schedulerPart(
   hasArchive = false,
 ): Promise<NodePart> {
   const { guarantees } = await loadCoordinator(config);
-  const instances = instanceFinder();
-  const externalOf = await loadExternalExecutors(config, instances.find);
+  const external = await loadExternalExecutors(config, log);
   const { functions: loaded, close: closeThreads } = await withConfiguredFunctions(given, config.executors);
   const functions = new Map(loaded);
   const link = new RunnerLink(hasRunner(config), logs);
@@ -53,7 +50,7 @@ export async function schedulerPart(
       ...storeLimitsOf(config),
       hasArchive,
     }),
-    work: (host) => (router = routerOf(config, functions, host, failures, link, externalOf(host), sole.stalledMs)),
+    work: (host) => (router = routerOf(config, functions, host, failures, link, external.create(host), sole.stalledMs)),
     observed(record) {
       offer.observed(record);
       link.observed(record);
@@ -64,9 +61,8 @@ export async function schedulerPart(
       sole.started(node);
       link.started(node);
       warnOfShellDirectory(config, log);
-      warnOfIgnoredHttpSettings(config.executors, log);
+      external.started(node);
       offer.started(node);
-      instances.started(node);
     },
     handOver: () => link.handOver(router),
     functionsAdded() {

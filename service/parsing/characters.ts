@@ -1,4 +1,4 @@
-import type { DefinitionFault } from '../../scheduler/definitions/index.js';
+import type { DefinitionFault } from '../../scheduler/task-files/index.js';
 import { isUtf8 } from 'node:buffer';
 
 /* Text copied from a web page or a word processor contains characters that are invisible or only look like syntax. */

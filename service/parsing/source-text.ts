@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
-import { readJson, type Position, type SourceNode } from '../../scheduler/definitions/index.js';
+import { readJson, type Position, type SourceNode } from '../../scheduler/task-files/index.js';
 import { findEncodingError, locateConfusables } from './characters.js';
 import { FileFaultsError, parseYamlText, toSourceNode, WHOLE_FILE } from './yaml-text.js';
 

@@ -12,7 +12,7 @@ import {
   type Node as YamlNode,
 } from 'yaml';
 import { findLostDigits } from '../../runtime/parsing/decimal.js';
-import type { DefinitionFault, Position, SourceEntry, SourceNode } from '../../scheduler/definitions/index.js';
+import type { DefinitionFault, Position, SourceEntry, SourceNode } from '../../scheduler/task-files/index.js';
 import { mayHoldSecret } from './secrets.js';
 
 removeGlobalRequire();

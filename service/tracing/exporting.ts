@@ -2,7 +2,6 @@ import { sleep as wait } from '../../runtime/node/real-time.js';
 import type { NodeConfig } from '../config/config.js';
 import type { Log, LogFields } from '../log/log.js';
 import { thrownText } from '../process/user-code.js';
-import { exportByOtlp } from './otlp.js';
 import { isTracing } from './spans.js';
 
 const INSTALL =
@@ -19,6 +18,7 @@ export async function exportTraces({ cluster, node }: NodeConfig, log: Log): Pro
   const nothingLeft = (): Promise<void> => Promise.resolve();
   if (!namesCollector(process.env) || isTracing()) return nothingLeft;
   try {
+    const { exportByOtlp } = await import('./otlp.js');
     const flush = exportByOtlp(cluster, node, (error) => log('warn', 'spans-lost', { reason: thrownText(error) }));
     for (const setting of unsupportedSettings(process.env)) log('warn', 'tracing-setting-ignored', setting);
     log('info', 'tracing');

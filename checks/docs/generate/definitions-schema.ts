@@ -19,7 +19,7 @@ import {
   TASK_FIELDS,
   VERSION_FIELDS,
   UNDO_FIELDS,
-} from '../../../scheduler/definitions/index.js';
+} from '../../../scheduler/task-files/index.js';
 import {
   ALIASES,
   BALANCINGS,

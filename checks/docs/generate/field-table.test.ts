@@ -2,7 +2,7 @@ import Ajv from 'ajv';
 import { assert, describe, expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { formatDuration } from '../../../runtime/parsing/duration.js';
-import { readJson } from '../../../scheduler/definitions/parse/json.js';
+import { readJson } from '../../../scheduler/task-files/json.js';
 import { findDefinitionFault, readDefinitions, type TaskDefinition } from '../../../scheduler/index.js';
 import { fieldValues, fileNameOf, type FieldGroup, type FieldSpec } from '../../../scheduler/model/field-spec.js';
 import { FIELDS, HASHES } from '../../../scheduler/model/fields.js';

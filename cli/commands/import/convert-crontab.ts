@@ -1,7 +1,7 @@
 import { CronSyntaxError } from '../../../runtime/cron/cron-syntax-error.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { formatDuration } from '../../../runtime/parsing/duration.js';
-import { readDefinitions } from '../../../scheduler/definitions/index.js';
+import { readDefinitions } from '../../../scheduler/task-files/index.js';
 import { LIMITS, VARIABLE_NAME } from '../../../scheduler/model/index.js';
 import { describeConfusables } from '../../../service/parsing/characters.js';
 import { parseSource } from '../../../service/parsing/source-text.js';

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
-import { readDefinitions } from '../../../scheduler/definitions/index.js';
+import { readDefinitions } from '../../../scheduler/task-files/index.js';
 import {
   idleReasonOf,
   isIn,

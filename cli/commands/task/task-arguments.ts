@@ -1,6 +1,6 @@
 import { createCalendar } from '../../../runtime/node/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { readJson } from '../../../scheduler/definitions/index.js';
+import { readJson } from '../../../scheduler/task-files/index.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { inNamespace, namespaceOf, taskIdOf } from '../../../scheduler/model/index.js';
 import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';

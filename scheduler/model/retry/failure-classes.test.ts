@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { parseSource } from '../../../service/parsing/source-text.js';
 import { neededVersion } from '../../upgrade/definition-requirements.js';
-import { readDefinitions } from '../../definitions/parse/read-definitions.js';
+import { readDefinitions } from '../../task-files/read-definitions.js';
 
 const read = (fields: string) =>
   readDefinitions('t.yaml', parseSource('t.yaml', `tasks: [{ id: a, schedule: now, ${fields} }]`), createCalendar());

@@ -5,8 +5,8 @@ import { taskOf } from '../../single-node.fixture.js';
 import { namespaceOf } from '../namespaces/names.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import { neededVersion } from '../../upgrade/definition-requirements.js';
-import { readJson } from '../../definitions/parse/json.js';
-import { readDefinitions, type DefinitionsRead } from '../../definitions/parse/read-definitions.js';
+import { readJson } from '../../task-files/json.js';
+import { readDefinitions, type DefinitionsRead } from '../../task-files/read-definitions.js';
 
 const calendar = createCalendar();
 

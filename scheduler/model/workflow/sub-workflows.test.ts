@@ -5,7 +5,7 @@ import { flowOf, readFlow } from '../../../service/node/driven-run.fixture.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import { fannedOut } from './fan-out.js';
 import { neededVersion } from '../../upgrade/definition-requirements.js';
-import { formatFault } from '../../definitions/parse/source.js';
+import { formatFault } from '../../task-files/source.js';
 import type { TaskDefinition } from '../task.js';
 
 const calendar = createCalendar();

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { replaceFile } from '../../../runtime/node/durable-files.js';
 import { ID_FORM, isNamespace, isTaskId, NAMESPACE_FORM } from '../../../scheduler/model/index.js';
-import type { SourceNode } from '../../../scheduler/definitions/index.js';
+import type { SourceNode } from '../../../scheduler/task-files/index.js';
 import { positionOf, readSource, valueOf, type Path } from '../../parsing/source-text.js';
 import { FileFaultsError, WHOLE_FILE } from '../../parsing/yaml-text.js';
 import { ROLES } from '../../client/roles.js';

@@ -1,5 +1,5 @@
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { readDefinitions } from '../../../scheduler/definitions/index.js';
+import { readDefinitions } from '../../../scheduler/task-files/index.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { interpretText } from '../../parsing/source-text.js';
 import { FileFaultsError } from '../../parsing/yaml-text.js';

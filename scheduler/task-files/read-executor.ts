@@ -8,9 +8,9 @@ import {
   type GrpcCall,
   type HttpRequest,
   type Script,
-} from '../../model/executors/executor-fields.js';
-import { LIMITS } from '../../model/limits.js';
-import type { WorkExecutor } from '../../model/task.js';
+} from '../model/executors/executor-fields.js';
+import { LIMITS } from '../model/limits.js';
+import type { WorkExecutor } from '../model/task.js';
 import {
   validateCommandOptions,
   validateGrpcCall,
@@ -18,10 +18,10 @@ import {
   validateScript,
   validateSize,
   type ExecutorError,
-} from '../validate/validate-executor.js';
+} from '../definitions/validate/validate-executor.js';
 import { describe, itemsOf, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
-import { COMMAND_LIMITS, type CommandOptions } from '../../model/executors/command-options.js';
-import { mapExecutors, someExecutor, type WorkTree } from '../../model/workflow/sub-workflows.js';
+import { COMMAND_LIMITS, type CommandOptions } from '../model/executors/command-options.js';
+import { mapExecutors, someExecutor, type WorkTree } from '../model/workflow/sub-workflows.js';
 
 export const RUN_FIELDS = ['shell', 'function', 'input', 'http', 'script', 'grpc'] as const;
 export const HTTP_FIELDS = ['method', 'url', 'headers', 'body', 'json', 'done', 'balance', 'hashKey'] as const;

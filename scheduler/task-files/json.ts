@@ -1,5 +1,5 @@
-import { findLostDigits } from '../../../runtime/parsing/decimal.js';
-import { LIMITS } from '../../model/limits.js';
+import { findLostDigits } from '../../runtime/parsing/decimal.js';
+import { LIMITS } from '../model/limits.js';
 import type { DefinitionFault, Position, SourceEntry, SourceNode } from './source.js';
 
 export type JsonRead =

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { calendar, tasksFrom } from '../../../service/definitions/definitions.fixture.js';
-import { stepsIn } from '../../model/workflow/sub-workflows.js';
-import { neededVersion } from '../../upgrade/definition-requirements.js';
-import { changedFields } from '../changed-fields.js';
-import { findDefinitionFault } from '../validate/validate-definition.js';
+import { calendar, tasksFrom } from '../../service/definitions/definitions.fixture.js';
+import { stepsIn } from '../model/workflow/sub-workflows.js';
+import { neededVersion } from '../upgrade/definition-requirements.js';
+import { changedFields } from '../definitions/changed-fields.js';
+import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
 
 const read = (fields: string) => tasksFrom(`id: a, schedule: now, ${fields}`)[0]!;
 const RUN = 'run: { shell: x }';

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { createCalendar } from '../../../runtime/node/calendar.js';
-import { parseSource } from '../../../service/parsing/source-text.js';
-import { nextTickOf } from '../../store/schedule.js';
-import { findDefinitionFault } from '../validate/validate-definition.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { parseSource } from '../../service/parsing/source-text.js';
+import { nextTickOf } from '../store/schedule.js';
+import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
 import { readDefinitions, type DefinitionsRead } from './read-definitions.js';
-import { taskDefinitionType } from '../../model/task.js';
+import { taskDefinitionType } from '../model/task.js';
 
 /*
  * A fully random document would be rejected at the top level. Mutating one field of a valid document exercises the

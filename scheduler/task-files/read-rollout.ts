@@ -1,9 +1,9 @@
-import { fileNames } from '../../model/field-spec.js';
-import { FIELDS } from '../../model/fields.js';
-import { LIMITS, ROLLOUT_LIMITS } from '../../model/limits.js';
-import { DEFAULT_ROLL_BACK, DEFAULT_STABLE, rollBackRuleOf } from '../../model/rollout.js';
-import type { Rollout, TaskDefinition, Version } from '../../model/task.js';
-import { validateRollout } from '../validate/validate-rollout.js';
+import { fileNames } from '../model/field-spec.js';
+import { FIELDS } from '../model/fields.js';
+import { LIMITS, ROLLOUT_LIMITS } from '../model/limits.js';
+import { DEFAULT_ROLL_BACK, DEFAULT_STABLE, rollBackRuleOf } from '../model/rollout.js';
+import type { Rollout, TaskDefinition, Version } from '../model/task.js';
+import { validateRollout } from '../definitions/validate/validate-rollout.js';
 import { describe, itemsOf, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
 import { readWork } from './read-work.js';
 

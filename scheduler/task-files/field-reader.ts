@@ -1,6 +1,6 @@
-import { nearest } from '../../../runtime/parsing/did-you-mean.js';
-import { DURATION_FORM, formatDuration, parseDurationMs } from '../../../runtime/parsing/duration.js';
-import type { Plain } from '../../../runtime/schema/data.js';
+import { nearest } from '../../runtime/parsing/did-you-mean.js';
+import { DURATION_FORM, formatDuration, parseDurationMs } from '../../runtime/parsing/duration.js';
+import type { Plain } from '../../runtime/schema/data.js';
 import {
   fieldValues,
   fileNameOf,
@@ -9,9 +9,9 @@ import {
   type FieldSpec,
   type FieldValues,
   type Scalar,
-} from '../../model/field-spec.js';
-import { ALIASES, bothNamesError } from '../../model/fields.js';
-import { LIMITS } from '../../model/limits.js';
+} from '../model/field-spec.js';
+import { ALIASES, bothNamesError } from '../model/fields.js';
+import { LIMITS } from '../model/limits.js';
 import type { DefinitionFault, Position, SourceEntry, SourceNode } from './source.js';
 
 /** A value in the document, with its path. */

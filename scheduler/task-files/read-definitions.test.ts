@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { createCalendar } from '../../../runtime/node/calendar.js';
-import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
-import { FileFaultsError, parseYamlText, toSourceNode } from '../../../service/parsing/yaml-text.js';
-import { findDefinitionFault } from '../validate/validate-definition.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { readDefinitionsFile } from '../../service/definitions/definitions-file.js';
+import { FileFaultsError, parseYamlText, toSourceNode } from '../../service/parsing/yaml-text.js';
+import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
 import { readJson } from './json.js';
 import { formatFault, type SourceNode } from './source.js';
 import { readDefinitions, type DefinitionsRead } from './read-definitions.js';
-import type { CronSchedule } from '../../model/task.js';
+import type { CronSchedule } from '../model/task.js';
 
 const calendar = createCalendar();
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { createCalendar } from '../../../runtime/node/calendar.js';
-import { VERSION_11 } from '../../model/cluster-versions.js';
-import { findDefinitionFault } from '../validate/validate-definition.js';
-import { neededVersion } from '../../upgrade/definition-requirements.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { VERSION_11 } from '../model/cluster-versions.js';
+import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
+import { neededVersion } from '../upgrade/definition-requirements.js';
 import { GRPC_FIELDS, SCRIPT_FIELDS } from './read-executor.js';
 import { readDefinitions } from './read-definitions.js';
 import type { SourceNode } from './source.js';

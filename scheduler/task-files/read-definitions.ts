@@ -1,13 +1,17 @@
-import { formatDuration } from '../../../runtime/parsing/duration.js';
-import type { Calendar } from '../../../runtime/ports.js';
-import { fieldValues, fileNameOf, fileNames } from '../../model/field-spec.js';
-import { DEFAULT_TIMEOUT_MS, FIELDS } from '../../model/fields.js';
-import { ID_FORM, isTaskId, LIMITS } from '../../model/limits.js';
-import { inNamespace, isFullTaskId, isNamespace, NAMESPACE_FORM, namespaceOf } from '../../model/namespaces/names.js';
-import { DEFAULT_RETRY, type Schedule, type TaskDefinition } from '../../model/task.js';
-import { TTL_NEEDS_KEY, WHILE_OPEN_EXCLUDES_TTL, WHILE_OPEN_NEEDS_KEY } from '../validate/validate-definition.js';
-import { validateFlow } from '../validate/validate-flow.js';
-import { validateOverlap } from '../validate/validate-steps.js';
+import { formatDuration } from '../../runtime/parsing/duration.js';
+import type { Calendar } from '../../runtime/ports.js';
+import { fieldValues, fileNameOf, fileNames } from '../model/field-spec.js';
+import { DEFAULT_TIMEOUT_MS, FIELDS } from '../model/fields.js';
+import { ID_FORM, isTaskId, LIMITS } from '../model/limits.js';
+import { inNamespace, isFullTaskId, isNamespace, NAMESPACE_FORM, namespaceOf } from '../model/namespaces/names.js';
+import { DEFAULT_RETRY, type Schedule, type TaskDefinition } from '../model/task.js';
+import {
+  TTL_NEEDS_KEY,
+  WHILE_OPEN_EXCLUDES_TTL,
+  WHILE_OPEN_NEEDS_KEY,
+} from '../definitions/validate/validate-definition.js';
+import { validateFlow } from '../definitions/validate/validate-flow.js';
+import { validateOverlap } from '../definitions/validate/validate-steps.js';
 import { childOf, describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
 import { COMMAND_FIELDS, withCommandOptions } from './read-executor.js';
 import { readNotification, WORK_FIELDS } from './read-work.js';

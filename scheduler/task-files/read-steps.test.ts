@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { createCalendar } from '../../../runtime/node/calendar.js';
-import { parseYamlText, toSourceNode } from '../../../service/parsing/yaml-text.js';
-import { findDefinitionFault } from '../validate/validate-definition.js';
-import { neededVersion } from '../../upgrade/definition-requirements.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { parseYamlText, toSourceNode } from '../../service/parsing/yaml-text.js';
+import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
+import { neededVersion } from '../upgrade/definition-requirements.js';
 import { readDefinitions, type DefinitionsRead } from './read-definitions.js';
-import type { Step, TaskDefinition, Work } from '../../model/task.js';
+import type { Step, TaskDefinition, Work } from '../model/task.js';
 import { formatFault } from './source.js';
 
 const calendar = createCalendar();

@@ -1,9 +1,9 @@
-import { fileNames } from '../../model/field-spec.js';
-import { FIELDS } from '../../model/fields.js';
-import { ROUTE_FIELDS, ROUTE_LIMITS, type Route } from '../../model/routing/route.js';
-import type { StartLimit } from '../../model/start-limit.js';
-import { storedKey, USER_KEY_BYTES, validateUserKey } from '../../model/user-key.js';
-import { TOO_MANY_LABELS, validateRouteValue, type RouteField } from '../validate/validate-routing.js';
+import { fileNames } from '../model/field-spec.js';
+import { FIELDS } from '../model/fields.js';
+import { ROUTE_FIELDS, ROUTE_LIMITS, type Route } from '../model/routing/route.js';
+import type { StartLimit } from '../model/start-limit.js';
+import { storedKey, USER_KEY_BYTES, validateUserKey } from '../model/user-key.js';
+import { TOO_MANY_LABELS, validateRouteValue, type RouteField } from '../definitions/validate/validate-routing.js';
 import { itemsOf, type Field, type FieldReader } from './field-reader.js';
 
 export const LIMIT_FIELDS = ['key', ...fileNames(FIELDS.limit), 'breaker', 'retryBudget'] as const;

@@ -1,12 +1,12 @@
-import { CronSyntaxError } from '../../../runtime/cron/cron-syntax-error.js';
-import { DaySet } from '../../../runtime/cron/day-set.js';
-import { formatDuration } from '../../../runtime/parsing/duration.js';
-import type { Calendar, TickRules } from '../../../runtime/ports.js';
-import { MANUAL, readCrontabLine, type CrontabLine } from '../../../runtime/cron/crontab.js';
-import { fieldValues, fileNames } from '../../model/field-spec.js';
-import { FIELDS } from '../../model/fields.js';
-import { LIMITS } from '../../model/limits.js';
-import { cronSchedule, REPEATED_TIMES, SKIPPED_TIMES, type CronSchedule, type Schedule } from '../../model/task.js';
+import { CronSyntaxError } from '../../runtime/cron/cron-syntax-error.js';
+import { DaySet } from '../../runtime/cron/day-set.js';
+import { formatDuration } from '../../runtime/parsing/duration.js';
+import type { Calendar, TickRules } from '../../runtime/ports.js';
+import { MANUAL, readCrontabLine, type CrontabLine } from '../../runtime/cron/crontab.js';
+import { fieldValues, fileNames } from '../model/field-spec.js';
+import { FIELDS } from '../model/fields.js';
+import { LIMITS } from '../model/limits.js';
+import { cronSchedule, REPEATED_TIMES, SKIPPED_TIMES, type CronSchedule, type Schedule } from '../model/task.js';
 import { describe, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
 
 /** A schedule has exactly one of these fields. */

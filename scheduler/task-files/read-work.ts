@@ -1,6 +1,6 @@
-import { fileNames } from '../../model/field-spec.js';
-import { FIELDS } from '../../model/fields.js';
-import { areClasses, CLASSES_FORM, FAILURE_CLASS, RETRY_TIMES } from '../../model/retry/failure-classes.js';
+import { fileNames } from '../model/field-spec.js';
+import { FIELDS } from '../model/fields.js';
+import { areClasses, CLASSES_FORM, FAILURE_CLASS, RETRY_TIMES } from '../model/retry/failure-classes.js';
 import {
   DEFAULT_RETRY,
   DEFAULT_SIMULATE,
@@ -9,11 +9,11 @@ import {
   type Notification,
   type Retry,
   type Work,
-} from '../../model/task.js';
-import { canSendHeartbeats, NO_HEARTBEATS } from '../../model/work-bounds.js';
+} from '../model/task.js';
+import { canSendHeartbeats, NO_HEARTBEATS } from '../model/work-bounds.js';
 import { childOf, describe, itemsOf, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
 import { COMMAND_FIELDS, readExecutor, withCommandOptions } from './read-executor.js';
-import { NO_NOTIFICATION_INPUT } from '../validate/validate-definition.js';
+import { NO_NOTIFICATION_INPUT } from '../definitions/validate/validate-definition.js';
 import { readRoute } from './read-routing.js';
 
 /** The fields that tasks, steps and compensations share. */

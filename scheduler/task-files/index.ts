@@ -1,0 +1,10 @@
+export { readJson } from './json.js';
+export { FILE_FIELDS, readDefinitions, TASK_FIELDS, type ReadOptions } from './read-definitions.js';
+export { GRPC_FIELDS, HTTP_FIELDS, RUN_FIELDS, SCRIPT_FIELDS } from './read-executor.js';
+export { NOTIFICATION_FIELDS } from './read-work.js';
+export { HASH_FIELDS, ROLLOUT_FIELDS, VERSION_FIELDS } from './read-rollout.js';
+export { LIMIT_FIELDS } from './read-routing.js';
+export { SCHEDULE_FIELDS, SCHEDULE_KINDS } from './read-schedule.js';
+export { COMPARISON_FIELDS, FOR_EACH_FIELDS, STEP_FIELDS, UNDO_FIELDS } from './read-steps.js';
+export { RETRY_FIELDS } from './read-work.js';
+export type { DefinitionFault, Position, SourceEntry, SourceNode } from './source.js';
