@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isDeclared } from '../../scheduler/model/index.js';
-import { diagnose } from '../status/diagnosis.js';
 import { changeMembers, handOverLeadership, UnsettledChange } from '../membership/member-changes.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { LogQuery } from '../run-logs/lines.js';
@@ -105,6 +104,7 @@ export class ControlVerbs {
 
   async #describe(verb: 'status' | 'diagnose'): Promise<ControlReply> {
     if (verb === 'status') return { ok: true, result: { type: 'status', ...this.status() } };
+    const { diagnose } = await import('../status/diagnosis.js');
     return { ok: true, result: { type: 'diagnosis', ...(await diagnose(this.node, this.findOutage() === undefined)) } };
   }
 
