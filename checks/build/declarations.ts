@@ -3,7 +3,7 @@
  * dist/commonjs, because TypeScript takes their module format from the nearest package.json. The others are listed in
  * .npmignore files, because an incremental build needs them.
  */
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -39,5 +39,13 @@ function ignoreOthers(folder: string, shipped: ReadonlySet<string>): void {
 }
 
 const reachable = reachableDeclarations();
-for (const file of reachable) cpSync(file, join(dist, 'commonjs', relative(dist, file)));
+for (const file of reachable) {
+  const copy = join(dist, 'commonjs', relative(dist, file));
+  mkdirSync(dirname(copy), { recursive: true });
+  // Indentation is half of the declarations of the message schemas.
+  writeFileSync(
+    copy,
+    readFileSync(file, 'utf8').replace(/^( {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
+  );
+}
 ignoreOthers(dist, reachable);

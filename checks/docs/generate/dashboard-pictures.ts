@@ -8,6 +8,7 @@ import type { Page } from 'playwright-core';
 import { queueDepth, startShop } from '../../../web/dashboard/shop.fixture.js';
 import { launchChromium } from '../../../web/debugger/chromium.fixture.js';
 import { PACKAGE_ROOT } from '../../../web/debugger/file/package-root.js';
+import { compressPicture } from './compress-picture.js';
 
 const VIEWS = {
   overview: '?range=7d',
@@ -32,6 +33,7 @@ async function take(page: Page, view: string, path: string): Promise<void> {
   const height = Math.ceil((await page.locator('body').boundingBox())?.height ?? 0);
   await page.setViewportSize({ ...size, height: Math.max(height, size.height) });
   await page.screenshot({ path });
+  compressPicture(path);
   await page.setViewportSize(size);
   console.log(path);
 }

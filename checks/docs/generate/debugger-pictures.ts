@@ -4,6 +4,7 @@ import { UserProject } from '../../../cli/user-project.fixture.js';
 import { launchChromium, newPage, openFile, settled } from '../../../web/debugger/chromium.fixture.js';
 import { PACKAGE_ROOT } from '../../../web/debugger/file/package-root.js';
 import { writeTransfersPage } from '../../../web/debugger/transfers-page.fixture.js';
+import { compressPicture } from './compress-picture.js';
 
 const browser = await launchChromium();
 const project = new UserProject();
@@ -13,6 +14,7 @@ try {
     const path = `docs/images/debugger-${name}.png`;
     await settled(page);
     await page.locator(selector).screenshot({ path: join(PACKAGE_ROOT, path) });
+    compressPicture(join(PACKAGE_ROOT, path));
     console.log(path);
   };
   await openFile(page, (await writeTransfersPage(project.folder)).file);
