@@ -24,6 +24,10 @@ function polling(kind: string, code: string) {
   const folder = writeProject({
     'node_modules/poller/index.js':
       'module.exports = function poll(ask) { setTimeout(async () => (await ask(), poll(ask)), 20000); };',
+    'node_modules/poller/work.js': `const { setTimeout: sleep } = require('node:timers/promises');
+      exports.drain = async (take, handle) => { for (;;) { await sleep(90000); if ((await take()).rowCount) await handle(); } };
+      exports.slowCall = () => sleep(3000);
+      exports.retry = async (attempt) => { for (let ms = 1000; !(await attempt()); ms *= 2) await sleep(ms); };`,
     'server.mjs': `${PRELUDE}${start} const poll = load('poller'), soon = Date.now() + 150_000; poll(ask); ${code}`,
   });
   return scenario({
@@ -62,6 +66,23 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
     const { result, violation } = await simulate(polling(kind, code));
     expect(violation).toBeUndefined();
     expect(result.simulatedMs).toBeGreaterThan(code.includes('attempts') ? 100_000 : 200_000);
+  });
+
+  test.each([
+    [
+      'a backlog of slow jobs',
+      'postgres',
+      `await add(new Date(), 1); await add(new Date(), 2); let left = 2;
+      const take = db.query.bind(db, 'delete from "A b".jobs where epoch = (select min(epoch) from "A b".jobs)');
+      work.drain(take, () => (--left ? work.slowCall() : console.log('done')));`,
+    ],
+    [
+      'a retry with backoff',
+      'redis',
+      `await db.set('lock', 1, 'EX', 100); await work.retry(db.setnx.bind(db, 'lock', 2)); console.log('done');`,
+    ],
+  ])('is followed through %s', async (_name, kind, code) => {
+    expect((await simulate(polling(kind, `const work = load('poller/work'); ${code}`))).lines).toEqual(['done']);
   });
 
   test('is followed after a crash', async () => {

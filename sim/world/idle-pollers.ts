@@ -53,7 +53,7 @@ export class IdlePollers {
     const settledUs = this.changedUs + SETTLE_US;
     const idle = pending
       .filter(({ node }) => (this.lastStatementUs.get(node) ?? 0) > settledUs)
-      .flatMap(({ timers }) => timers.filter(({ setUs, isRoutine }) => setUs > settledUs && !isRoutine));
+      .flatMap(({ timers }) => timers.filter(({ roundStartUs, isRoutine }) => roundStartUs > settledUs && !isRoutine));
     if (idle.length === 0) return [];
     if (this.searchedAfterUs === settledUs) return pending.some(({ mayHoldJobs }) => mayHoldJobs) ? [] : idle;
     this.searchAfterUs = settledUs;

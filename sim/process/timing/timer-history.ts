@@ -8,21 +8,28 @@ import { callingPackageLines } from '../tracing/package-lines.js';
  * is the test itself, so it gets the most.
  */
 const FIRINGS_MAX = { repeating: 2, single: 10, client: 200 };
+/** A first timer that is longer than this is taken for maintenance, and not for the backoff of a retry. */
+const BACKOFF_MAX_US = 300_000_000;
 
 /** Reports a node's timers as activities, and tells pending work from routine. Timers of similar length are one kind. */
 export class TimerHistory implements Device {
   /** See `PendingWork.ownCodeUs`. */
   ownCodeUs = 0;
   private readonly firings = new Map<number, number>();
+  /** By the call with its exact delay. */
+  private readonly calls = new Map<string, { readonly isRepeated: boolean; readonly firedUs?: number }>();
 
   constructor(private readonly system: OperatingSystem) {}
 
   /** The program starts afresh, and its first timers are new work. */
   crash(): void {
     this.firings.clear();
+    this.calls.clear();
   }
 
   set(timer: Callback): void {
+    const earlier = this.calls.get(timer.cause);
+    if (earlier?.isRepeated !== true) this.calls.set(timer.cause, { isRepeated: earlier !== undefined });
     this.report('timer:set', timer);
     const packageLines = this.system.isNarrated && timer.cause.startsWith('set') ? callingPackageLines() : [];
     if (packageLines.length > 0)
@@ -31,6 +38,7 @@ export class TimerHistory implements Device {
 
   fire(timer: Callback): void {
     this.firings.set(scaleMs(timer), (this.firings.get(scaleMs(timer)) ?? 0) + 1);
+    this.calls.set(timer.cause, { isRepeated: true, firedUs: this.system.host.timeAfterUs(0) });
     this.report('timer:fire', timer);
   }
 
@@ -44,10 +52,12 @@ export class TimerHistory implements Device {
     const use = isClient && timer.hasRef ? 'client' : timer.scheduleCount > 1 ? 'repeating' : 'single';
     // Jitter must not give each run a name of its own.
     const periodMs = Number((timer.delayUs / 1000).toPrecision(timer.scheduleCount > 1 ? 3 : 1));
+    const { isRepeated = false, firedUs = Infinity } = this.calls.get(timer.cause) ?? {};
+    const mayBeBackoff = !isRepeated && timer.scheduleCount <= 1 && timer.delayUs <= BACKOFF_MAX_US;
     return {
       name: `${timer.cause} on ${node}`,
       period: timer.cause.startsWith('set') ? `${timer.cause.replace(/\d+/, String(periodMs))} on ${node}` : undefined,
-      setUs: dueUs - timer.delayUs,
+      roundStartUs: mayBeBackoff ? -Infinity : Math.min(firedUs, dueUs - timer.delayUs),
       dueUs,
       isNew: count === 0 && timer.hasRef,
       hasFired: count > 0,

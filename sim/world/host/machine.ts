@@ -91,8 +91,9 @@ export interface PendingTimer {
   readonly name: string;
   /** The name with a rounded delay. Undefined for the timeout of a socket or signal, which is never periodic work. */
   readonly period: string | undefined;
+  /** When the round of periodic work that set this timer started. `-Infinity` if the timer may be a retry's backoff. */
+  readonly roundStartUs: number;
   /** In the time of the run. */
-  readonly setUs: number;
   readonly dueUs: number;
   /** Whether it keeps its process running, and no similar timer has fired. */
   readonly isNew: boolean;
