@@ -36,10 +36,13 @@ export class Addons {
   /** Returns the addon's exports. */
   load(file: string): object {
     const { obstacles } = this;
-    const supported = passwordAddon(this.process, file);
-    if (supported !== undefined) return supported;
     const addon = this.describe(file);
-    if (!this.ownersWithoutFallback.has(addon.owner) && this.isGuarded()) {
+    const mayFallBack = (): boolean => !this.ownersWithoutFallback.has(addon.owner) && this.isGuarded();
+    // In a run that release 0.4.0 saved, a package with a fallback has used it.
+    const keepsFallback = this.process.system.host.processPlan?.version === undefined && mayFallBack();
+    const supported = keepsFallback ? undefined : passwordAddon(this.process, file);
+    if (supported !== undefined) return supported;
+    if (mayFallBack()) {
       if (obstacles.isLoadingPackage) this.pending = { addon, hasPlaceholder: false };
       const error = new Error(`the native addon ${basename(file)} cannot be simulated`);
       throw obstacles.probe(addon, Object.assign(error, { code: ADDON_ERROR }));

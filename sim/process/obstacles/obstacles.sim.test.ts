@@ -156,6 +156,19 @@ describe('bcrypt and argon2', () => {
     expect(simulated).toEqual(real);
   });
 
+  const OPTIONAL = `try { require('bcrypt'); console.log('addon'); } catch { console.log('fallback'); }`;
+
+  test('leave a package its fallback if the installation is broken', async () => {
+    const broken = { 'node_modules/bcrypt/index.js': `require('./a.node');`, 'node_modules/bcrypt/a.node': '' };
+    expect(await outcomeOf(OPTIONAL, undefined, broken)).toBe('fallback,up');
+  });
+
+  test('leave a package its fallback under an older plan', async () => {
+    expect(await outcomeOf(OPTIONAL)).toBe('addon,up');
+    const older = await simulateProgram(project(OPTIONAL), {}, { seed: 1, plan: { faults: [], processes: {} } });
+    expect(older.lines).toEqual(['fallback', 'up']);
+  });
+
   test('take their salts from the seed', async () => {
     const program = `${IMPORTS} console.log(await bcrypt.hash('a', 4)); console.log(await argon2.hash('a', cheap));`;
     const hashes: string[] = [];

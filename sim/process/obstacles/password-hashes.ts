@@ -43,7 +43,7 @@ function forHost(file: string): string {
 }
 
 function bcrypt(process: Process, file: string): object {
-  const binding = bindingOf(process, file);
+  const binding = bindingOf(file);
   const exports = { get_rounds: binding['get_rounds'] } as Binding;
   for (const name of ['gen_salt', 'encrypt', 'compare']) {
     const call = (exports[`${name}_sync`] = cached(`${file} ${name}`, binding[`${name}_sync`]!));
@@ -65,7 +65,7 @@ function argon2(process: Process, file: string): object {
 }
 
 function rustArgon2(process: Process, file: string): object {
-  const exports = { ...bindingOf(process, file) };
+  const exports = { ...bindingOf(file) };
   for (const name of ['hash', 'hashRaw', 'verify']) {
     const call = cached(`${file} ${name}`, exports[`${name}Sync`]!);
     const salted: Call = (password, options) => {
@@ -81,14 +81,11 @@ function rustArgon2(process: Process, file: string): object {
   return exports;
 }
 
-function bindingOf(process: Process, file: string): Binding {
+/** A broken addon throws as it does on Node, so that a fallback works. */
+function bindingOf(file: string): Binding {
   if (!bindings.has(file)) {
     const module = { exports: {} };
-    try {
-      onHost(() => hostProcess.dlopen(module, file));
-    } catch (error) {
-      refuseBroken(process, file, (error as Error).message.replaceAll('\n', ' '));
-    }
+    onHost(() => hostProcess.dlopen(module, file));
     bindings.set(file, module.exports);
   }
   return bindings.get(file)!;
