@@ -5,8 +5,9 @@ import { COMMAND_EXAMPLE } from '../params.js';
 import { ServerError } from '../server/server.js';
 
 const SQL_FILE = /\.(pg|p)?sql$/i;
-/** A numbered program or changelog, a compressed script, or a plan that defines the order. */
-const NEEDS_TOOL = /^(V|Migration)?\d.*\.([cm]?[jt]s|py|rb|go|java|sh|xml)$|\.sql\.(gz|xz|zst)$|^sqitch\.plan$/;
+/** A compressed script, or a plan that defines the order. */
+const NEEDS_TOOL = /\.sql\.(gz|xz|zst)$|^sqitch\.plan$/;
+const PROGRAM = /^(V|Migration)?\d.*\.([cm]?[jt]s|py|rb|go|java|sh|xml)$/;
 const FLYWAY_VERSION = /^V(\d+(?:[._]\d+)*)__/;
 const FLYWAY_STAGES = [/^beforeMigrate(__|\.)/, FLYWAY_VERSION, /^R__/, /^afterMigrate(__|\.)/];
 
@@ -15,32 +16,42 @@ const { compare } = new Intl.Collator('en', { numeric: true });
 /** Adds the folders that it has listed to `inputs`. */
 export function migrationsIn(root: string, inputs: Set<string>): readonly string[] {
   const files = listFiles(root, inputs, new Set());
-  const scripts = files.filter((path) => SQL_FILE.test(path));
-  // db-migrate has a program for each script, which only runs that script.
-  const numbers = new Set(scripts.map((path) => numberOf(basename(path)) ?? ''));
-  const other = files.find((path) => NEEDS_TOOL.test(basename(path)) && !numbers.has(numberOf(basename(path)) ?? path));
+  const other = withoutScript(files, NEEDS_TOOL);
   if (other !== undefined)
     throw new ServerError(`init: ${other} is not an SQL file; run your migration tool with ${COMMAND_EXAMPLE}`);
-  return inFlywayOrder(scripts);
+  return inFlywayOrder(withoutRollbacks(files.filter((path) => SQL_FILE.test(path))));
+}
+
+/** The first numbered program or changelog in a folder. Only its own tool can run it. */
+export function skippedProgramIn(root: string): string | undefined {
+  return withoutScript(listFiles(root, new Set(), new Set()), PROGRAM);
+}
+
+/** Finds a file whose number no script has. db-migrate has a program for each script, which only runs that script. */
+function withoutScript(files: readonly string[], pattern: RegExp): string | undefined {
+  const numbers = new Set(files.filter((path) => SQL_FILE.test(path)).map((path) => numberOf(basename(path))));
+  return files.find((path) => pattern.test(basename(path)) && !numbers.has(numberOf(basename(path)) ?? path));
 }
 
 function listFiles(folder: string, inputs: Set<string>, visited: Set<string>): string[] {
   if (visited.has(realpathSync(folder))) return [];
   visited.add(realpathSync(folder));
   inputs.add(folder);
-  return withoutRollbacks(readdirSync(folder))
+  return readdirSync(folder)
+    .filter((name, _index, names) => name !== 'down' || !names.includes('up'))
     .sort(compare)
     .map((name) => join(folder, name))
     .flatMap((path) => (existsSync(path) && statSync(path).isDirectory() ? listFiles(path, inputs, visited) : [path]));
 }
 
 /** A description can end in "down" too, as in `0001_add_cool_down.sql`. Such a file is a rollback only in a pair. */
-function withoutRollbacks(names: readonly string[]): string[] {
+function withoutRollbacks(paths: readonly string[]): string[] {
+  const names = paths.map((path) => basename(path));
   const all = new Set(names.map((name) => name.toLowerCase()));
   const upNumbers = new Set(names.flatMap((name) => (/[._-]up\.sql$/i.test(name) ? (numberOf(name) ?? []) : [])));
-  return names.filter((name) => {
-    if (/(^|\.)(down|undo)\.\w*sql$|^[\d.]+\.undo\.|^U[\d._]+__/i.test(name)) return false;
-    if (name === 'down') return !all.has('up');
+  return paths.filter((path) => {
+    const name = basename(path);
+    if (/(^[\d_-]*|\.)(down|undo)\.\w*sql$|^[\d.]+\.undo\.|^U[\d._]+__/i.test(name)) return false;
     const [, stem, separator, extension] = /^(.*)([_-])down(\.\w*sql)$/.exec(name.toLowerCase()) ?? [];
     if (stem === undefined) return true;
     const partners = [`${stem}${separator}up${extension}`, `${stem}${extension}`];

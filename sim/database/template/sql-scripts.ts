@@ -1,12 +1,13 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { warnOnce } from '../../process/modules/warnings.js';
 import type { Installation } from '../engines/engine.js';
 import { PostgresClient } from '../engines/postgres-client.js';
 import { COMMAND_EXAMPLE } from '../params.js';
 import type { Lockstep } from '../server/lockstep.js';
 import { ServerError } from '../server/server.js';
-import { migrationsIn } from './migration-folder.js';
+import { migrationsIn, skippedProgramIn } from './migration-folder.js';
 import { readScript, refuseArchive, type Script } from './sql-file.js';
 import { splitStatements } from './sql-statements.js';
 
@@ -16,7 +17,7 @@ const USE_PSQL = "run the file with init: { command: 'psql -v ON_ERROR_STOP=1 -f
 
 /** Reads a file, or the SQL files in a folder and its subfolders. It adds what it has read to `inputs`. */
 export function scriptsAt(location: string, inputs: Set<string>): readonly Script[] {
-  const root = location.startsWith('file:') ? fileURLToPath(location) : location;
+  const root = pathOf(location);
   if (!existsSync(root)) throw new ServerError(`init: ${root} does not exist; correct the path`);
   if (existsSync(join(root, 'toc.dat'))) refuseArchive(root, 'directory');
   const paths = statSync(root).isDirectory() ? migrationsIn(root, inputs) : [root];
@@ -24,6 +25,18 @@ export function scriptsAt(location: string, inputs: Set<string>): readonly Scrip
     throw new ServerError(`init: found no SQL at ${root}; run your migration tool with ${COMMAND_EXAMPLE}`);
   for (const path of paths) inputs.add(path);
   return paths.map(readScript);
+}
+
+/** Another step of `init` may do the program's work, so the folder is not refused. */
+export function warnOfSkippedProgram(location: string): void {
+  const root = pathOf(location);
+  const program = statSync(root).isDirectory() ? skippedProgramIn(root) : undefined;
+  if (program !== undefined)
+    warnOnce(`init skips ${program}, which is not an SQL file; run your migration tool with ${COMMAND_EXAMPLE}`);
+}
+
+function pathOf(location: string): string {
+  return location.startsWith('file:') ? fileURLToPath(location) : location;
 }
 
 /** Runs a script as `psql` does: statement by statement, in a session of its own. */

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { explore } from '../../hunt/explore.js';
 import { nodeProcess } from '../../process/node-process.js';
 import { simulate, writeProject } from '../../process/simulate.fixture.js';
 import { databaseScenario, hasDatabases, PRELUDE, queryFresh } from '../database.fixture.js';
@@ -35,6 +36,14 @@ describe.skipIf(!hasDatabases)('init', () => {
     const take = () => queryFresh(database, (query) => query('db', 'delete from t returning v'));
     const rows = [{ v: "it's; copied" }, { v: 'program' }, { v: 'app' }];
     expect([await take(), await take()]).toEqual([rows, rows]);
+  });
+
+  it('names a migration program that it skips', async () => {
+    const warn = vi.spyOn(console, 'warn').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const init = writeProject({ '1.sql': 'select 1', '1-run.js': '', '2_backfill.ts': '' });
+    expect((await explore(databaseScenario(postgres({ init }), {}), { seeds: 2 })).failure).toBeUndefined();
+    expect(warn.mock.calls).toEqual([[expect.stringMatching(/init skips \S+2_backfill.ts/)]]);
   });
 
   it('draws other random values than the first seeds', async () => {

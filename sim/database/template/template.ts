@@ -13,7 +13,7 @@ import { digestOfInputs } from './command-inputs.js';
 import { runMigrationCommand } from './migration-command.js';
 import { runMigrationProgram } from './migration-program.js';
 import { requireDeterminism, requireDynamicLinking } from './self-test.js';
-import { runScript, scriptsAt } from './sql-scripts.js';
+import { runScript, scriptsAt, warnOfSkippedProgram } from './sql-scripts.js';
 
 /** Raise it when a change to this code alters templates, so that cached ones are built again. */
 const TEMPLATE_VERSION = 2;
@@ -50,6 +50,7 @@ export function templateOf(
       return withServer(installation, params, (server) => initialise(server, empty, node, firstSeed, inputs));
     };
     image = cachedImage([serverKey, key], build, () => commands.map(digestOfInputs).join());
+    for (const step of init) if ('path' in step) warnOfSkippedProgram(step.path);
   }
   loaded.delete(key);
   loaded.set(key, image);
