@@ -1,7 +1,6 @@
 // Node checks a whole graph of ES modules before it evaluates any of them. This file makes the same checks.
 import { createRequire, isBuiltin } from 'node:module';
 import { extname } from 'node:path';
-import type * as Lexer from 'cjs-module-lexer';
 import { hostModule } from '../builtins/host-modules.js';
 import { onHost } from '../globals.js';
 import type { CompiledModule } from './compile.js';
@@ -34,6 +33,8 @@ interface ResolvedImport {
   /** The modules that were searched for the binding. */
   readonly path: readonly string[];
 }
+
+type LexedExports = Readonly<Record<'exports' | 'reexports', readonly string[]>>;
 
 /** The files whose graphs have passed, each with the result of `importsOf` once that is known. */
 type Linked = Map<string, readonly ResolvedImport[] | undefined>;
@@ -186,11 +187,11 @@ export function commonJsNames(file: string): ReadonlySet<string> {
   return names;
 }
 
-function lex(file: string): Lexer.Exports {
+function lex(file: string): LexedExports {
   const [cache, key] = [cacheOf(file), `exports ${file}`];
-  let found = cache.get<Lexer.Exports>(key);
+  let found = cache.get<LexedExports>(key);
   if (found !== undefined) return found;
-  const { parse } = createRequire(import.meta.url)('cjs-module-lexer') as typeof Lexer;
+  const { parse } = createRequire(import.meta.url)('cjs-module-lexer') as { parse: (source: string) => LexedExports };
   try {
     found = parse(readSource(file));
   } catch {
