@@ -7,6 +7,8 @@ import { refusedFunction, refusedModule, type Exports } from './host-modules.js'
 const REMEDY = 'run each program as a node of its own with nodeProcess()';
 /** These commands fail in any process that has no terminal. */
 const TERMINAL_QUERY = /^(tput (cols|lines|colors)|stty size|resize -u)\b[^;&|]*$/;
+/** These commands only find out whether a tool is installed. For most tools, `-v` means verbose. */
+const TOOL_QUERY = /^([\w./-]+ --?version|([\w./-]*\/)?(node|npm|pnpm|yarn|bun|git) -v|(which|command -v) [\w.-]+)$/;
 
 export function childProcessModule(process: Process): Exports {
   const { obstacles } = process;
@@ -14,7 +16,7 @@ export function childProcessModule(process: Process): Exports {
     (name: string, report?: (obstacle: Obstacle, last: unknown) => object | undefined) =>
     (...args: unknown[]): object => {
       const words = args.flat().filter((word) => typeof word === 'string');
-      const isHarmless = obstacles.isPackageCalling && TERMINAL_QUERY.test(words.join(' '));
+      const isHarmless = obstacles.isPackageCalling && [TERMINAL_QUERY, TOOL_QUERY].some((query) => query.test(words.join(' ')));
       const obstacle = { what: `child_process.${name}()`, remedy: REMEDY, isHarmless };
       const mayProbe = isHarmless || (obstacles.isLoadingPackage && obstacles.isPackageCalling);
       return (mayProbe ? report?.(obstacle, args.at(-1)) : undefined) ?? obstacles.meet(obstacle);

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { Locale } from '../isolation/locale.js';
 import type { Process } from '../process.js';
+import { HOME } from './os.js';
 
 type Variables = Record<string, string>;
 
@@ -8,13 +9,18 @@ const environments = new WeakSet<object>();
 
 /** Returns a `process.env`, which converts its values to strings and applies `TZ`. */
 export function createEnvironment(process: Process): Variables {
+  // Programs take these for granted. They are not enumerable, so that a saved run that lists its variables still replays.
+  const defaults = new Map<string | symbol, string>(Object.entries({ HOME, PATH: '/usr/local/bin:/usr/bin:/bin' }));
   const changed = (name: string | symbol): true => {
+    defaults.delete(name);
     if (name === 'TZ') process.local(Locale).apply(environment[name]);
     return true;
   };
   const environment: Variables = new Proxy(
     { ...process.params.env },
     {
+      get: (variables, name): unknown => Reflect.get(variables, name) ?? defaults.get(name),
+      has: (variables, name) => name in variables || defaults.has(name),
       set: (variables, name, value) => Reflect.set(variables, name, String(value)) && changed(name),
       deleteProperty: (variables, name) => Reflect.deleteProperty(variables, name) && changed(name),
     },

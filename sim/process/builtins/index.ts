@@ -31,10 +31,11 @@ import { microtaskQueue, ProcessObject } from './process-object.js';
 import { Randomness } from './randomness.js';
 import { compressionReplacements, simulatedWebAssembly } from './thread-pool.js';
 import { Timers } from './timers.js';
+import { vmModule } from './vm.js';
 
 /** These modules do no I/O of their own, so all processes use the real ones. */
 const SHARED =
-  /^(assert|buffer|constants|events|path|punycode|querystring|readline|stream|_stream_\w+|string_decoder|url|util|vm|zlib)(\/|$)/;
+  /^(assert|buffer|constants|events|path|punycode|querystring|readline|stream|_stream_\w+|string_decoder|url|util|zlib)(\/|$)/;
 
 const NOT_NEEDED = 'turn this feature off in the simulation';
 
@@ -65,6 +66,7 @@ const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
   timers: (process) => ({ ...process.local(Timers).functions, promises: process.local(Timers).promises }),
   'timers/promises': (process) => process.local(Timers).promises,
   tls: tlsModule,
+  vm: vmModule,
   worker_threads: workerThreadsModule,
 
   child_process: childProcessModule,

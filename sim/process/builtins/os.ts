@@ -4,7 +4,7 @@ import { patchedModule, type Exports } from './host-modules.js';
 
 const MEMORY_BYTES = 8 * 1024 * 1024 * 1024;
 const CORES = 2;
-const HOME = '/home/node';
+export const HOME = '/home/node';
 
 /** `node:os` describes the same small machine on every host. */
 export function osModule({ system, params }: Process): Exports {

@@ -1,10 +1,13 @@
 import { dirname, join, resolve } from 'node:path';
 import { onHost } from '../globals.js';
 import { packageFolderOf } from '../modules/packages.js';
-import type { Process } from '../process.js';
+import type { OperatingSystem, Process } from '../process.js';
 import { FileSystem } from './file-system.js';
 import type { FileTree } from './file-tree.js';
 import { realFile } from './real-files.js';
+
+/** The files of each node that has used `node:fs`. Looking here does not create a disk, which faults could then hit. */
+export const usedTrees = new WeakMap<OperatingSystem, FileTree>();
 
 /** Decides which real files a process sees: its project, its installed packages, and the packages of its modules. */
 export class VisibleFiles {
@@ -26,6 +29,7 @@ export class VisibleFiles {
     const os = process.builtin<{ tmpdir(): string; homedir(): string }>('os');
     for (const path of ['/tmp', os.tmpdir(), os.homedir()]) tree.provideDirectory(resolve(project, path));
     this.ownTree = tree;
+    usedTrees.set(process.system, tree);
   }
 
   /** The node's files, including the packages of all modules that have been loaded so far. */

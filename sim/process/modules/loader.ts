@@ -7,7 +7,7 @@ import type { ProcessObstacles } from '../obstacles/obstacles.js';
 import type { Modules, Process } from '../process.js';
 import { ModuleReads } from '../timing/module-reads.js';
 import type { CallbackTracer } from '../tracer.js';
-import { compileFile, compileText, withVariables, type CompiledModule } from './compile.js';
+import { compileFile, compileText, sourceOf, withVariables, type CompiledModule } from './compile.js';
 import { EsModule, ImportedObject, type Importable } from './es-module.js';
 import { commonJsNames, isCode, Linker } from './linker.js';
 import { CommonJs, type CommonJsModule } from './module-class.js';
@@ -20,6 +20,7 @@ import { isOwnFile, isPackageFile, shortPath } from './source-places.js';
 import { NODE_MAJOR } from './translate.js';
 import { isTypeScript } from './tsconfig.js';
 import { isTypeScriptLoader, loaderExports, registerTypeScript } from './typescript-loaders.js';
+import { findWritten, writtenSource } from './written-modules.js';
 
 const PRELOAD_OPTION = /(?:^|\s)(-r|--require|--import|--loader)(?:=|\s+)(?:"([^"]*)"|(\S+))/g;
 /** The simulator applies `paths` itself. */
@@ -52,13 +53,14 @@ export class ModuleLoader implements Modules {
       cwd: () => process.cwd,
       resolve: (request, parentFile) => this.resolve('require', request, parentFile),
       builtin: (name) => process.builtin(name),
+      read: (file) => writtenSource(process, file) ?? sourceOf(file),
       evaluate: (module, file, text) => this.evaluate(module, file, text),
       loadAddon: (file) => this.loadAddon(file),
     });
   }
 
   runMain(path: string, source?: string): void {
-    const file = source !== undefined ? path : resolveModule('require', path, path);
+    const file = source !== undefined ? path : (findWritten(this.process, 'require', path, path) ?? resolveModule('require', path, path));
     this.commonJs.mainFile = this.tracer.mainFile = file;
     if (isTypeScript(file)) this.registerTypeScript();
     const base = join(this.process.cwd, '-');
@@ -129,6 +131,7 @@ export class ModuleLoader implements Modules {
     return (
       !this.isTransformed(file) &&
       !this.producedFiles.has(file) &&
+      writtenSource(this.process, file) === undefined &&
       !isTypeScriptLoader(file) &&
       !this.process.local(ReplacedModules).substitutes.has(file)
     );
@@ -140,6 +143,8 @@ export class ModuleLoader implements Modules {
     try {
       return modules.resolve(kind, request, parentFile);
     } catch (error) {
+      const written = findWritten(this.process, kind, request, parentFile);
+      if (written !== undefined) return written;
       if (!(this.isTest || this.hasTypeScriptLoader) || isPackageFile(parentFile)) throw error;
       try {
         // vitest and tsx resolve the imports of JavaScript like those of TypeScript.
@@ -150,7 +155,10 @@ export class ModuleLoader implements Modules {
     }
   }
 
-  private compile(file: string, text?: string): CompiledModule {
+  private compile(file: string, given?: string): CompiledModule {
+    const text = given ?? writtenSource(this.process, file);
+    if (text !== given && isTypeScript(file))
+      this.process.refuse(`loading ${shortPath(file)}, which the program wrote,`, 'generate TypeScript files before the test', false);
     const isLowered = this.process.thread?.hasOwnPromiseQueue === true;
     try {
       const compiled = text === undefined ? compileFile(file, isLowered) : compileText(file, text, isLowered);

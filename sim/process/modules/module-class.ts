@@ -4,7 +4,7 @@ import { builtinModules, isBuiltin, SourceMap } from 'node:module';
 import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { invalidType } from '../builtins/host-modules.js';
-import { isSourceOf, sourceOf } from './compile.js';
+import { isSourceOf } from './compile.js';
 import { isPath } from './resolve.js';
 
 /** The `module` object of a CommonJS module. */
@@ -40,6 +40,7 @@ export interface ModuleSource {
   /** Returns an absolute path or `node:name`. */
   resolve(request: string, parentFile: string): string;
   builtin(name: string): unknown;
+  read(file: string): string;
   /** Evaluates the text, or else the file. */
   evaluate(module: CommonJsModule, file: string, text?: string): unknown;
   loadAddon(file: string): object;
@@ -138,8 +139,8 @@ export class CommonJs {
       '.js': (module, file) =>
         module._compile === this.methods._compile
           ? source.evaluate(module, file)
-          : module._compile(sourceOf(file), file),
-      '.json': (module, file) => (module.exports = JSON.parse(sourceOf(file))),
+          : module._compile(source.read(file), file),
+      '.json': (module, file) => (module.exports = JSON.parse(source.read(file))),
       '.node': (module, file) => (module.exports = source.loadAddon(file)),
     };
     return {
