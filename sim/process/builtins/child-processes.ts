@@ -16,7 +16,8 @@ export function childProcessModule(process: Process): Exports {
     (name: string, report?: (obstacle: Obstacle, last: unknown) => object | undefined) =>
     (...args: unknown[]): object => {
       const words = args.flat().filter((word) => typeof word === 'string');
-      const isHarmless = obstacles.isPackageCalling && [TERMINAL_QUERY, TOOL_QUERY].some((query) => query.test(words.join(' ')));
+      const isHarmless =
+        obstacles.isPackageCalling && [TERMINAL_QUERY, TOOL_QUERY].some((query) => query.test(words.join(' ')));
       const obstacle = { what: `child_process.${name}()`, remedy: REMEDY, isHarmless };
       const mayProbe = isHarmless || (obstacles.isLoadingPackage && obstacles.isPackageCalling);
       return (mayProbe ? report?.(obstacle, args.at(-1)) : undefined) ?? obstacles.meet(obstacle);

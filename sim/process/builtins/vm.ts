@@ -16,12 +16,21 @@ export function vmModule(process: Process): Exports {
     const [global, date, math] = READ_GLOBALS.runInContext(context) as [object, DateConstructor, Math];
     if (!hasMath) math.random = process.local(Randomness).fraction;
     if (!hasDate)
-      Reflect.defineProperty(global, 'Date', { value: simulatedDate(process, date), writable: true, configurable: true });
+      Reflect.defineProperty(global, 'Date', {
+        value: simulatedDate(process, date),
+        writable: true,
+        configurable: true,
+      });
     return context;
   }
   function newContext(sandbox?: vm.Context, options?: NewContextOptions | string): vm.Context {
     const { contextName, contextOrigin, contextCodeGeneration, microtaskMode } = Object(options) as NewContextOptions;
-    return createContext(sandbox, { name: contextName, origin: contextOrigin, codeGeneration: contextCodeGeneration, microtaskMode });
+    return createContext(sandbox, {
+      name: contextName,
+      origin: contextOrigin,
+      codeGeneration: contextCodeGeneration,
+      microtaskMode,
+    });
   }
   class Script extends vm.Script {
     override runInNewContext(sandbox?: vm.Context, options?: NewContextOptions): unknown {

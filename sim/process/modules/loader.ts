@@ -60,7 +60,10 @@ export class ModuleLoader implements Modules {
   }
 
   runMain(path: string, source?: string): void {
-    const file = source !== undefined ? path : (findWritten(this.process, 'require', path, path) ?? resolveModule('require', path, path));
+    const file =
+      source !== undefined
+        ? path
+        : (findWritten(this.process, 'require', path, path) ?? resolveModule('require', path, path));
     this.commonJs.mainFile = this.tracer.mainFile = file;
     if (isTypeScript(file)) this.registerTypeScript();
     const base = join(this.process.cwd, '-');
@@ -158,7 +161,11 @@ export class ModuleLoader implements Modules {
   private compile(file: string, given?: string): CompiledModule {
     const text = given ?? writtenSource(this.process, file);
     if (text !== given && isTypeScript(file))
-      this.process.refuse(`loading ${shortPath(file)}, which the program wrote,`, 'generate TypeScript files before the test', false);
+      this.process.refuse(
+        `loading ${shortPath(file)}, which the program wrote,`,
+        'generate TypeScript files before the test',
+        false,
+      );
     const isLowered = this.process.thread?.hasOwnPromiseQueue === true;
     try {
       const compiled = text === undefined ? compileFile(file, isLowered) : compileText(file, text, isLowered);

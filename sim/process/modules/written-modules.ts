@@ -14,7 +14,8 @@ export function writtenSource({ system }: Process, file: string): string | undef
   let inode: Inode | undefined = usedTrees.get(system)?.root;
   if (inode === undefined) return undefined;
   // A folder that has not been listed has no changes.
-  for (const name of file.split('/').slice(1)) inode = inode instanceof Directory ? inode.knownEntries.get(name) : undefined;
+  for (const name of file.split('/').slice(1))
+    inode = inode instanceof Directory ? inode.knownEntries.get(name) : undefined;
   if (!(inode instanceof File) || (inode.isOriginal && inode.realPath === file)) return undefined;
   const bytes = inode.data.view();
   if (realFile(file)?.kind === 'file' && bytes.equals(realContents(file))) return undefined;
@@ -22,7 +23,12 @@ export function writtenSource({ system }: Process, file: string): string | undef
 }
 
 /** Resolves a path or a file URL to a written file. */
-export function findWritten(process: Process, kind: RequestKind, request: string, parentFile: string): string | undefined {
+export function findWritten(
+  process: Process,
+  kind: RequestKind,
+  request: string,
+  parentFile: string,
+): string | undefined {
   if (!isPath(request) && !(kind === 'import' && request.startsWith('file:'))) return undefined;
   const candidates =
     kind === 'import'
