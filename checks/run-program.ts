@@ -35,6 +35,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     upgrade: 'examples/cluster/upgrade',
   },
   tool: {
+    applications: 'checks/applications/main',
     calendar: 'checks/calendar-oracle',
     'dashboard-pictures': 'checks/docs/generate/dashboard-pictures',
     'debugger-pictures': 'checks/docs/generate/debugger-pictures',

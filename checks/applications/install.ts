@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Application } from './list.js';
 
 /** Outside the repository, so that an application cannot find Orrery's development packages or tsconfig.json. */
-export const PROJECTS = join(homedir(), '.cache', 'orrery-applications');
+const PROJECTS = join(homedir(), '.cache', 'orrery-applications');
 
 const COMMAND_TIMEOUT_MS = 1_800_000;
 const ENV = {

@@ -5,8 +5,11 @@ export interface Application {
   readonly install: readonly string[];
 }
 
-function published(name: string, packages: string): Application {
-  return { name, install: ['echo {} > package.json', `npm install ${packages}`] };
+/** Bun's installer needs much less CPU time than npm for large applications. They still run on Node. */
+const BUN_INSTALL = 'npx --ignore-scripts=false bun@1.3.14 install --ignore-scripts';
+
+function published(name: string, packages: string, installer = BUN_INSTALL): Application {
+  return { name, install: ['echo {} > package.json', `${installer} ${packages}`] };
 }
 
 /** Unpacks a project that is a folder of a package's tarball. */
@@ -15,9 +18,9 @@ function unpack(spec: string, folder: string): string {
 }
 
 export const APPLICATIONS: readonly Application[] = [
-  published('json-server', 'json-server@0.17.4'),
-  published('postgraphile', 'postgraphile@4.14.1'),
-  published('node-red', 'node-red@4.1.0'),
+  published('json-server', 'json-server@0.17.4', 'npm install'),
+  published('postgraphile', 'postgraphile@4.14.1', 'npm install'),
+  published('node-red', 'node-red@4.1.0', 'npm install'),
   {
     name: 'prisma',
     install: [
@@ -41,19 +44,27 @@ export const APPLICATIONS: readonly Application[] = [
         Route.post('/visits', async () => ({ visits: await Redis.incr('visits') }))" > start/visits.ts`,
     ],
   },
-  published('vendure', '@vendure/core@3.4.0 pg@8.23.1'),
+  {
+    name: 'vendure',
+    install: [
+      'echo {} > package.json',
+      `${BUN_INSTALL} @vendure/core@3.4.0 @as-integrations/express5@1.1.2 pg@8.23.1`,
+      // bcrypt 5 would download its addon from GitHub.
+      `npm rebuild bcrypt --ignore-scripts=false --build-from-source --nodedir="$(node -p 'path.join(process.execPath, "../..")')"`,
+    ],
+  },
   published('tiddlywiki', 'tiddlywiki@5.3.8'),
   {
     name: 'strapi',
     install: [
       unpack('create-strapi-app@5.55.0', 'package/templates/vanilla-js'),
       'cp .env.example .env',
-      'npm install @strapi/strapi@5.55.0 @strapi/plugin-users-permissions@5.55.0 pg@8.23.1',
+      `${BUN_INSTALL} @strapi/strapi@5.54.0 @strapi/plugin-users-permissions@5.54.0 pg@8.23.1`,
     ],
   },
 
   published('platformatic', '@platformatic/db@2.61.0'),
   published('verdaccio', 'verdaccio@6.8.0'),
-  { name: 'loopback', install: [unpack('@loopback/example-todo@6.0.0', 'package'), 'npm install --omit=dev'] },
+  { name: 'loopback', install: [unpack('@loopback/example-todo@6.0.0', 'package'), `${BUN_INSTALL} --omit=dev`] },
   published('parse-server', 'parse-server@8.2.0'),
 ];
