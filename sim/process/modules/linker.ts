@@ -73,6 +73,12 @@ export class Linker {
     for (const file of files) this.linked.set(file, this.linked.get(file));
   }
 
+  /** Links the imports of a compiled module that Node loads. tsx also allows named imports from JSON. */
+  linkCompiled(file: string, requests: readonly ModuleRequest[]): void {
+    for (const request of requests)
+      if (isCode(this.graph.resolve(request.specifier, file))) this.checkRequest(request, file);
+  }
+
   /** The imports of a linked module that an import cycle in the user's own modules could leave uninitialised. */
   importsOf(parentFile: string): readonly ResolvedImport[] {
     const resolve = ({ specifier, imported, variables }: ModuleRequest): readonly ResolvedImport[] => {

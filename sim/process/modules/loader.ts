@@ -18,7 +18,7 @@ import { ReplacedModules } from './replaced-modules.js';
 import { resolveModule, type RequestKind } from './resolve.js';
 import { isOwnFile, isPackageFile, shortPath } from './source-places.js';
 import { NODE_MAJOR } from './translate.js';
-import { isTypeScript } from './tsconfig.js';
+import { isTypeScript, keepsImportsForNode } from './tsconfig.js';
 import { isTypeScriptLoader, loaderExports, registerTypeScript } from './typescript-loaders.js';
 import { findWritten, writtenSource } from './written-modules.js';
 
@@ -128,6 +128,12 @@ export class ModuleLoader implements Modules {
   private isTransformed(file: string): boolean {
     if (isTypeScript(file)) return true;
     return (this.isTest || (this.hasTypeScriptLoader && !/\.[cm]js$/.test(file))) && !isPackageFile(file);
+  }
+
+  /** Whether Node links a TypeScript module's imports in production, after `tsc` or under `tsx`. */
+  private isCompiledForNode(file: string): boolean {
+    if (!isTypeScript(file) || this.isTest || isPackageFile(file)) return false;
+    return !this.process.local(ReplacedModules).substitutes.has(file) && keepsImportsForNode(file);
   }
 
   private isStrict(file: string): boolean {
@@ -255,7 +261,7 @@ export class ModuleLoader implements Modules {
       const attributes = options?.with ?? (NODE_MAJOR < 22 ? options?.assert : undefined) ?? {};
       // tsx also lets packages import JSON without an attribute.
       if (!this.hasTypeScriptLoader) this.linker.checkFormat(file, attributes, parentFile);
-      const find = (): Importable => this.importFrom(parentFile, file);
+      const find = (): Importable => this.importFrom(file, this.isStrict(parentFile));
       if (this.importables.has(file)) return this.evaluateSoon(find);
       return this.evaluateSoon(
         find,
@@ -290,9 +296,9 @@ export class ModuleLoader implements Modules {
   }
 
   /** Where Node itself links a CommonJS module, the importer sees only the exports that Node detects. */
-  private importFrom(parentFile: string, file: string): Importable {
+  private importFrom(file: string, isLinkedByNode: boolean): Importable {
     const module = this.importable(file);
-    if (module instanceof EsModule || file.startsWith('node:') || !this.isStrict(parentFile) || !this.isStrict(file))
+    if (module instanceof EsModule || file.startsWith('node:') || !isLinkedByNode || !this.isStrict(file))
       return module;
     if (!this.strictImports.has(file))
       this.strictImports.set(
@@ -318,10 +324,12 @@ export class ModuleLoader implements Modules {
   private newImportable(file: string, compiled: CompiledModule | undefined): Importable {
     const { commonJs } = this;
     if (compiled?.format !== 'module') return new ImportedObject(() => commonJs.loadFile(file, null));
-    this.linker.link(file);
+    const isCompiledForNode = !compiled.hasRequire && this.isCompiledForNode(file);
+    if (isCompiledForNode) this.linker.linkCompiled(file, compiled.requests);
+    else this.linker.link(file);
     const find = (specifier: string): Importable => {
       const target = this.resolve('import', specifier, file);
-      const found = this.importFrom(file, target);
+      const found = this.importFrom(target, this.isStrict(file) || (isCompiledForNode && isCode(target)));
       if (!compiled.hasRequire || found instanceof EsModule) return found;
       // In production, the imports of such a TypeScript file are calls of `require`, which a tracing library sees.
       const load = (): unknown =>
@@ -340,7 +348,7 @@ export class ModuleLoader implements Modules {
       for (const { variable, binding, path } of this.linker.importsOf(file)) {
         if (!path.some((each) => (this.importables.get(each) as Partial<EsModule> | undefined)?.isEvaluating)) continue;
         const get = (): unknown => {
-          const owner = this.importFrom(file, binding.file);
+          const owner = this.importFrom(binding.file, true);
           return binding.isLexical ? (owner as EsModule).read(binding.name) : owner.get(binding.name);
         };
         Object.defineProperty(variables, variable, { get, set: () => undefined });

@@ -30,6 +30,12 @@ export function projectOf(file: string): Project | undefined {
   return projects.get(folder);
 }
 
+/** Whether a TypeScript file's tsconfig.json leaves its `import` statements to Node, and not to a bundler. */
+export function keepsImportsForNode(file: string): boolean {
+  const { module = '', moduleResolution = '' } = projectOf(file)?.options ?? {};
+  return /^(node|es)/i.test(module) && /^node/i.test(moduleResolution);
+}
+
 function read(folder: string): Project | undefined {
   const { getTsconfig, createPathsMatcher } = createRequire(import.meta.url)('get-tsconfig') as typeof GetTsconfig;
   try {

@@ -40,6 +40,23 @@ test.each([
   expect([lines, violation]).toEqual([['users'], undefined]);
 });
 
+const NODE_NEXT = { module: 'NodeNext' };
+const NAMED = `import { table } from 'tools/table.js';`;
+
+test.each([
+  ['main.mts', NODE_NEXT, NAMED, /no such export that Node can detect/],
+  ['main.mts', { module: 'ES2022', moduleResolution: 'node' }, NAMED, /no such export/],
+  ['main.mts', NODE_NEXT, `import * as all from 'tools/table.js'; const { table } = all;`, /^undefined$/],
+  ['main.mts', NODE_NEXT, `import { Row } from 'tools/table.js'; import { table } from './data.json';`, /^users$/],
+  ['main.mts', NODE_NEXT, `import { table } from './models';`, /^users$/],
+  ['main.mts', { module: 'ESNext', moduleResolution: 'Bundler' }, NAMED, /^users$/],
+  ['main.ts', NODE_NEXT, NAMED, /^users$/],
+])('%s with %j links %s as its output would', async (main, compilerOptions, text, outcome) => {
+  const files = { [main]: `${text} console.log(table);`, 'tsconfig.json': JSON.stringify({ compilerOptions }) };
+  const { lines, violation } = await simulateProgram({ ...files, ...PROJECT });
+  expect(violation ?? lines.join()).toMatch(outcome);
+});
+
 test('a test file keeps what vitest allows', async () => {
   const main = `import { table } from 'tools/table.js'; import data from './data.json'; import './models';
     console.log(table, data.table, typeof __dirname);`;
