@@ -35,6 +35,26 @@ test.each([
   expect(replayed({ response }).response).toEqual(kept);
 });
 
+class Client {
+  readonly settings = { host: 'db', password: 'SECRET', apiKey: 'SECRET', accessToken: 'SECRET' };
+  readonly close = (): void => undefined;
+}
+
+test.each([
+  { client: new Client() },
+  { meta: { params: { method: 'GET', headers: { 'shop-pass': 'SECRET' }, querystring: 'SECRET' } } },
+  { requestHeaders: { 'PRIVATE-TOKEN': 'SECRET', apikey: 'SECRET' } },
+  { headers: new Map([['authorization', 'SECRET']]) },
+])('a credential is left out wherever a client puts it (%#)', (fields) => {
+  expect(JSON.stringify(recordError(Object.assign(new Error('no'), fields)))).not.toContain('SECRET');
+});
+
+test("an application's own fields stay, even if they are named like a request or a credential", () => {
+  const data = { request: { method: 'card', amount: 5 }, errors: { password: 'too short' }, pageToken: 'p2' };
+  const response = Object.assign(new EventEmitter(), { status: 400, data });
+  expect(replayed({ ...data, response })).toMatchObject({ ...data, response: { data } });
+});
+
 test('the search ends in a graph whose paths multiply', () => {
   const nodes = Array.from({ length: 50 }, () => ({}));
   for (const node of nodes) Object.assign(node, nodes);

@@ -1,3 +1,4 @@
+import { isInstance } from '../../runtime/schema/lost-contents.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { RecordedValue } from '../journal/records.js';
 import { isError } from '../process/user-code.js';
@@ -12,8 +13,12 @@ const VISITS_PER_FIELD = 2_000;
 
 /** HTTP clients attach the request under these names. Any of its headers, its URL or its body can hold a credential. */
 const REQUEST_NAME = /^_?(config|options|req|request|requestOptions)$/;
+const HTTP_METHOD = /^(get|head|post|put|patch|delete|options)$/i;
 const CREDENTIAL_NAME =
   /^((proxy-)?authorization|(set-)?cookie|x-[\w-]*(key|token|secret)|api-key|rawHeaders|_header)$/i;
+/** These are credentials only in headers and clients. Elsewhere they are data, such as the fields of a form. */
+const SECRET_NAME =
+  /(pass(word|phrase)?|secret|token|auth|credentials?|connectionString|(api|access|private|secret|subscription)[-_]?key)$/i;
 /** A response of fetch or of `node:http` is a handle. Only these of its properties are data, and some are getters. */
 const RESPONSE_FIELDS = ['status', 'statusCode', 'statusText', 'statusMessage', 'ok', 'data', 'body', '_data'];
 
@@ -35,25 +40,27 @@ export function fieldsOf(thrown: unknown): RecordedValue {
   return kept === undefined ? {} : encodeValue(kept, 'error', 2 * FIELDS_DEPTH);
 }
 
-function dataAt(owner: Fields, name: string, search: Search): unknown {
-  if (CREDENTIAL_NAME.test(name)) return undefined;
+function dataAt(owner: Fields, name: string, search: Search, hasSecrets = false): unknown {
+  if (CREDENTIAL_NAME.test(name) || (hasSecrets && SECRET_NAME.test(name))) return undefined;
   search.visitsLeft--;
   try {
     const value = owner[name];
     if (!isObject(value)) return typeof value === 'function' || typeof value === 'symbol' ? undefined : value;
     if (search.visitsLeft < 0 || search.ancestors.includes(value) || search.ancestors.length >= FIELDS_DEPTH)
       return undefined;
-    if (REQUEST_NAME.test(name) && ('headers' in value || 'method' in value)) return requestOf(value);
+    if (isRequest(name, value)) return requestOf(value);
+    const isSensitive = hasSecrets || /headers$/i.test(name) || mayBeClient(value);
+    if (isSensitive && kindOf(value) === 'Map') return mapWithoutSecrets(value as unknown as Map<unknown, unknown>);
     const json: unknown =
       kindOf(value) === 'Object' && typeof value.toJSON === 'function' && !isHandle(value) ? value.toJSON() : value;
-    return isObject(json) ? dataOf(json, search) : json;
+    return isObject(json) ? dataOf(json, search, isSensitive) : json;
   } catch {
     // A getter or a proxy has thrown.
     return undefined;
   }
 }
 
-function dataOf(value: Fields, search: Search): unknown {
+function dataOf(value: Fields, search: Search, hasSecrets: boolean): unknown {
   if (ArrayBuffer.isView(value) || ['Date', 'URL', 'Map', 'Set'].includes(kindOf(value))) return value;
   if (Array.isArray(value) && value.length > search.visitsLeft) return undefined;
   const names = isHandle(value)
@@ -61,11 +68,31 @@ function dataOf(value: Fields, search: Search): unknown {
     : [...(isError(value) ? ['name', 'message'] : []), ...Object.keys(value)];
   if (names.length > VISITS_PER_FIELD) return undefined;
   search.ancestors.push(value);
-  const fields = names.map((name) => [name, dataAt(value, name, search)] as const);
+  const fields = names.map((name) => [name, dataAt(value, name, search, hasSecrets)] as const);
   search.ancestors.pop();
   if (Array.isArray(value)) return search.visitsLeft < 0 ? undefined : fields.map(([, element]) => element);
   const kept = fields.filter(([, field]) => field !== undefined);
   return kept.length > 0 || (names.length === 0 && kindOf(value) === 'Object') ? Object.fromEntries(kept) : undefined;
+}
+
+function mapWithoutSecrets(map: ReadonlyMap<unknown, unknown>): unknown {
+  if (map.size > VISITS_PER_FIELD) return undefined;
+  return new Map([...map].filter(([name]) => !CREDENTIAL_NAME.test(String(name)) && !SECRET_NAME.test(String(name))));
+}
+
+function isRequest(name: string, value: Fields): boolean {
+  const hasMethod = typeof value.method === 'string' && HTTP_METHOD.test(value.method);
+  if (REQUEST_NAME.test(name)) return hasMethod || 'headers' in value;
+  return hasMethod && 'headers' in value && !isOutcome(value);
+}
+
+function mayBeClient(value: Fields): boolean {
+  return kindOf(value) === 'Object' && isInstance(value) && !isOutcome(value);
+}
+
+/** An error or a response. */
+function isOutcome(value: Fields): boolean {
+  return typeof (value.status ?? value.statusCode) === 'number' || isError(value);
 }
 
 /** The method, and the URL without its user, password and query. */
