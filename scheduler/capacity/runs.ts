@@ -26,6 +26,7 @@ export function withAncestry(child: Execution, parent: Execution, heldBytes: num
 
 export function accountOf(run: Execution): Account {
   if (run.room?.awaits !== undefined) return run.room.awaits;
+  if (run.parent !== undefined && run.task.orderKey !== undefined) return 'ordered';
   if (waitOf(run) !== undefined) return 'timer';
   if (ownerOf(run) !== undefined) return 'started';
   if (run.task.durable !== true) return hasStarted(run) ? 'retry' : 'task';

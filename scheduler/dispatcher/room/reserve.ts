@@ -36,7 +36,8 @@ export function admit({ store, leadership: { ledger } }: LeaderState, run: Execu
   const borrowers = [run.executionId, ownerOf(run) ?? run.executionId];
   const used = ACCOUNTS.filter((one) => borrowers.some((id) => ledger.loans.has(loanKey(id, one))));
   const allowed = [...used, accountOf(run)];
-  const held = ACCOUNTS.find((one) => holds(ledger, one, run));
+  // A parent that spent `ordered` on its own steps could block the queue in which its next child waits.
+  const held = ACCOUNTS.find((one) => holds(ledger, one, run) && (one !== 'ordered' || leftIn(one) <= 0));
   const account = held ?? allowed.find((one) => leftIn(one) > 0);
   // A gate lets its queues pass in turn, so they must all wait for the same accounts.
   if (account === undefined) return `room/${allowed.join()}`;

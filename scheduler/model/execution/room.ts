@@ -5,11 +5,21 @@ import { t, type Infer } from '../../../runtime/schema/schema.js';
  * another kind would finish.
  * - `new`: a top-level durable run that has not started.
  * - `started`: a child, a workflow step, or a durable run that continues.
+ * - `ordered`: a child with an order key. The child of another account's borrower may be waiting behind it.
  * - `timer`: a durable run whose sleep, backoff or timeout has ended.
  * - `signalled`, `signalled-large`: a durable run with an unread signal. A large run frees more when it finishes.
  * - `task`, `retry`: the first and the later attempts of any other run.
  */
-export const ACCOUNTS = ['new', 'started', 'timer', 'signalled', 'signalled-large', 'task', 'retry'] as const;
+export const ACCOUNTS = [
+  'new',
+  'started',
+  'ordered',
+  'timer',
+  'signalled',
+  'signalled-large',
+  'task',
+  'retry',
+] as const;
 export const accountType = t.oneOf(...ACCOUNTS);
 export type Account = Infer<typeof accountType>;
 

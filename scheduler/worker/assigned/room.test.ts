@@ -4,6 +4,7 @@ import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator
 import { MAIL } from '../../api-actor/member.fixture.js';
 import { DurableMember } from '../../durable/durable-member.fixture.js';
 import { NEWEST_VERSION } from '../../model/cluster-versions.js';
+import type { WorkInput } from '../../model/executors/work.js';
 import type { SchedulerRequest } from '../../requests/messages.js';
 import { KEYS } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
@@ -39,6 +40,24 @@ it('one run borrows the reserve, and a signal or a cancellation lets the others 
   expect(member.running).toEqual(['order=a', 'order=b', 'order=c']);
   for (const id of member.running) member.finish(member.attemptOf(id)!, { ok: true, value: null });
   expect(member.read(KEYS.loans)).toEqual([]);
+});
+
+it("a borrower's child gets its order key, although the children of other runs are ahead of it", () => {
+  const { member, a, b, c } = fullMember();
+  const task = { ...MAIL, orderKey: 'ledger' };
+  const callChild = (work: WorkInput): void => {
+    member.call(work, { ...STEP, canYield: true, children: [{ step: 'book', task }] });
+    member.end(work, { kind: 'suspended', seen: 0 });
+  };
+  for (let turn = 0; turn < 2; turn++)
+    member.end(member.attemptOf(a.executionId)!, { kind: 'suspended', seen: 0, untilMs: 0 });
+  for (const work of [b, c, member.attemptOf(a.executionId)!]) callChild(work);
+  for (let count = 0; count < 3; count++) {
+    member.passMs(1_000, 20);
+    const children = member.running.filter((id) => id.startsWith('mail='));
+    expect(children).toHaveLength(1);
+    member.finish(member.attemptOf(children[0]!)!, { ok: true, value: 'x'.repeat(300) });
+  }
 });
 
 it("an older worker's results are stored, and its runs continue one at a time", () => {
