@@ -20,6 +20,10 @@ export const LEVELS = Object.freeze({
   intake: 1,
   /** A plain task normally frees its space. So a store that submissions have filled drains at full speed. */
   task: 1 + 1 / 16,
+  /** Small signals to a run that has not read its earlier ones. */
+  signal: 1.25,
+  /** The same for a signal with hardly any payload, such as an approval that would let the run finish. */
+  tinySignal: 2,
 });
 export type Level = keyof typeof LEVELS;
 

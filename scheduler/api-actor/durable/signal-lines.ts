@@ -19,7 +19,7 @@ import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import type { ApiContext, ApiState, SignalLine } from '../state.js';
-import { wouldOverfill } from '../../capacity/gate.js';
+import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 
@@ -34,6 +34,9 @@ const GROUP_MAX = 15;
 const LONG = 'long';
 /** A larger submission is not stored beside its signal, so it cannot be repeated if the run ends first. */
 const SUBMISSION_BYTES = 512 * 1024;
+/** A run may have this many unread messages however full the store is, because a signal may let it finish. */
+const ALWAYS_BUFFERED = 4;
+const TINY_BYTES = 512;
 
 type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'signal' | 'submission'>;
 
@@ -125,9 +128,11 @@ export function storeSignal(
   writeGroup(context, state, request.executionId);
 }
 
-function whyNoRoom({ count, longCount }: SignalLine, signal: Signal): string | undefined {
+function whyNoRoom({ store }: ApiState, { count, longCount }: SignalLine, signal: Signal): string | undefined {
   const { bufferedMessages, bufferedLongSignals } = DURABLE_LIMITS;
   if (count >= bufferedMessages) return `${count} unread messages, and the limit is ${bufferedMessages}`;
+  if (count >= ALWAYS_BUFFERED && !hasRoom(store, bytesOfValue(signal) < TINY_BYTES ? 'tinySignal' : 'signal'))
+    return `${count} unread messages, and the cluster's store is full`;
   if (longCount < bufferedLongSignals || !isLongSignal(signal)) return undefined;
   return `${longCount} unread signals of more than ${LIMITS.shortValueLength} characters, which is the limit`;
 }
@@ -135,7 +140,7 @@ function whyNoRoom({ count, longCount }: SignalLine, signal: Signal): string | u
 function writeGroup(context: ApiContext, state: ApiState, executionId: string): void {
   const line = state.signalLines.get(executionId)!;
   const { waiting, count, revision, isDurable } = line;
-  for (let why; waiting[0] !== undefined && (why = whyNoRoom(line, waiting[0].signal)) !== undefined;) {
+  for (let why; waiting[0] !== undefined && (why = whyNoRoom(state, line, waiting[0].signal)) !== undefined;) {
     const reason = `the run has ${why}; retry when it has received some`;
     respond(context, waiting.shift()!, { type: 'not-signalled', executionId, code: 'inbox-full', reason });
   }

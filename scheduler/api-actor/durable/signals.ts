@@ -57,7 +57,7 @@ export function signalRun(context: ApiContext, state: ApiState, { executionId, s
     triesLeft: LOOKUPS_MAX,
     ...caller,
   } as const;
-  // A small signal is always accepted, because it may let its run finish.
+  // A small signal may let its run finish, so `signal-lines.ts` refuses it only if the run has a backlog.
   if (!state.store.isFull || bytesOfValue(signal) < LARGE_BYTES) return lookUp(context, state, request);
   transact(context, state.store, { compare: [], then: [], else: [] }, { ...request, isMeasuring: true });
 }

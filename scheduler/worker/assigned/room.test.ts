@@ -93,3 +93,14 @@ it.each([
   member.write([{ kind: 'delete', key: 'ballast' }]);
   expect(member.request(request as SchedulerRequest).type).toMatch(/journal-copied|signalled/);
 });
+
+it('small signals cannot fill the store without limit, and do not keep an approval out', () => {
+  const { member } = fullMember();
+  const flood = (name: string, value: string): string =>
+    Array.from({ length: 10 }, (_, index) => member.signal('order=a', `${name}${index}`, value).type).at(-1)!;
+  expect(flood('note', LARGE.slice(-8_000))).toBe('not-signalled');
+  expect(member.signal('order=a', 'approved').type).toBe('signalled');
+  member.write([put('ballast', LARGE.repeat(10))]);
+  expect(flood('ping', '')).toBe('not-signalled');
+  expect(member.signal('order=b', 'approved').type).toBe('signalled');
+});
