@@ -31,7 +31,7 @@ const LAST_RECORDS_SHARE = 1.25;
 /** A run that is being stopped for its size may store the results of its running steps up to this share. */
 const LAST_RESULTS_SHARE = 2;
 
-export function growthOf(attempt: AssignedAttempt): Growth {
+function growthOf(attempt: AssignedAttempt): Growth {
   const isStopping = attempt.growth === undefined && levelOf(attempt.execution) === undefined;
   return (attempt.growth ??= { readBytes: 0, recordBytes: 0, childBytes: 0, recordCount: 0, isStopping });
 }
