@@ -4,10 +4,10 @@ import { runInlineAsync } from '../../../sim/process/microtasks.js';
 import { WRITERS, type Writer } from './plan.js';
 import { productCapacityScenario, setupOf } from './scenario.js';
 
-const USUAL: Writer[][] = [['grandchildren', 'child-inputs', 'ticks']];
-const ALL = [...USUAL, ...WRITERS.map((writer) => [writer])];
+const USUAL: Writer[][] = [['concurrent-steps']];
+const ALL: Writer[][] = [...WRITERS.map((writer) => [writer]), ['grandchildren', 'child-inputs', 'ticks']];
 
-test.for(ALL.slice(0, sized(1, ALL.length)).map((writers) => ({ writers })))(
+test.for(sized(USUAL, ALL).map((writers) => ({ writers })))(
   'the store stays bounded under $writers, and all work ends',
   async ({ writers }) => {
     const scenario = { ...productCapacityScenario, setup: () => setupOf({ writers, slots: 2, isRemote: false }) };
