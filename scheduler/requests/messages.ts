@@ -193,8 +193,16 @@ export const schedulerAnswers = messages('scheduler-answer', {
     generation: t.int,
     isDuplicate: t.bool,
   },
-  /** If `awaitsVersion` is set, the request can succeed once the cluster has reached that version. */
-  rejected: { submissionId: t.string, reason: t.string, awaitsVersion: t.optional(t.int) },
+  /**
+   * If `awaitsVersion` is set, the request can succeed once the cluster has reached that version. `awaitsRoom` marks a
+   * schedule that a full store has refused, from cluster version 14.
+   */
+  rejected: {
+    submissionId: t.string,
+    reason: t.string,
+    awaitsVersion: t.optional(t.int),
+    awaitsRoom: t.optional(t.bool),
+  },
   /** The submission had no effect. Read the epoch again, and then the row. */
   'epoch-outdated': {},
   /** If `next` is set, pass it as `after` to get the next page. */

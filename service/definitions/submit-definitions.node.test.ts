@@ -4,8 +4,8 @@ import type { SchedulerAnswer } from '../../scheduler/requests/messages.js';
 import type { SchedulerClient } from '../client/scheduler-client.js';
 import { submitDefinitions } from './submit-definitions.js';
 
-test('retries a definition that older nodes cannot read until the cluster is upgraded, and warns once', async () => {
-  const refused: SchedulerAnswer = { type: 'rejected', submissionId: 's', reason: 'older nodes', awaitsVersion: 4 };
+test.each([{ awaitsVersion: 4 }, { awaitsRoom: true }])('retries a definition on %o, and warns once', async (cause) => {
+  const refused: SchedulerAnswer = { type: 'rejected', submissionId: 's', reason: 'not yet', ...cause };
   const taken: SchedulerAnswer = {
     type: 'accepted',
     submissionId: 's',

@@ -100,7 +100,8 @@ async function submitUntilAccepted(
       const { result } = reply;
       if (result.type !== 'rejected') return void (result.type === 'accepted' && accepted.set(task.id, result));
       const fields = { task: task.id, reason: result.reason };
-      if (result.awaitsVersion === undefined) return log('error', 'definition-rejected', fields);
+      if (result.awaitsVersion === undefined && result.awaitsRoom !== true)
+        return log('error', 'definition-rejected', fields);
       if (!hasWarned) log('warn', 'definition-waits', fields);
       hasWarned = true;
     }

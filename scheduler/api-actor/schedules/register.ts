@@ -15,9 +15,12 @@ import { askToRetry, respond } from '../../requests/responses.js';
 import { entriesIn } from '../../store/pages.js';
 import { readSchedule, replaceSchedule, scheduleIn } from './schedule-changes.js';
 import type { RegisterContinuation } from '../continuations.js';
-import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
+import { capacityOf, hasRoom, IN_FLIGHT_SHARE } from '../../capacity/gate.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 import { STORE_IS_FULL } from '../submit/capacity.js';
+
+/** A small schedule may grow by this much in a full store, so that a deployment with a new cron expression can start. */
+const SMALL_CHANGE_BYTES = 256;
 
 /**
  * Registers a schedule. If the task already has one, an identical definition is acknowledged as a duplicate, and a
@@ -29,8 +32,8 @@ export function register(context: ApiContext, state: ApiState, submissionId: str
   const request: RegisterContinuation = { kind: 'register', submissionId, task, generation: 1, triesLeft: 10, replyTo };
   const cursor = newSchedule(task, clusterMs(context, state), submissionId);
   // An application registers its schedules at every start, and must be able to start in order to drain the store.
-  // So a large schedule is first only read, by a transaction that cannot succeed.
-  if (lacksRoomFor(state, task))
+  // So without room the schedule is first only read, by a transaction that cannot succeed.
+  if (!reserveRoom(state, request, key.length + plainSizeBytes(cursor)))
     return transact(
       context,
       state.store,
@@ -41,8 +44,19 @@ export function register(context: ApiContext, state: ApiState, submissionId: str
   transact(context, state.store, { compare: [isAbsent(key)], then, else: readSchedule(task.id) }, request);
 }
 
-function lacksRoomFor({ store }: ApiState, task: TaskDefinition): boolean {
-  return plainSizeBytes(task) >= LARGE_BYTES && wouldOverfill(store);
+/** Counts the request among the submissions in flight until it gets its response. Returns false if there is no room. */
+function reserveRoom({ store, intake: { inFlight } }: ApiState, request: RegisterContinuation, bytes: number): boolean {
+  const capacity = capacityOf(store);
+  if (capacity === Infinity || request.load !== undefined) return true;
+  if (inFlight.bytes >= Math.min(capacity - store.usage!.bytes, IN_FLIGHT_SHARE * capacity)) return false;
+  inFlight.bytes += bytes;
+  request.load = { bytes, inFlight };
+  return true;
+}
+
+function needsRoom(task: TaskDefinition, before: TaskDefinition | undefined): boolean {
+  const bytes = plainSizeBytes(task);
+  return before === undefined || bytes - plainSizeBytes(before) > (bytes < LARGE_BYTES ? SMALL_CHANGE_BYTES : 0);
 }
 
 /** Continues after the write. If the write lost a race, the store has returned the existing schedule. */
@@ -60,9 +74,11 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
     const accepted = { submissionId, taskId, executionId: '', generation, isDuplicate };
     return respond(context, request, { type: 'accepted', ...accepted });
   }
-  const addedBytes = plainSizeBytes(task) - plainSizeBytes(found?.value.task ?? null);
-  if (addedBytes >= LARGE_BYTES && !hasRoom(state.store, 'intake'))
-    return respond(context, request, { type: 'rejected', submissionId, reason: STORE_IS_FULL });
+  if (adopted === undefined && needsRoom(task, found?.value.task)) {
+    if (!hasRoom(state.store, 'intake'))
+      return respond(context, request, { type: 'rejected', submissionId, reason: STORE_IS_FULL, awaitsRoom: true });
+    if (!reserveRoom(state, request, plainSizeBytes(task))) return askToRetry(context, request);
+  }
   if (entriesIn(results).entries.length === 0) return askToRetry(context, request);
   if (found === undefined) {
     const reason =
