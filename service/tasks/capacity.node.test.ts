@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -186,4 +187,43 @@ test('a full store refuses large signals until the run has made room', async () 
   await expect.poll(() => run.heldBack(), { timeout: 60_000 }).toContain('"last"');
   await run.signal('last', page(0));
   expect(await run.result()).toBe(true);
+});
+
+test.each([
+  ['before', false],
+  ['after', true],
+])('concurrent steps that return four times the capacity %s the run stops are compensated', async (_, isLate) => {
+  const scheduler = await smallStore();
+  const numbers = Array.from({ length: 20 }, (_unused, n) => n);
+  const undone: (number | undefined)[] = [];
+  const undo = (result?: { n: number }): void => void undone.push(result?.n);
+  const errors: string[] = [];
+  scheduler.on('stepFailed', ({ error }) => errors.push(error!.message));
+  const render = async (n: number, signal: AbortSignal) => {
+    if (isLate && n >= 7) await once(signal, 'abort');
+    return { n, text: 'x'.repeat(CAPACITY_BYTES / 5) };
+  };
+  const book = scheduler.durable('book', async (_input: null, run) => {
+    await Promise.all(numbers.map((n) => run.step('page', ({ signal }) => render(n, signal), { undo })));
+  });
+  await scheduler.start();
+  const run = await book.submit(null);
+  await expect(run.result()).rejects.toThrow('can never fit');
+  expect(undone.toSorted((a, b) => a! - b!)).toEqual(numbers);
+  expect(await run.state()).toBe('FAILED');
+  expect(errors).toEqual(Array(10).fill(expect.stringContaining('its result was not stored')));
+});
+
+test('small schedules cannot overfill the store, and existing ones can still be declared', async () => {
+  const scheduler = await smallStore();
+  await scheduler.start();
+  const declare = (n: number, length = 7_000, cron = '0 0 29 2 *') =>
+    scheduler.task('report').schedule(`s${n}`, { cron }, 'x'.repeat(length));
+  await declare(0, 10);
+  const outcomes = await Promise.allSettled(Array.from({ length: 200 }, (_, n) => declare(n + 1)));
+  expect(7_000 * outcomes.filter(({ status }) => status === 'fulfilled').length).toBeLessThan(CAPACITY_BYTES);
+  await expect(declare(201, 10)).rejects.toThrow('store is full');
+  await expect(declare(0)).rejects.toThrow('store is full');
+  await declare(1);
+  await declare(0, 10, '15,45 0 29 2 *');
 });

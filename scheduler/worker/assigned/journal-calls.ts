@@ -106,8 +106,8 @@ function append(
     isVersion14: hasReached(state.store, VERSION_14),
   };
   const valid = appendTransaction(attempt.assignment, call, circumstances);
-  const transaction = typeof valid === 'string' ? valid : gatedAppend(state.store, attempt, call, valid, nowMs);
-  if (typeof transaction === 'string') return refuse(state, call, transaction);
+  if (typeof valid === 'string') return refuse(state, call, valid);
+  const transaction = gatedAppend(state.store, attempt, call, valid, nowMs);
   const continuation = { kind: 'journal', step: 'journal', call } as const;
   transactTogether(context, state.store, LANE, fenced(state, transaction), continuation, MERGE);
 }

@@ -104,3 +104,15 @@ it('small signals cannot fill the store without limit, and do not keep an approv
   expect(flood('ping', '')).toBe('not-signalled');
   expect(member.signal('order=b', 'approved').type).toBe('signalled');
 });
+
+it("an older worker's run that has recorded twice the capacity starts again, in order to compensate", () => {
+  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
+  const work = member.start('a');
+  for (let at = 0; at < 3; at++) {
+    const reply = member.call(work, { kind: 'append', at, records: [LARGE.repeat(11)] });
+    member.passMs(1_000, 20);
+    expect(reply()?.kind).toBe(at < 2 ? 'appended' : undefined);
+  }
+  expect(member.inbox('order=a')).toHaveLength(1);
+  expect(member.show('order=a')).toMatchObject({ state: 'RUNNING', history: [], snooze: { count: 1 } });
+});

@@ -61,9 +61,26 @@ function addedBytesOf({ growth }: AssignedAttempt): number {
   return growth === undefined ? 0 : growth.recordBytes + growth.childBytes;
 }
 
+function isOverResultLimit(store: StoreClient, attempt: AssignedAttempt): boolean {
+  return heldBytesOf(attempt) >= LAST_RESULTS_SHARE * capacityOf(store);
+}
+
+/**
+ * An older worker cannot omit results, and would fail the run without compensating if its append were refused. So its
+ * attempt ends instead. The next one finds the cancellation, and compensates the unrecorded steps as after a crash.
+ */
+export function mustHandOver(store: StoreClient, attempt: AssignedAttempt, { canYield, at, records }: Append): boolean {
+  const { cancelledAt = Infinity, isStopping } = attempt.growth ?? {};
+  if (canYield === true || isStopping === true || at <= cancelledAt) return false;
+  return isOverResultLimit(store, attempt) && estimatedBytes(records) >= LARGE_BYTES;
+}
+
 /** Undefined while the store has room for everything. */
 export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Shortage | undefined {
-  if (hasRoom(store, 'start') || growthOf(attempt).isStopping) return undefined;
+  if (hasRoom(store, 'start')) return undefined;
+  const { isStopping } = growthOf(attempt);
+  if (isOverResultLimit(store, attempt)) return { mustYield: !isStopping, childLength: 0, omitsResults: true };
+  if (isStopping) return undefined;
   const loan = attempt.execution.room?.loan;
   const allowedBytes = loan === undefined ? LARGE_BYTES : loan.isExclusive ? Infinity : ADVANCE_BYTES;
   return {
@@ -72,14 +89,14 @@ export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Short
   };
 }
 
-/** Adds the attempt's loan to an append, and stops a run that can never fit. A string is the reason for a refusal. */
+/** Adds the attempt's loan to an append, and stops a run that can never fit. */
 export function gatedAppend(
   store: StoreClient,
   attempt: AssignedAttempt,
-  { records, children = [] }: Append,
+  { at, records, children = [] }: Append,
   transaction: Transaction,
   nowMs: number,
-): Transaction | string {
+): Transaction {
   if (hasRoom(store, 'start')) return transaction;
   const { execution } = attempt;
   const then = [...transaction.then];
@@ -92,7 +109,7 @@ export function gatedAppend(
     const reason =
       `the run can never fit in the store: it has recorded ${heldBytes} bytes, and the capacity is ${capacity}; ` +
       'return references to large data, continue the run as new, or raise the heap limit or maxStateBytes';
-    if (bytes >= LARGE_BYTES && heldBytes >= LAST_RESULTS_SHARE * capacity) return reason;
+    growthOf(attempt).cancelledAt ??= at;
     // Workers of every release react to this message by cancelling the run's children and compensating.
     then.push(...requestCancellation(execution.executionId, nowMs, reason).then);
   }

@@ -8,7 +8,7 @@ import { CANCEL_MESSAGE } from '../../store/inbox.js';
 import { childrenPrefix, inboxKey, KEYS, openKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import { machine } from './reports.js';
-import { shortageFor } from './room.js';
+import { mustHandOver, shortageFor } from './room.js';
 import { slotsToAnnounce, type AssignedAttempt, type RunnerContext, type RunnerState, type Stall } from './state.js';
 
 /*
@@ -34,7 +34,7 @@ function mustStall({ store, isDraining }: RunnerState, attempt: AssignedAttempt,
   return records.length === children.length && children.some((child) => jsonLength(child) > shortage.childLength);
 }
 
-/** Returns true if an append must wait for room: before it creates children, or after it is stored. */
+/** Returns true if an append ends the attempt, or must wait: before it creates children, or after it is stored. */
 export function stalls(
   context: RunnerContext,
   state: RunnerState,
@@ -44,6 +44,10 @@ export function stalls(
 ): boolean {
   if (attempt.stall !== undefined && call.callId <= attempt.stall.call.callId) return true;
   attempt.stall = undefined;
+  if (!isStored && mustHandOver(state.store, attempt, call)) {
+    handOver(context, state, attempt);
+    return true;
+  }
   if (!mustStall(state, attempt, { call, isStored })) return false;
   attempt.stall = { call, isStored, sinceMs: context.nowMs(), holder: '' };
   pollStall(context, state, attempt);
@@ -87,12 +91,15 @@ export function stallPolled(
       return false;
     }
   }
-  if (isOverdue(state, stall, context.nowMs())) {
-    context.cancelWork(attempt.workId);
-    const error = 'the store has no room';
-    machine.fail(context, state, attempt, { ok: false, error, mayHaveHappened: true, outcome: 'handed-over' });
-  } else context.setTimer(`stall/${executionId}`, POLL_MS, { type: 'poll-stall', executionId, token });
+  if (isOverdue(state, stall, context.nowMs())) handOver(context, state, attempt);
+  else context.setTimer(`stall/${executionId}`, POLL_MS, { type: 'poll-stall', executionId, token });
   return false;
+}
+
+function handOver(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
+  context.cancelWork(attempt.workId);
+  const error = 'the store has no room';
+  machine.fail(context, state, attempt, { ok: false, error, mayHaveHappened: true, outcome: 'handed-over' });
 }
 
 function isOverdue(state: RunnerState, { sinceMs, isStored }: Stall, nowMs: number): boolean {

@@ -83,6 +83,8 @@ export interface Growth {
   recordCount: number;
   /** The function has stopped, and the run only winds down. */
   isStopping: boolean;
+  /** The index of the first append that cancelled the run because of its size. */
+  cancelledAt?: number;
 }
 
 /** An older worker's append that waits for room. See `stalls.ts`. */
