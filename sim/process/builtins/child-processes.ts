@@ -9,6 +9,11 @@ const REMEDY = 'run each program as a node of its own with nodeProcess()';
 const TERMINAL_QUERY = /^(tput (cols|lines|colors)|stty size|resize -u)\b[^;&|]*$/;
 /** These commands only find out whether a tool is installed. For most tools, `-v` means verbose. */
 const TOOL_QUERY = /^([\w./-]+ --?version|([\w./-]*\/)?(node|npm|pnpm|yarn|bun|git) -v|(which|command -v) [\w.-]+)$/;
+/** Servers in development mode try to show their own page, and carry on if there is no browser. */
+const BROWSER_LAUNCH = /^((\/[^;&|]*\/)?xdg-)?open "?https?:\/\/[^\s;|]+$/;
+const HARMLESS_COMMANDS = [TERMINAL_QUERY, TOOL_QUERY, BROWSER_LAUNCH];
+/** A shell's exit code for a command that is not installed. */
+const NOT_FOUND = 127;
 
 export function childProcessModule(process: Process): Exports {
   const { obstacles } = process;
@@ -17,7 +22,7 @@ export function childProcessModule(process: Process): Exports {
     (...args: unknown[]): object => {
       const words = args.flat().filter((word) => typeof word === 'string');
       const isHarmless =
-        obstacles.isPackageCalling && [TERMINAL_QUERY, TOOL_QUERY].some((query) => query.test(words.join(' ')));
+        obstacles.isPackageCalling && HARMLESS_COMMANDS.some((command) => command.test(words.join(' ')));
       const obstacle = { what: `child_process.${name}()`, remedy: REMEDY, isHarmless };
       const mayProbe = isHarmless || (obstacles.isLoadingPackage && obstacles.isPackageCalling);
       return (mayProbe ? report?.(obstacle, args.at(-1)) : undefined) ?? obstacles.meet(obstacle);
@@ -26,16 +31,33 @@ export function childProcessModule(process: Process): Exports {
     if (typeof callback !== 'function') return undefined;
     const error = obstacles.probe(obstacle);
     process.builtin<NodeJS.Process>('process').nextTick(callback, error, '', '');
-    const streams = { stdout: Readable.from([]), stderr: Readable.from([]) };
-    return Object.assign(new EventEmitter(), streams, { kill: () => false, ref() {}, unref() {} });
+    return silentChild();
+  };
+  // An `error` event would crash a caller that brings its own script, and so expects it to start.
+  const toExitCode = (obstacle: Obstacle): object | undefined => {
+    if (obstacle.isHarmless !== true) return undefined;
+    obstacles.probe(obstacle);
+    const child = silentChild();
+    process.builtin<NodeJS.Process>('process').nextTick(() => child.emit('spawn'));
+    process.loop.after(0, 'child process', () => {
+      Object.assign(child, { exitCode: NOT_FOUND });
+      for (const event of ['exit', 'close']) child.emit(event, NOT_FOUND, null);
+    });
+    return child;
   };
   return refusedModule(process, 'child_process', REMEDY, {
     exec: refused('exec', toCallback),
     execFile: refused('execFile', toCallback),
     execSync: refused('execSync'),
     execFileSync: refused('execFileSync'),
+    spawn: refused('spawn', toExitCode),
     spawnSync: refused('spawnSync', (obstacle) => failedResult(process, obstacles.probe(obstacle))),
   });
+}
+
+function silentChild(): EventEmitter {
+  const streams = { stdout: Readable.from([]), stderr: Readable.from([]) };
+  return Object.assign(new EventEmitter(), streams, { kill: () => false, ref() {}, unref() {} });
 }
 
 /** The result of `spawnSync` for a command that did not start. A caller that ignores it has not handled the error. */

@@ -78,3 +78,16 @@ test('a vm context keeps its own classes, globals and options', async () => {
   expect(real.exit).toBe(0);
   expect(simulated).toEqual(real);
 });
+
+test.each([
+  [`__dirname + '/xdg-open', ['http://localhost:1337/admin']`, 'spawn,close 127'],
+  [`'git', ['--version']`, 'spawn,close 127'],
+  [`'xdg-open', ['report.pdf']`, 'refused'],
+])('a package that calls spawn(%s) gets: %s', async (args, outcome) => {
+  const { lines, violation } = await simulateProgram({
+    'main.cjs': `setTimeout(require('tool'));`,
+    'node_modules/tool/index.js': `module.exports = () => require('node:child_process').spawn(${args})
+      .on('spawn', () => console.log('spawn')).on('close', (code) => console.log('close', code)).unref();`,
+  });
+  expect(violation?.startsWith('process-unsupported') ? 'refused' : lines.join()).toBe(outcome);
+});

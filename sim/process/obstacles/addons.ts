@@ -15,6 +15,9 @@ export const ADDON_ERROR = 'ERR_DLOPEN_DISABLED';
 /** These packages only hold or find the addon of another package. */
 const HELPER_PACKAGE = /\b(linux|darwin|win32)|^node-gyp-build|^bindings$|^@neon-rs\/load$/;
 
+/** By package, the functions of an addon that only change its settings. Applications call them while they start. */
+const TUNING_FUNCTIONS = new Map([['sharp', ['cache', 'concurrency', 'simd', 'block']]]);
+
 interface Addon extends Obstacle {
   /** The package whose JavaScript wraps the addon. */
   readonly owner: string | undefined;
@@ -51,7 +54,9 @@ export class Addons {
     obstacles.list(addon.what);
     obstacles.idleAddons.add(addon.what);
     // Wrappers such as sharp configure their addon while they load.
-    const onUse = (): void => void (this.isLoading(addon) || obstacles.meet(addon));
+    const onUse = (called = ''): void => {
+      if (!this.isLoading(addon) && !TUNING_FUNCTIONS.get(addon.owner ?? '')?.includes(called)) this.refuseUse(addon);
+    };
     return placeholder(onUse, () => obstacles.suspects.set(addon.what, { depth: 0 }));
   }
 
@@ -76,6 +81,14 @@ export class Addons {
     this.pending = { ...pending, hasPlaceholder: true };
     this.ownersWithoutFallback.add(owner);
     return true;
+  }
+
+  /** The user's last line may be unrelated to a call that a framework makes, so the message names the calling package. */
+  private refuseUse(addon: Addon): void {
+    const names = packageFrames(this.obstacles.frames()).map(({ file }) => packageNameOf(file));
+    const caller = names.find((name) => name !== addon.owner);
+    const origin = caller === undefined ? '' : ` (the call comes from ${caller})`;
+    this.obstacles.meet({ ...addon, remedy: addon.remedy + origin });
   }
 
   private isLoading({ owner }: Addon): boolean {

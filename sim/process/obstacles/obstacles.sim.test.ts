@@ -135,6 +135,19 @@ describe('a native addon', () => {
     expect(outcome).toMatch(/^process-failed: n1: uncaught exception/);
   });
 
+  test.each([
+    [`sharp.cache(false); sharp.concurrency(1);`, /^up$/],
+    [`sharp.concurrency() + 1;`, /^process-unsupported/],
+    [`sharp.pipeline();`, /^process-unsupported.*the call comes from tool/],
+  ])('can be tuned but not used after loading: %s', async (calls, outcome) => {
+    const others = {
+      'node_modules/sharp/index.js': `module.exports = require('./sharp.node');`,
+      'node_modules/sharp/sharp.node': '',
+    };
+    const tool = `const sharp = require('sharp'); exports.run = () => { ${calls} };`;
+    expect(await outcomeOf(tool, LATER, others)).toMatch(outcome);
+  });
+
   test('is named if its package cannot work with a placeholder', async () => {
     expect(await outcomeOf(`if (require('./addon.node').version !== 2) throw new Error();`)).toMatch(REFUSED);
     expect(await outcomeOf(`module.exports = { ...require('./addon.node') };`, LATER)).toContain('addon.node');
