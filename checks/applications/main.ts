@@ -23,24 +23,28 @@ function addTest(folder: string, name: string): void {
 }
 
 /** Returns a summary of the run. Throws if the application fails or does not repeat. */
-function check(application: Application, seed: string): string {
+function check(application: Application): string {
   const cwd = install(application);
   addTest(cwd, application.name);
   const options = { cwd, encoding: 'utf8', stdio: 'pipe', timeout: RUN_TIMEOUT_MS } as const;
-  const run = (): string => execFileSync(process.execPath, [RUN_SEED, seed], options).trim();
-  const [first, second] = [run(), run()];
-  if (first !== second) throw new Error(`the seed does not repeat: ${first}, and then ${second}`);
+  const run = (...seeds: string[]): string =>
+    execFileSync(process.execPath, [RUN_SEED, ...seeds], options)
+      .trim()
+      .split('\n')
+      .at(-1)!;
+  // The second process also shows that a seed leaves nothing behind for the next.
+  const [first, second] = [run('1'), run('2', '1')];
+  if (first !== second) throw new Error(`seed 1 does not repeat: ${first}, and then ${second}`);
   return first;
 }
 
 const command = new Command('npm run tool -- applications')
   .addArgument(new Argument('[names...]', 'default: all').choices(APPLICATIONS.map(({ name }) => name)))
-  .option('--seed <number>', 'the seed to run', '1')
   .parse();
 for (const application of APPLICATIONS) {
   if (command.args.length > 0 && !command.args.includes(application.name)) continue;
   try {
-    console.log(`${application.name}: passed, ${check(application, command.opts<{ seed: string }>().seed)}`);
+    console.log(`${application.name}: passed, ${check(application)}`);
   } catch (error) {
     console.log(`${application.name}: FAILED: ${(error as Error).message}`);
     process.exitCode = 1;
