@@ -116,3 +116,13 @@ it("an older worker's run that has recorded twice the capacity starts again, in 
   expect(member.inbox('order=a')).toHaveLength(1);
   expect(member.show('order=a')).toMatchObject({ state: 'RUNNING', history: [], snooze: { count: 1 } });
 });
+
+it('a burst of large signals to different runs cannot overfill the store', () => {
+  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const ids = ['a', 'b', 'c'].map((id) => member.start(id).executionId);
+  const signal = { id: 'large', name: 'page', value: LARGE.repeat(3) };
+  for (const executionId of ids)
+    member.node.tell('n1/scheduler', { type: 'signal', executionId, signal } as SchedulerRequest);
+  member.passMs(200, 20);
+  expect(ids.flatMap((id) => member.inbox(id))).toHaveLength(2);
+});
