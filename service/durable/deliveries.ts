@@ -1,7 +1,7 @@
 import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
 import { canRunAgain, isFailure, type Earlier, type JournalRecord, type Retried } from '../journal/records.js';
 import type { Operation } from './operation.js';
-import { RetryGuard } from './retry-guard.js';
+import { RetryGuard } from './retry/guard.js';
 
 /**
  * Decides the order in which the function gets its outcomes. That is the order of the journal, except in a retry from
@@ -37,7 +37,7 @@ export class Deliveries {
       this.#earlierByTurn.set(record.turn, record);
     }
     this.#expected = this.#earlierByTurn.get(1);
-    if (this.retried.isChecked) this.guard = new RetryGuard([...this.#earlier.values()], hasNewInput);
+    if (this.retried.isChecked) this.guard = new RetryGuard(this.#earlier, this.retried.drawTurns ?? [], hasNewInput);
   }
 
   /** The step that the earlier runs had next, if the function has not called it. */

@@ -340,7 +340,8 @@ class Execution {
 
   #stop(cause: Stopped['cause'], reason: string): void {
     this.#launcher.isStopping = true;
-    const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
+    const handled =
+      cause === 'finished' ? [] : (this.#deliveries.guard?.handledAtStop ?? this.#function.handledTurns ?? []);
     const order = this.#deliveries.retried && { order: [...this.#deliveries.delivered] };
     this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...order });
   }

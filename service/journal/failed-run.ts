@@ -1,5 +1,13 @@
 import { jsonLength } from '../../scheduler/model/index.js';
-import { isFailure, isLongJournal, type Earlier, type JournalRecord, type StepKind, type Stopped } from './records.js';
+import {
+  isFailure,
+  isLongJournal,
+  type Earlier,
+  type JournalRecord,
+  type Origin,
+  type StepKind,
+  type Stopped,
+} from './records.js';
 
 /** What the journal of a failed run says about its steps. Turns are renumbered in the order of their delivery. */
 export interface FailedRun {
@@ -9,7 +17,7 @@ export interface FailedRun {
   readonly renumbered: ReadonlyMap<number, number>;
   /** The ids of the failures that the function has not dealt with. */
   readonly failed: ReadonlySet<string>;
-  /** The first of those failures. A compensated step that fails in a retry does not count: the function never sees that. */
+  /** The first of those failures. The function never sees the failure of a step that had succeeded, so that does not count. */
   readonly failure: Earlier | undefined;
 }
 
@@ -78,16 +86,16 @@ function withLateMarks(records: readonly JournalRecord[], steps: readonly Earlie
   const turns = new Map(steps.map(({ id, turn }) => [id, turn]));
   const estimated = lateByTime(records, failure);
   return steps.map((step) => {
-    const { after, follows } = step.outcome ?? {};
     if (step.late !== undefined || step.turn! <= failure.turn!) return step;
-    if (after === undefined) return estimated.has(step.id) ? { ...step, late: estimated.get(step.id)! } : step;
-    return (turns.get(after) ?? 0) < failure.turn! ? step : { ...step, late: follows === undefined ? {} : { follows } };
+    const { after, follows } = step.outcome?.after === undefined ? (estimated.get(step.id) ?? {}) : step.outcome;
+    if (after === undefined || (turns.get(after) ?? 0) < failure.turn!) return step;
+    return { ...step, after, late: { since: failure.turn!, ...(follows !== undefined && { follows }) } };
   });
 }
 
 /** Workers of release 0.4.0 do not record when a step was called. In doubt, a step counts as late. */
-function lateByTime(records: readonly JournalRecord[], { outcome }: Earlier): Map<string, Earlier['late'] & {}> {
-  const late = new Map<string, Earlier['late'] & {}>();
+function lateByTime(records: readonly JournalRecord[], { id, outcome }: Earlier): Map<string, Origin> {
+  const late = new Map<string, Origin>();
   const seen = new Set<string>();
   let hasFailed = false;
   let hasGoneOn = false;
@@ -98,7 +106,7 @@ function lateByTime(records: readonly JournalRecord[], { outcome }: Earlier): Ma
     if (!('step' in record) || record.kind === 'undo') continue;
     const startedMs = record.type === 'started' ? record.atMs : (record.startedMs ?? record.atMs);
     if (hasFailed && !seen.has(record.step) && startedMs >= outcome!.atMs)
-      late.set(record.step, follows === undefined ? {} : { follows });
+      late.set(record.step, follows === undefined ? { after: id } : { after: follows, follows });
     if (record.type === 'ended' && late.has(record.step)) follows = record.step;
     seen.add(record.step);
     hasGoneOn = hasFailed;

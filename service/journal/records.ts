@@ -79,6 +79,8 @@ export type Retried = {
   readonly turns: number;
   /** Absent if release 0.4.0 prepared the retry. It may be past a place at which `RetryGuard` would stop it. */
   readonly isChecked?: true;
+  /** The turns in which the last two kept random values were drawn, latest first. */
+  readonly drawTurns?: readonly number[];
 };
 
 /** What a retry knows about a step of the earlier runs. */
@@ -92,10 +94,14 @@ export type Earlier = {
   readonly outcome?: Ended;
   /** How often the step has been compensated. Each time, it gets a new idempotency key. */
   readonly undone?: number;
-  /** The hash of the result that was compensated. Empty if the step has had different results. */
+  /** The hash of the result of a step that may run again. Empty if the step has had different results. */
   readonly resultHash?: string;
-  /** The step was called after a failure that is being repeated, so only its name identifies it. */
-  readonly late?: Pick<Origin, 'follows'>;
+  /** The same for the lists and field names in that result. */
+  readonly itemsHash?: string;
+  /** The step was called after a failure that is being repeated. That failure had the turn `since`. */
+  readonly late?: Pick<Origin, 'follows'> & { readonly since?: number };
+  /** The step whose outcome led to this call when it was marked as late. */
+  readonly after?: string;
   /** The value of `shouldContinueAsNew` in this turn. */
   readonly isLong?: true;
   /** The step's latest child, and the run whose idempotency keys the next child uses. */

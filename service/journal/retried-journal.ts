@@ -7,9 +7,10 @@ import {
   NEWER_FORMAT,
   sharedNames,
   type Earlier,
+  type Ended,
   type JournalRecord,
 } from './records.js';
-import { valueHash } from './value-hash.js';
+import { itemsHash, valueHash } from './value-hash.js';
 
 /** The key of a value from `run.uuid()` or `run.random()`. Its first number is 1 more than the turn that drew it. */
 const DRAWN_KEY = /^(uuid|random) (\d+)\.(\d+)$/;
@@ -33,13 +34,13 @@ export function retriedJournal(records: readonly JournalRecord[], scope: string)
       // A sleep or a compensated step has no key to lose. A sleep starts afresh if its id may go to other work.
       if (step.kind !== 'sleep') return undone.has(step.id) && next.outcome === undefined ? unmarked : next;
       const mayMove = late !== undefined && (shared.has(nameOfStep(step.id)) || lateIds.has(late.follows ?? ''));
-      return mayMove ? { type: 'earlier', id: step.id, kind: 'sleep' } : unmarked;
+      return mayMove ? { type: 'earlier', id: step.id, kind: 'sleep', after: step.after ?? '' } : unmarked;
     });
-  const { values, lateDraw } = valuesOf(records, run);
+  const { values, drawTurns, lateDraw } = valuesOf(records, run);
   const reason = whyAmbiguous(earlier, shared, lateDraw);
   if (reason !== undefined && run.failure !== undefined)
     return `after ${labelOf({ kind: run.failure.kind, step: run.failure.id })} failed, the function ${reason}. Finish the remaining work in a new run`;
-  const retried = { ...first, type: 'retried', turns: run.turns, isChecked: true } as const;
+  const retried = { ...first, type: 'retried', turns: run.turns, isChecked: true, drawTurns } as const;
   return [NEWER_FORMAT, retried, ...earlier, ...values, ...patchesOf(records, earlier)];
 }
 
@@ -48,11 +49,18 @@ function stepOfRetry(step: Earlier, { failed }: FailedRun, isUndone: boolean): E
   if (outcome === undefined || turn === undefined) return step;
   const again = isUndone ? { ...rest, undone: (step.undone ?? 0) + 1 } : { ...rest, ...(child && { child }) };
   if (failed.has(step.id)) return step.resultHash === undefined ? again : { ...again, turn };
-  if (!isUndone) return step;
+  if (!isUndone) return step.late && !isFailure(outcome) ? { ...step, ...hashesOf(step, outcome) } : step;
   const { mayHaveHappened: _undone, isStillRunning: _ended, ...certain } = outcome;
   if (isFailure(outcome)) return { ...again, turn, outcome: certain };
-  const hash = valueHash(outcome);
-  return { ...again, turn, resultHash: (step.resultHash ?? hash) === hash ? hash : '' };
+  return { ...again, turn, ...hashesOf(step, outcome) };
+}
+
+function hashesOf(step: Earlier, outcome: Ended): Pick<Earlier, 'resultHash' | 'itemsHash'> {
+  const merged = (hash: string, before = hash): string => (before === hash ? hash : '');
+  return {
+    resultHash: merged(valueHash(outcome), step.resultHash),
+    itemsHash: merged(itemsHash(outcome), step.itemsHash),
+  };
 }
 
 /** After the failure, a retry takes another path. Anything that is identified by its position could then shift. */
@@ -78,18 +86,22 @@ function whyAmbiguous(
 function valuesOf(
   records: readonly JournalRecord[],
   run: FailedRun,
-): { values: JournalRecord[]; lateDraw: string | undefined } {
+): { values: JournalRecord[]; drawTurns: number[]; lateDraw: string | undefined } {
+  const turns: number[] = [];
   let lateDraw: string | undefined;
   const values = records.flatMap((record) => {
     if (record.type !== 'value') return [];
     const [, method, number, count] = DRAWN_KEY.exec(record.key) ?? [];
     if (method === undefined) return record;
     const turn = run.renumbered.get(Number(number) - 1)!;
-    if (turn < (run.failure?.turn ?? Infinity)) return { ...record, key: `${method} ${turn + 1}.${count}` };
+    if (turn < (run.failure?.turn ?? Infinity)) {
+      turns.push(turn);
+      return { ...record, key: `${method} ${turn + 1}.${count}` };
+    }
     lateDraw = method;
     return [];
   });
-  return { values, lateDraw };
+  return { values, drawTurns: turns.sort((a, b) => b - a).slice(0, 2), lateDraw };
 }
 
 /** A patch is checked before any step runs, and the function cannot pass a step that runs again until later. */

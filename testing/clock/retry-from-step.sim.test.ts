@@ -243,6 +243,31 @@ test.each([
   expect(calls).toEqual([]);
 });
 
+test('a retry stops before the alert of another item, and the next retry continues', async () => {
+  const { scheduler, calls, down, step, retry } = await open();
+  const payout = scheduler.durable('payout', async (_input: null, run) => {
+    for (const item of 'ab')
+      await step(run, item).catch((error: unknown) => step(run, 'alert').then(() => Promise.reject(error)));
+  });
+  down.add('a');
+  const second = await retry(await payout.submit(null), 'b');
+  await expect(second.result()).rejects.toThrow('stopped before step "alert": step "b" has failed (b is down)');
+  expect(calls).toEqual(['a 1', 'b 1']);
+  await (await retry(second)).result();
+  expect(calls).toEqual(['b 1']);
+});
+
+test('a loop of compensated steps continues with their new ids', async () => {
+  const { scheduler, calls, down, call, retry } = await open();
+  const trip = scheduler.durable('trip', async (_input: null, run) => {
+    for (const leg of 'ab')
+      await run.step('book', (context) => ({ id: call(leg, context) }), { undo: () => undefined });
+  });
+  down.add('b');
+  await (await retry(await trip.submit(null))).result();
+  expect(calls).toEqual(['a 2', 'b 1']);
+});
+
 test('a retry that fails early loses no value, result or caught failure', async () => {
   const { scheduler, calls, down, step, undoable, retry } = await open();
   const ids = new Set<string>();

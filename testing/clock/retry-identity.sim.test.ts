@@ -9,7 +9,15 @@ import { TestScheduler } from './test-scheduler.js';
 /* A piece of work is one statement of a generated program, for one item of each loop around it. */
 
 type Leaf = { type: 'step' | 'undoable' | 'with-uuid' | 'task' | 'review' | 'sleep'; hasItemInName: boolean };
-type Loop = { type: 'collect' | 'pool' | 'all' | 'allSettled'; count: number; body: Program };
+/** With `claim`, the items come from a step with a compensation, which returns the same or other items in a retry. */
+type Loop = {
+  type: 'for' | 'collect' | 'pool' | 'all' | 'allSettled';
+  count: number;
+  claim?: 'same' | 'reordered' | 'shifted' | undefined;
+  /** The step returns the items in one string. */
+  isJoined?: boolean;
+  body: Program;
+};
 type Program =
   | Leaf
   | Loop
@@ -25,8 +33,10 @@ function programs(depth: number, hasItemInName: fc.Arbitrary<boolean>): fc.Arbit
   if (depth === 0) return leaf;
   const body = programs(depth - 1, hasItemInName);
   const loop = fc.record({
-    type: fc.constantFrom('collect', 'collect', 'pool', 'all', 'allSettled'),
+    type: fc.constantFrom('for', 'collect', 'collect', 'pool', 'all', 'allSettled'),
     count: fc.constantFrom(2, 2, 3),
+    claim: fc.constantFrom(undefined, undefined, undefined, undefined, 'same', 'reordered', 'shifted'),
+    isJoined: fc.boolean(),
     body,
   });
   const pair = fc.record({
@@ -34,12 +44,7 @@ function programs(depth: number, hasItemInName: fc.Arbitrary<boolean>): fc.Arbit
     first: body,
     second: body,
   });
-  // No journal shows whether a clean-up that ran once is inside a loop or around it, so only its name can say that.
-  const cleanUp = fc.record({
-    type: fc.constantFrom('rethrow', 'finally'),
-    first: body,
-    second: programs(depth - 1, fc.constant(true)),
-  });
+  const cleanUp = fc.record({ type: fc.constantFrom('rethrow', 'finally'), first: body, second: body });
   const child = fc.record({ type: fc.constant('child' as const), hasItemInName, body });
   return fc.oneof(
     leaf,
@@ -53,6 +58,7 @@ function programs(depth: number, hasItemInName: fc.Arbitrary<boolean>): fc.Arbit
 /** The services that the program calls. They note each key, id or signal that changes its piece of work. */
 class Services {
   readonly violations: string[] = [];
+  readonly failures: { piece: string; round: number }[] = [];
   round = 0;
   readonly #tokens = new Map<string, string>();
   readonly #owners = new Map<string, string>();
@@ -71,8 +77,9 @@ class Services {
   perform(piece: string, { idempotencyKey }: Pick<StepContext, 'idempotencyKey'>): string {
     this.bind(piece, 'key', idempotencyKey);
     const dice = createHash('sha256').update(`${this.seed} ${piece} ${this.round}`).digest()[0]!;
-    if (dice < ([70, 40, 20][this.round] ?? 0)) throw new PermanentFailure(`${piece} is down`);
-    return piece;
+    if (dice >= ([70, 40, 20][this.round] ?? 0)) return piece;
+    this.failures.push({ piece, round: this.round });
+    throw new PermanentFailure(`${piece} is down`);
   }
 
   compensate(piece: string): void {
@@ -84,7 +91,16 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
   const { statement, item } = place;
   const part = (inner: Program, suffix: string, index = '') =>
     evaluate(inner, { statement: statement + suffix, item: item + index }, run, services);
-  if ('count' in program) return loop(program, (index) => part(program.body, 'l', `-${index}`));
+  if ('count' in program) {
+    const list = () => itemsOf(program, services.round);
+    const claim = () => (program.isJoined ? list().join() : list());
+    const items = program.claim
+      ? await run.step(`claim ${statement}${item}`, claim, { undo: () => undefined })
+      : list();
+    return loop(program, String(items).split(',').map(Number).values(), (index) =>
+      part(program.body, 'l', `-${index}`),
+    );
+  }
   if ('first' in program) {
     const [first, second] = [part(program.first, 'a'), () => part(program.second, 'b')];
     if (program.type === 'rethrow') return first.catch((error: unknown) => second().then(() => Promise.reject(error)));
@@ -112,8 +128,20 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
   return services.bind(piece, 'result', String(result));
 }
 
-async function loop({ type, count }: Loop, body: (index: number) => Promise<unknown>): Promise<void> {
-  const items = Array.from({ length: count }, (_, index) => index).values();
+function itemsOf({ count, claim }: Loop, round: number): number[] {
+  const first = claim === 'reordered' || claim === 'shifted' ? round : 0;
+  return Array.from({ length: count }, (_, index) => (first + index) % (claim === 'shifted' ? Infinity : count));
+}
+
+async function loop(
+  { type, count }: Loop,
+  items: Iterable<number>,
+  body: (index: number) => Promise<unknown>,
+): Promise<void> {
+  if (type === 'for') {
+    for (const index of items) await body(index);
+    return;
+  }
   if (type === 'all') return void (await Promise.all([...items].map(body)));
   const errors: unknown[] = [];
   const lane = async (): Promise<void> => {
@@ -123,8 +151,9 @@ async function loop({ type, count }: Loop, body: (index: number) => Promise<unkn
   if (errors.length > 0) throw new AggregateError(errors, errors.join());
 }
 
-/** Retries until the run succeeds or a retry is refused, and returns how it ended. */
-async function retried(program: Program, services: Services): Promise<string> {
+/** Retries until the run succeeds or a retry is refused, and returns the error of each run and refusal. */
+async function retried(program: Program, services: Services): Promise<string[]> {
+  const errors: string[] = [];
   const scheduler = new TestScheduler({ log: () => undefined });
   scheduler.handle('work', (piece: string, context) => services.perform(piece, context));
   const main = scheduler.durable('main', async (input: { program: Program; place: Place }, run) => {
@@ -141,11 +170,12 @@ async function retried(program: Program, services: Services): Promise<string> {
         () => undefined,
         (failure: Error) => failure,
       );
-      if (error === undefined) return services.round === 0 ? 'never failed' : 'succeeded';
+      if (error === undefined) return [...errors, 'succeeded'];
+      errors.push(error.message);
       expect(error).toMatchObject({ state: 'FAILED' });
-      if (++services.round > ROUNDS) return error.message;
+      if (++services.round > ROUNDS) return errors;
       const next = await run.retry({ fromFailedStep: true }).catch((refusal: Error) => refusal);
-      if (next instanceof Error) return next.message;
+      if (next instanceof Error) return [...errors, next.message];
       run = next;
     }
   } finally {
@@ -153,19 +183,98 @@ async function retried(program: Program, services: Services): Promise<string> {
   }
 }
 
+/** Whether the manual promises that retries of this program succeed, given the failures that it has met. */
+function isUnambiguous(program: Program, { failures }: Services): boolean {
+  const parts = partsOf(program, 'c');
+  const has = (...types: Program['type'][]) => parts.some(([{ type }]) => types.includes(type));
+  if (parts.some(([part]) => changesItems(part))) return false;
+  if (!has('collect', 'pool', 'allSettled', 'rethrow', 'finally')) return true;
+  // The function goes on after a failure. So it needs unique names, and each retry must take a path that it can check.
+  const firstFailures = new Set(failures.flatMap(({ piece, round }) => (round === 0 ? piece : [])));
+  const failuresIn = (statement: string) => [...firstFailures].filter((piece) => piece.startsWith(statement)).length;
+  return (
+    !has('with-uuid', 'review') &&
+    failures.every(({ piece }) => firstFailures.has(piece)) &&
+    parts.every(([part, statement]) => {
+      if ('hasItemInName' in part) return part.hasItemInName || !statement.includes('l');
+      // These two discard an error while other work is in flight.
+      if (part.type === 'all') return failuresIn(statement) < 2;
+      if (part.type === 'fallback' && has('all', 'allSettled', 'pool')) return failuresIn(statement) === 0;
+      if ('count' in part) return part.type !== 'pool' || 'hasItemInName' in part.body;
+      return part.type === 'sequence' || failuresIn(`${statement}b`) === 0;
+    })
+  );
+}
+
+function changesItems(part: Program): part is Loop {
+  return 'count' in part && (part.claim ?? 'same') !== 'same';
+}
+
+function partsOf(program: Program, statement: string): [Program, string][] {
+  const own: [Program, string] = [program, statement];
+  if ('first' in program)
+    return [own, ...partsOf(program.first, `${statement}a`), ...partsOf(program.second, `${statement}b`)];
+  return 'body' in program
+    ? [own, ...partsOf(program.body, statement + (program.type === 'child' ? 'c' : 'l'))]
+    : [own];
+}
+
+/**
+ * A new string may be an item or just an id, such as that of a reservation. A retry cannot tell, and trusts a name that
+ * was used once. The last test shows this defect.
+ */
+function hidesItems(program: Program): boolean {
+  const isUnnamed = ([part]: [Program, string]) =>
+    'hasItemInName' in part && (!part.hasItemInName || part.type === 'review');
+  return partsOf(program, 'c').some(
+    ([part]) => changesItems(part) && part.isJoined && partsOf(part, '').some(isUnnamed),
+  );
+}
+
+async function check(program: Program, seed: number): Promise<void> {
+  const services = new Services(seed);
+  const ends = await retried(program, services);
+  expect(services.violations).toEqual([]);
+  if (!isUnambiguous(program, services)) return;
+  expect(ends.at(-1)).toBe('succeeded');
+  // Only a run in which a service has failed may stop on the way.
+  const healthy = ends.filter((_end, round) => services.failures.every((failure) => failure.round !== round));
+  expect(healthy.join()).not.toContain('the retry stopped');
+}
+
+const NAMED: Program = { type: 'step', hasItemInName: true };
+const UNNAMED: Program = { type: 'step', hasItemInName: false };
+const twice = (type: Loop['type'], body: Program, more?: Partial<Loop>): Program => ({ type, count: 2, body, ...more });
+const sequence = (first: Program, second: Program): Program => ({ type: 'sequence', first, second });
+
+/** Few generated programs reach these paths. */
+const EXAMPLES: [Program, number][] = [
+  [twice('for', { type: 'rethrow', first: NAMED, second: UNNAMED }), 1],
+  [
+    twice('for', {
+      type: 'rethrow',
+      first: twice('collect', NAMED),
+      second: sequence({ ...UNNAMED, type: 'undoable' }, UNNAMED),
+    }),
+    266517919,
+  ],
+  [twice('all', { type: 'rethrow', first: twice('pool', NAMED), second: sequence(NAMED, UNNAMED) }), 2076297650],
+  [twice('all', { type: 'finally', first: sequence(NAMED, NAMED), second: UNNAMED }), 8],
+  [twice('all', { ...NAMED, type: 'with-uuid' }, { claim: 'reordered' }), 6],
+  [twice('all', { ...NAMED, type: 'with-uuid' }, { claim: 'reordered', isJoined: true }), 6],
+  [twice('for', { ...NAMED, type: 'with-uuid' }, { claim: 'shifted', isJoined: true }), 6],
+  [twice('for', UNNAMED, { claim: 'shifted' }), 6],
+  [twice('collect', NAMED, { claim: 'same' }), 6],
+];
+
 test('across retries, a key, a value and a signal stay with their piece of work', { timeout: 3_600_000 }, async () => {
-  const ends = { succeeded: 0, stopped: 0 };
-  const generated = fc.oneof(programs(3, fc.boolean()), programs(3, fc.constant(true)));
-  const property = fc.asyncProperty(generated, fc.noShrink(fc.nat()), async (program, seed) => {
-    const services = new Services(seed);
-    const end = await retried(program, services);
-    expect(services.violations).toEqual([]);
-    if (end === 'succeeded') ends.succeeded++;
-    else if (end.includes('the retry stopped')) ends.stopped++;
-    // Refusing every retry would be safe too. A program that follows the manual's rules is never refused.
-    if (!/"hasItemInName":false|with-uuid|review/.test(JSON.stringify(program)))
-      expect(end).toMatch(/^succeeded|^never failed|the retry stopped/);
-  });
-  await fc.assert(property, { numRuns: sized(60, 5_000) });
-  expect(ends.succeeded).toBeGreaterThan(2 * ends.stopped);
+  const generated = fc
+    .oneof(programs(3, fc.boolean()), programs(3, fc.constant(true)))
+    .filter((one) => !hidesItems(one));
+  await fc.assert(fc.asyncProperty(generated, fc.noShrink(fc.nat()), check), { numRuns: sized(60, 5_000) });
 });
+
+test.each(EXAMPLES)('the same holds for example %#', check);
+
+test.fails('known defect: a name that was used once keeps its key when a string chooses another item', () =>
+  check(twice('for', UNNAMED, { claim: 'shifted', isJoined: true }), 6));
