@@ -35,6 +35,8 @@ export class Operation {
   turn = 0;
   earlier: Earlier | undefined;
   origin: Origin | undefined;
+  /** How many failures the function had got when it made this call. */
+  failuresBefore = 0;
   /** The error that the function was given. */
   error: StepFailed | undefined;
   /** The number of failed attempts. */

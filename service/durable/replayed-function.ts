@@ -48,7 +48,8 @@ export class ReplayedFunction implements ContextHost {
   #owner: FunctionOwner | undefined;
   /** The failures and timeouts that have been delivered. The function has made a call after the first few. */
   readonly #failures: Operation[] = [];
-  #failuresBeforeCall = 0;
+  /** The number of calls for each value of `Operation.failuresBefore`. */
+  readonly #callCounts: number[] = [0];
   readonly #failedCode = new Set<string>();
   /** The origin of the calls in this turn. */
   #origin: Origin = { after: '' };
@@ -109,8 +110,20 @@ export class ReplayedFunction implements ContextHost {
   get handledTurns(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
-    const passed = this.#failures.slice(0, this.#failuresBeforeCall);
+    const passed = this.#failures.slice(
+      0,
+      Math.max(
+        0,
+        this.#callCounts.findLastIndex((count) => count > 0),
+      ),
+    );
     return passed.flatMap(({ error, turn }) => (error !== undefined && thrown.has(error) ? [] : turn));
+  }
+
+  /** A call that never starts leaves no trace for a retry, so it has not dealt with any failure. */
+  dropUnstarted(runnable: Iterable<Operation>): void {
+    for (const { attempts, started, mayHaveHappened, failuresBefore } of runnable)
+      if (attempts === 0 && started === undefined && !mayHaveHappened) this.#callCounts[failuresBefore]!--;
   }
 
   /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
@@ -141,6 +154,7 @@ export class ReplayedFunction implements ContextHost {
     this.#origin = { ...operation.origin, after: operation.step, ...(isNextItem && { follows: operation.step }) };
     if (isFailure(ended)) {
       this.#failures.push(operation);
+      this.#callCounts.push(0);
       this.#failedCode.add(operation.code);
     }
     return this.#turn(turn + 1, () => operation.deliver(ended));
@@ -152,7 +166,8 @@ export class ReplayedFunction implements ContextHost {
     const operation = new Operation(stepIdOf(name, count), request);
     operation.origin = this.#origin;
     if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
-    this.#failuresBeforeCall = this.#failures.length;
+    operation.failuresBefore = this.#failures.length;
+    this.#callCounts[operation.failuresBefore]!++;
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());
     if (this.end === undefined) this.listener.requested(operation, isLate);

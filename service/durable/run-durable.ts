@@ -340,6 +340,7 @@ class Execution {
 
   #stop(cause: Stopped['cause'], reason: string): void {
     this.#launcher.isStopping = true;
+    this.#function.dropUnstarted(this.#runnable);
     const handled =
       cause === 'finished' ? [] : (this.#deliveries.guard?.handledAtStop ?? this.#function.handledTurns ?? []);
     const order = this.#deliveries.retried && { order: [...this.#deliveries.delivered] };

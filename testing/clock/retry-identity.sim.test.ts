@@ -260,6 +260,10 @@ const EXAMPLES: [Program, number][] = [
   ],
   [twice('all', { type: 'rethrow', first: twice('pool', NAMED), second: sequence(NAMED, UNNAMED) }), 2076297650],
   [twice('all', { type: 'finally', first: sequence(NAMED, NAMED), second: UNNAMED }), 8],
+  [
+    twice('all', { type: 'finally', first: sequence({ ...NAMED, type: 'undoable' }, NAMED), second: UNNAMED }),
+    1443708345,
+  ],
   [twice('all', { ...NAMED, type: 'with-uuid' }, { claim: 'reordered' }), 6],
   [twice('all', { ...NAMED, type: 'with-uuid' }, { claim: 'reordered', isJoined: true }), 6],
   [twice('for', { ...NAMED, type: 'with-uuid' }, { claim: 'shifted', isJoined: true }), 6],
