@@ -77,7 +77,7 @@ function whyAmbiguous(
     if (shared.has(nameOfStep(id)))
       return `used the name ${name} again, so a retry could give its key or outcome to other work; put the item's id in the name`;
     if (lateDraw !== undefined)
-      return `called run.${lateDraw}(), whose value a retry could give to other work; use the step's idempotencyKey, or draw the values first`;
+      return `called run.${lateDraw}() and started another step. A retry may make these calls in another order, so a step could get a different value than before; use the step's idempotencyKey, or call run.${lateDraw}() before the first step`;
   }
   return undefined;
 }
