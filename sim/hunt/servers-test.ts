@@ -26,7 +26,7 @@ export class ServersTest {
     try {
       return await exploreHere(scenario, options, (seed, run) => {
         const where = threads.count > 1 ? `, on ${threads.count} threads` : '';
-        this.showProgress(`${seed - range.first} of ${countSeeds(range)} seeds passed${where}`);
+        this.showProgress(`${seed - range.first} of ${countSeeds(range)} seeds done${where}`);
         return threads.outcomeOf(seed, run);
       });
     } finally {

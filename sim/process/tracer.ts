@@ -89,6 +89,11 @@ export class CallbackTracer {
     return value;
   }
 
+  /** Called with a promise that nothing awaits, although its callback has an assertion. */
+  unawaited(site: number, promise: unknown): void {
+    this.awaits.suspend(site, promise);
+  }
+
   /** The last of the user's lines that is known to have run. */
   lastPlace(): string {
     return this.lastSite === NO_SITE ? shortPath(this.process.mainFile) : describeSite(this.lastSite);

@@ -69,5 +69,5 @@ test('a long test shows its progress', async () => {
   vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 6_000);
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   await slow.explore({ seeds: 2 });
-  expect(write.mock.calls).toEqual([['test: 0 of 2 seeds passed\n']]);
+  expect(write.mock.calls).toEqual([['test: 0 of 2 seeds done\n']]);
 });

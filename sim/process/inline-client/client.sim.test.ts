@@ -68,7 +68,11 @@ test('a failed assertion has a diff of limited length', async () => {
   expect(diffLines(large.result).at(-1)).toMatch(/^and 8\d\d more lines/);
 });
 
-test('a helper that was not awaited is reported', async () => {
-  const { result } = await run('[1].forEach(async (one) => expect(await sleep(50, one)).toBe(2))');
+test.each([
+  '[1].forEach(async (one) => expect(await sleep(50, one)).toBe(2))',
+  'sleep(50, 1).then((one) => expect(one).toBe(2))',
+  'if (sleep) (sleep(50, 1)).then((one) => expect(one).toBe(2)).finally(() => {}); else;',
+])('an assertion that was not awaited is reported: %s', async (source) => {
+  const { result } = await run(source);
   expect(result.usage).toContainEqual(expect.stringMatching(/^abandoned-await\tclient at .*client\.test\.mjs:3/));
 });

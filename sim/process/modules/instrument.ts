@@ -85,8 +85,19 @@ export function instrument(
   const workWrapping = (node: AnyNode): Wrapping | undefined =>
     started.has(node) ? [node.start, ` ${TRACER}.topLevel(${siteOf(node)},(`, node.end, '))'] : undefined;
 
+  const chainWrapping = (node: AnyNode): Wrapping | undefined =>
+    isUsers && node.type === 'ExpressionStatement' && isAssertingChain(node.expression, edits.source)
+      ? [
+          node.start,
+          ` ${TRACER}.unawaited(${siteOf(node)},`,
+          node.end - Number(edits.source[node.end - 1] === ';'),
+          ')',
+        ]
+      : undefined;
+
   function visit(node: AnyNode): void {
     const wrappings = [
+      chainWrapping(node),
       workWrapping(node),
       wrappingOf(node),
       changeWrapping(node, edits.source, isUsers),
@@ -100,6 +111,15 @@ export function instrument(
   }
 
   visit(program);
+}
+
+/** Whether a chain of calls has a `then` whose callback asserts something. */
+function isAssertingChain(node: AnyNode, source: string): boolean {
+  if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return false;
+  const { object, property } = node.callee;
+  return (
+    /^then\([^]*\b(expect|assert)\b/.test(source.slice(property.start, node.end)) || isAssertingChain(object, source)
+  );
 }
 
 /** The calls that are statements outside any function, such as `main().catch(…)`, and the operands of top-level awaits. */
