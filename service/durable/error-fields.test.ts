@@ -60,3 +60,26 @@ test('the search ends in a graph whose paths multiply', () => {
   for (const node of nodes) Object.assign(node, nodes);
   expect(replayed({ graph: nodes[0], code: 7 })).toMatchObject({ code: 7 });
 });
+
+const SIGNED = 'https://u:SECRET@bank.invalid/pay?k=SECRET#SECRET';
+
+test.each([
+  { url: SIGNED },
+  { url: new URL(SIGNED) },
+  { path: '/pay?k=SECRET' },
+  { uri: { href: SIGNED, protocol: 'https:', query: 'k=SECRET' } },
+  { response: { status: 302, url: SIGNED, headers: new Map([['location', SIGNED]]) } },
+  { tried: [SIGNED], seen: new Set([SIGNED]), failures: new Map([[SIGNED, 1]]) },
+  { target: { toJSON: () => SIGNED } },
+  { database: 'postgres://u:SECRET@db/pay' },
+  { message: `request to ${SIGNED} failed`, stack: `Error: ${SIGNED}`, cause: new Error(SIGNED) },
+])('a URL loses its credentials and query wherever it is (%#)', (fields) => {
+  const stored = JSON.stringify(recordError(Object.assign(new Error('no'), fields)));
+  expect(stored).toContain('/pay');
+  expect(stored).not.toContain('SECRET');
+});
+
+test("a link in a response's body keeps its query, and other strings stay whole", () => {
+  const fields = { response: { status: 402, data: { next: 'https://bank.invalid/confirm?id=7' } }, hint: 'a@b? #1' };
+  expect(replayed(fields)).toMatchObject(fields);
+});

@@ -22,8 +22,34 @@ const SECRET_NAME =
 /** A response of fetch or of `node:http` is a handle. Only these of its properties are data, and some are getters. */
 const RESPONSE_FIELDS = ['status', 'statusCode', 'statusText', 'statusMessage', 'ok', 'data', 'body', '_data'];
 
+const BODY_NAME = /^_?(data|body)$/;
+/** A field with such a name may hold a relative URL. */
+const URL_NAME = /(ur[li]|href|path|location|endpoint)$/i;
+/** What follows the scheme of a URL. The `file:` URLs of a stack trace end in a line number, which must stay. */
+const AFTER_SCHEME = /(?<!file):\/\/[^\s"<>]+/g;
+
 type Fields = Record<string, unknown>;
-type Search = { visitsLeft: number; readonly ancestors: object[] };
+type Search = { visitsLeft: number; readonly ancestors: object[]; isInBody?: boolean };
+
+/** Removes the user and password of each URL in a string, and by default its query and fragment. */
+export function withoutUrlSecrets(text: string, keepsQuery = false): string {
+  return text.replace(AFTER_SCHEME, (url) => {
+    const anonymous = url.replace(/^:\/\/[^/?]*@/, '://');
+    return keepsQuery ? anonymous : anonymous.split(/[?#]/, 1)[0]!;
+  });
+}
+
+/** A link in a response's body keeps its query, because the function may have to follow it. */
+function withSafeUrls(value: unknown, { isInBody = false }: Search, name = ''): unknown {
+  if (typeof value === 'string') {
+    const isUrl = !isInBody && URL_NAME.test(name) && /^[^?]*\?.*=/.test(value);
+    return withoutUrlSecrets(isUrl ? value.split('?', 1)[0]! : value, isInBody);
+  }
+  if (!isObject(value) || typeof value.href !== 'string' || typeof value.protocol !== 'string') return value;
+  // The result of `url.parse()` repeats the secrets in several fields.
+  if (kindOf(value) !== 'URL') return isInBody ? value : withoutUrlSecrets(value.href);
+  return new URL(withoutUrlSecrets(value.href, isInBody));
+}
 
 /** Encodes the fields of a thrown value. A part that cannot be stored or does not fit is left out, and its siblings stay. */
 export function fieldsOf(thrown: unknown): RecordedValue {
@@ -43,20 +69,24 @@ export function fieldsOf(thrown: unknown): RecordedValue {
 function dataAt(owner: Fields, name: string, search: Search, hasSecrets = false): unknown {
   if (CREDENTIAL_NAME.test(name) || (hasSecrets && SECRET_NAME.test(name))) return undefined;
   search.visitsLeft--;
+  const { isInBody = false } = search;
   try {
-    const value = owner[name];
+    search.isInBody ||= BODY_NAME.test(name) && typeof (owner.status ?? owner.statusCode) === 'number';
+    const value = withSafeUrls(owner[name], search, name);
     if (!isObject(value)) return typeof value === 'function' || typeof value === 'symbol' ? undefined : value;
     if (search.visitsLeft < 0 || search.ancestors.includes(value) || search.ancestors.length >= FIELDS_DEPTH)
       return undefined;
     if (isRequest(name, value)) return requestOf(value);
     const isSensitive = hasSecrets || /headers$/i.test(name) || mayBeClient(value);
-    if (isSensitive && kindOf(value) === 'Map') return mapWithoutSecrets(value as unknown as Map<unknown, unknown>);
+    if (['Map', 'Set'].includes(kindOf(value))) return collectionOf(value as never, search, isSensitive);
     const json: unknown =
       kindOf(value) === 'Object' && typeof value.toJSON === 'function' && !isHandle(value) ? value.toJSON() : value;
-    return isObject(json) ? dataOf(json, search, isSensitive) : json;
+    return isObject(json) ? dataOf(json, search, isSensitive) : withSafeUrls(json, search, name);
   } catch {
     // A getter or a proxy has thrown.
     return undefined;
+  } finally {
+    search.isInBody = isInBody;
   }
 }
 
@@ -75,9 +105,17 @@ function dataOf(value: Fields, search: Search, hasSecrets: boolean): unknown {
   return kept.length > 0 || (names.length === 0 && kindOf(value) === 'Object') ? Object.fromEntries(kept) : undefined;
 }
 
-function mapWithoutSecrets(map: ReadonlyMap<unknown, unknown>): unknown {
-  if (map.size > VISITS_PER_FIELD) return undefined;
-  return new Map([...map].filter(([name]) => !CREDENTIAL_NAME.test(String(name)) && !SECRET_NAME.test(String(name))));
+function collectionOf(all: Map<unknown, unknown> | Set<unknown>, search: Search, hasSecrets: boolean): unknown {
+  if (all.size > search.visitsLeft) return undefined;
+  const isMap = 'get' in all;
+  search.ancestors.push(all);
+  const kept = [...all.entries()].flatMap(([key, value]) => {
+    const name = isMap && typeof key === 'string' ? key : '';
+    const data = dataAt({ [name]: value }, name, search, hasSecrets);
+    return data === undefined ? [] : [[withSafeUrls(key, search), data] as const];
+  });
+  search.ancestors.pop();
+  return isMap ? new Map(kept) : new Set(kept.map(([, data]) => data));
 }
 
 function isRequest(name: string, value: Fields): boolean {
