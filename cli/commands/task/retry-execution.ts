@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import type { TaskDefinition } from '../../../scheduler/index.js';
+import type { Execution, TaskDefinition } from '../../../scheduler/index.js';
+import { ControlError } from '../../../service/control/control-client.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import { keptDespiteChanges } from '../workflow/kept-steps.js';
+import { fetchRetry } from './durable-steps.js';
 import { jsonOption, taskInFile } from './task-arguments.js';
 
 export interface RetryFlags extends TaskFlags {
@@ -21,6 +23,7 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
   const changed = input === undefined ? {} : { input: jsonOption('--input', input) };
   return withNode(flags, async (client, output) => {
     const kept = corrected.task === undefined ? [] : await fetchKeptSteps(client, runId, corrected.task);
+    const earlier = flags.fromFailedStep === true ? null : await fetchEarlierRetry(client, runId);
     const result = await client.ask({
       verb: 'retry-run',
       executionId: runId,
@@ -34,6 +37,10 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
     else if ('reason' in result) output.note(`${runId} was not retried: ${stripControls(result.reason)}`);
     else output.note(`${runId} was not retried: ${result.type}`);
     if (result.type !== 'accepted') return REFUSED;
+    if (earlier !== null && !result.isDuplicate)
+      output.note(
+        `${runId} was already retried from its failed step as ${earlier.executionId} (${earlier.state}). The new run repeats every step. To stop it, run "orrery task cancel ${result.executionId}".`,
+      );
     if (flags.fromFailedStep === true && result.isDuplicate)
       output.note(
         `${runId} was already retried as ${result.executionId}. If that run has failed too, retry it instead.`,
@@ -51,6 +58,17 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
       );
     return EXIT.fine;
   });
+}
+
+async function fetchEarlierRetry(client: NodeClient, executionId: string): Promise<Execution | null> {
+  try {
+    const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
+    return execution && (await fetchRetry(client, execution));
+  } catch (error) {
+    // The result only adds a warning, so a failed read must not prevent the retry.
+    if (error instanceof ControlError) return null;
+    throw error;
+  }
 }
 
 async function fetchKeptSteps(
