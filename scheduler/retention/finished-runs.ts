@@ -17,13 +17,15 @@ export interface Totals {
   keyedCount: number;
   /** The size of the runs with at least `SHRINKABLE_BYTES`. */
   shrinkableBytes: number;
-  /** The size of the runs with at least `LARGE_BYTES`. */
+  /** The size of the runs with at least `LARGE_BYTES`, except steps that an `undo` may need. */
   largeBytes: number;
 }
 
 export interface IndexEntry extends Totals {
   readonly entry: KeyValue;
   readonly finishedMs: number;
+  /** Whether the entry lists only steps that an `undo` may need. */
+  readonly isForUndo: boolean;
 }
 
 /** The leader's copy of the index of finished runs, with running totals. */
@@ -80,13 +82,15 @@ export function oldestOf(runs: FinishedRuns): IndexEntry | undefined {
 
 function indexEntryOf(entry: KeyValue): IndexEntry {
   const finishedMs = finishedMsOf(entry.key);
-  const listed = { entry, finishedMs, count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
-  for (const { executionId, bytes } of endedRunsIn(entry)) {
+  const runs = endedRunsIn(entry);
+  const isForUndo = runs.every((run) => run.isForUndo);
+  const listed = { entry, finishedMs, isForUndo, count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
+  for (const { executionId, bytes, isForUndo: staysInStore } of runs) {
     listed.count++;
     listed.bytes += bytes;
     if (isToBeRemembered(executionId)) listed.keyedCount++;
     if (bytes >= SHRINKABLE_BYTES) listed.shrinkableBytes += bytes;
-    if (bytes >= LARGE_BYTES) listed.largeBytes += bytes;
+    if (bytes >= LARGE_BYTES && !staysInStore) listed.largeBytes += bytes;
   }
   return listed;
 }

@@ -5,7 +5,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { execution, SingleNode, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { withEndListed } from '../store/ended-runs.js';
-import { doneKey, endedKey, KEYS, lastPartOf } from '../store/keys.js';
+import { doneKey, endedKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { executionIn } from '../store/stored-execution.js';
 import { isRememberedKey } from './remembered-key.js';
@@ -214,3 +214,22 @@ it('the runs of a past peak are deleted a few at a time, down to the exact count
   history.passMs(2_000, 5);
   expect(history.ids()).toHaveLength(10);
 });
+
+it.each([{ retentionMs: 30 * MINUTE_MS }, { retentionCount: 1 }, { retentionBytes: 2_500 }])(
+  'with %o, a step stays for its undo until the workflow has ended',
+  (options) => {
+    const history = new History(options);
+    const ended = execution('saga=1+book', 'SUCCEEDED', 1, NOW_MS - 40 * MINUTE_MS);
+    const task = { ...ended.task, executor: { kind: 'function', name: 'book', input: null } } as const;
+    const step = { ...ended, task, canBeUndone: true, result: 'x'.repeat(40_000) };
+    const then = [put(openKey('saga=1'), ''), put(doneKey(step.executionId), step)];
+    history.write(withEndListed({ compare: [], then, else: [] }, step, true).then);
+    history.end('a=1', 10);
+    expect(history.prune(0, 'second')).toBe(true);
+    expect(executionIn(history.read(doneKey(step.executionId))[0]!)?.value.result).toBe(step.result);
+    history.write([{ kind: 'delete', key: openKey('saga=1') }]);
+    history.end('a=2', -30);
+    history.prune(35, 'second');
+    expect([history.ids(), history.ids(KEYS.ended)]).toEqual([['a=2'], ['a=2']]);
+  },
+);

@@ -1,9 +1,10 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import { runIdOf } from '../model/execution/ids.js';
 import type { SchedulerOptions } from '../options.js';
 import { endedRunsIn, lineOf, type EndedRun } from '../store/ended-runs.js';
 import { deleteInput, LARGE_BYTES } from '../store/inputs.js';
 import { deleteJournal, deleteJournalAndInbox } from '../store/journal.js';
-import { doneKey, openKey } from '../store/keys.js';
+import { doneKey, endedKey, finishedMsOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged, put } from '../store/operations.js';
 import { packExecution } from '../store/packed-execution.js';
 import { opaqueExecutionIn } from '../store/stored-execution.js';
@@ -16,8 +17,8 @@ import type { Execution } from '../model/execution/records.js';
 const RECEIPT_BYTES = 400;
 
 /** Whether a removal replaces this run with a marker or a receipt. The run's record must then be read first. */
-export function isReplaced({ action }: Removal, { executionId, bytes }: EndedRun): boolean {
-  if (action === 'delete') return false;
+export function isReplaced({ action }: Removal, { executionId, bytes, isForUndo }: EndedRun): boolean {
+  if (action === 'delete' || (action === 'offload' && isForUndo)) return false;
   if (action === 'mark') return isToBeRemembered(executionId);
   return bytes >= (action === 'shrink' ? SHRINKABLE_BYTES : LARGE_BYTES);
 }
@@ -33,18 +34,56 @@ export function deleteAttachments(
   ];
 }
 
-/** Builds the operation that carries out a removal. `records` holds the records of the replaced runs, by key. */
-export function operationOf(
+export function hasWorkflowEnded(stepId: string): Compare {
+  return isAbsent(openKey(runIdOf(stepId)));
+}
+
+/**
+ * Builds the operations that carry out a removal. With `keepsSteps`, a step that an open workflow may need for its
+ * `undo` is not removed. It moves to the end of the index, so that it does not hold up the runs behind it.
+ * @param records The records of the replaced runs, by key.
+ */
+export function operationsOf(
   removal: Removal,
   records: ReadonlyMap<string, KeyValue>,
   options: SchedulerOptions,
-): Operation {
+  { nowMs, keepsSteps }: { readonly nowMs: number; readonly keepsSteps: boolean },
+): readonly Operation[] {
+  const { entry, action } = removal;
+  const isDeleted = action === 'delete' || action === 'mark';
+  const [others, ofSteps]: [EndedRun[], Operation[]] = [[], []];
+  for (const run of endedRunsIn(entry)) {
+    if (!keepsSteps || !run.isForUndo || !(isDeleted || isReplaced(removal, run))) {
+      others.push(run);
+      continue;
+    }
+    const { compare, then, lines } = changesOf(removal, [run], records, options);
+    const key = endedKey(Math.max(Math.floor(nowMs), finishedMsOf(entry.key) + 1), run.executionId);
+    compare.push(hasWorkflowEnded(run.executionId));
+    then.push(...lines.map((line) => put(key, line)));
+    ofSteps.push({ kind: 'txn', compare, then, else: [put(key, lineOf(run))] });
+  }
+  const { compare, then, lines } = changesOf(removal, others, records, options);
+  const unlist: Operation = { kind: 'delete', key: entry.key };
+  if (isDeleted || others.length === 0)
+    return [{ kind: 'txn', compare, then: [unlist, ...then], else: [unlist] }, ...ofSteps];
+  compare.push(isUnchanged(entry.key, entry.modRevision));
+  return [{ kind: 'txn', compare, then: [put(entry.key, lines.join('')), ...then], else: [] }, ...ofSteps];
+}
+
+/** The conditions and writes that remove `runs`, and the lines that stay in the index. */
+function changesOf(
+  removal: Removal,
+  runs: readonly EndedRun[],
+  records: ReadonlyMap<string, KeyValue>,
+  options: SchedulerOptions,
+): { compare: Compare[]; then: Operation[]; lines: string[] } {
   const { entry, action } = removal;
   const staysListed = action === 'shrink' || action === 'offload';
   const stubOf = (run: Execution): Execution =>
     staysListed ? receiptOf(run, options) : rememberedKey(run, options.dedupeKeyMs);
   const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
-  for (const run of endedRunsIn(entry)) {
+  for (const run of runs) {
     const { executionId } = run;
     const key = doneKey(executionId);
     // A scan may have deleted a listed run already, and a newer run may have taken its id.
@@ -54,7 +93,7 @@ export function operationOf(
       compare.push(isUnchanged(key, record.modRevision));
       // The conductor may not have passed on a recent run's unread signals yet, so its inbox stays with the receipt.
       then.push(...replacementOf(record, stubOf), ...deleteAttachments(run, staysListed));
-      lines.push(lineOf({ ...run, bytes: RECEIPT_BYTES, hasDetachedInput: false }));
+      lines.push(lineOf({ ...run, bytes: RECEIPT_BYTES, hasDetachedInput: false, isForUndo: false }));
     } else if (staysListed) lines.push(lineOf(run));
     else {
       const attachments = deleteAttachments(run);
@@ -63,10 +102,7 @@ export function operationOf(
       then.push({ kind: 'delete', key }, ...attachments);
     }
   }
-  const unlist: Operation = { kind: 'delete', key: entry.key };
-  if (!staysListed) return { kind: 'txn', compare, then: [unlist, ...then], else: [unlist] };
-  compare.push(isUnchanged(entry.key, entry.modRevision));
-  return { kind: 'txn', compare, then: [put(entry.key, lines.join('')), ...then], else: [] };
+  return { compare, then, lines };
 }
 
 /** An unreadable record is kept. */

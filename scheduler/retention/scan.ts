@@ -12,8 +12,8 @@ import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } fr
 import { forgottenMs, isRecentReceipt, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 import { assert } from '../../runtime/assert.js';
 import { scanFinished } from './reminder.js';
-import { endedRunOf, retainedBytesOf } from '../store/ended-runs.js';
-import { deleteAttachments } from './listed-runs.js';
+import { endedRunOf, isNeededForUndo, retainedBytesOf } from '../store/ended-runs.js';
+import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
 import { noteExpiry, type Records, type Round } from './round.js';
 import { observed } from '../observations.js';
@@ -262,6 +262,8 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
   const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
   const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);
   const attachments = deleteAttachments(endedRunOf(execution));
+  if (options.assigns && isNeededForUndo(execution))
+    return ifUnchanged(entry, [change, ...attachments], [hasWorkflowEnded(execution.executionId)]);
   if (attachments.length === 0 && state.trim.guard === null) return change;
   // A pass over the index may remove the run meanwhile, and a new run may then take its id.
   return ifUnchanged(entry, [change, ...attachments]);

@@ -23,17 +23,25 @@ const COUNT_SLACK = 100;
 /** A pass measures the store again once finished runs have added this share of its capacity. */
 const MEASURE_AFTER_SHARE = 1 / 32;
 
+/** A step that stayed for its `undo` is checked again after this long, if the store needs the space. */
+const UNDO_RECHECK_MS = 2_000;
+
 /**
  * Chooses the runs to remove, oldest first.
  * @param usage Null below cluster version 13. No run is then replaced with a receipt, which an older node might delete
  * too early.
  * @param expiredMs The runs that ended before this time have reached the age limit.
+ * @param keepsSteps Whether the steps of open workflows stay for their `undo`.
  */
 export function selectRemovals(
   runs: FinishedRuns,
   options: SchedulerOptions,
   usage: StoreUsage | null,
-  { nowMs, expiredMs }: { readonly nowMs: number; readonly expiredMs: number },
+  {
+    nowMs,
+    expiredMs,
+    keepsSteps,
+  }: { readonly nowMs: number; readonly expiredMs: number; readonly keepsSteps: boolean },
 ): Removal[] {
   const { retentionCount, retentionLeastMs, dedupeKeyCount, isSole } = options;
   const removals: Removal[] = [];
@@ -52,8 +60,11 @@ export function selectRemovals(
       removals.push({ entry, action: needsMarkers ? 'mark' : 'delete' });
       neededBytes -= listed.bytes;
     } else if (neededBytes > 0 && left.shrinkableBytes > 0) {
-      if (shrinkableBytes > 0) removals.push({ entry, action: 'shrink' });
-      neededBytes -= shrinkableBytes;
+      const mustWait = keepsSteps && listed.isForUndo && finishedMs > nowMs - UNDO_RECHECK_MS;
+      if (shrinkableBytes > 0 && !mustWait) {
+        removals.push({ entry, action: 'shrink' });
+        neededBytes -= shrinkableBytes;
+      }
     } else if (canOffload(left, options, usage) && (isSole === true || finishedMs < nowMs - PEERS_READ_MS)) {
       if (largeBytes > 0) removals.push({ entry, action: 'offload' });
     } else break;

@@ -15,7 +15,7 @@ import { endedRunsIn } from '../store/ended-runs.js';
 import { doneKey, finishedMsOf, KEYS } from '../store/keys.js';
 import { foundIn, put } from '../store/operations.js';
 import { applyChange, noFinishedRuns } from './finished-runs.js';
-import { isReplaced, operationOf } from './listed-runs.js';
+import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
 import { notePruned, scanIfDue } from './scan.js';
 import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
@@ -85,6 +85,11 @@ function usageOf(state: RetentionState): StoreUsage | null {
   return usage !== null && areRunsWaiting(state) ? { ...usage, maxBytes: LEVELS.start * usage.maxBytes } : usage;
 }
 
+/** Results stay for their `undo` only while steps have room. Otherwise a workflow could wait for its own results' space. */
+function canKeepSteps({ store: { usage } }: RetentionState): boolean {
+  return usage === null || usage.bytes < LEVELS.step * usage.maxBytes;
+}
+
 function planPass(context: RetentionContext, state: RetentionState, pauseMs: number, triesArchive: boolean): void {
   const { options, store, trim } = state;
   if (trim.cleanup !== null || isSpaceWanted(state) || isUsageStale(trim.runs, store.usage))
@@ -137,7 +142,8 @@ function select(
   const nowMs = clusterMs(context, state);
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
   pass.makesRoom = isSpaceWanted(state);
-  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }).reverse();
+  const keepsSteps = canKeepSteps(state);
+  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs, keepsSteps }).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
     options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
@@ -227,7 +233,8 @@ function write(
   results: readonly OperationResult[],
 ): void {
   const records = new Map(results.flatMap((result) => foundIn(result) ?? []).map((record) => [record.key, record]));
-  const then = batch.map((removal) => operationOf(removal, records, state.options));
+  const moment = { nowMs: clusterMs(context, state), keepsSteps: canKeepSteps(state) };
+  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, moment));
   for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
   commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);
 }

@@ -3,6 +3,8 @@ import type { Merging, Transaction } from '../../protocols/recipes/client/client
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { isTerminal } from '../model/execution/execution.js';
 import type { Execution } from '../model/execution/records.js';
+import { bytesOfValue } from '../model/values/opaque.js';
+import { storedValue } from '../model/values/value-types.js';
 import { endedKey, KEYS } from './keys.js';
 import { put } from './operations.js';
 import { detachedBytesOf } from './inputs.js';
@@ -12,6 +14,7 @@ import { detachedBytesOf } from './inputs.js';
  * that are reported together share one entry, whose key has the latest of their end times. An entry has one line for
  * each run: its size in bytes, a space, and its id. The size of a durable run includes its journal, and ends in `j`.
  * From version 13, the size of a run with a detached input includes that input, and ends in `i` (after any `j`).
+ * From version 14, a final `u` marks a workflow step whose `undo` may read its result from this run.
  *
  * Retention reads this index instead of the runs. A reader that must see every finished run should use the entries'
  * revisions as its cursor, because a late report adds an entry below the last key.
@@ -23,16 +26,28 @@ export interface EndedRun {
   readonly bytes: number;
   readonly isDurable: boolean;
   readonly hasDetachedInput: boolean;
+  readonly isForUndo?: boolean;
+}
+
+/** A workflow's own record has room for about a thousand results of this size. */
+const SMALL_RESULT_BYTES = 256;
+
+/** Whether a run is a step that must outlast its workflow, because the workflow's record may lack its result. */
+export function isNeededForUndo({ canBeUndone, task, result, resultTypes }: Execution): boolean {
+  if (canBeUndone !== true || task.executor.kind !== 'function') return false;
+  return bytesOfValue(storedValue(result, resultTypes)) > SMALL_RESULT_BYTES;
 }
 
 /** How a lane merges the transactions that end runs. */
 export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended });
 
 /** Extends the transaction that stores `after`, so that it lists the run in the index if the run has ended. */
-export function withEndListed(transaction: Transaction, after: Execution): Transaction {
+export function withEndListed(transaction: Transaction, after: Execution, marksSteps = false): Transaction {
   if (!isTerminal(after.state)) return transaction;
   const { executionId, finishedMs } = after;
-  const entry = put(endedKey(finishedMs, executionId), lineOf(endedRunOf(after)));
+  const run = endedRunOf(after);
+  const line = lineOf(marksSteps && isNeededForUndo(after) ? { ...run, isForUndo: true } : run);
+  const entry = put(endedKey(finishedMs, executionId), line);
   return { compare: transaction.compare, then: [...transaction.then, entry], else: transaction.else };
 }
 
@@ -46,8 +61,8 @@ export function endedRunOf(run: Execution): EndedRun {
   };
 }
 
-export function lineOf({ executionId, bytes, isDurable, hasDetachedInput }: EndedRun): string {
-  return `${bytes}${isDurable ? 'j' : ''}${hasDetachedInput ? 'i' : ''} ${executionId}\n`;
+export function lineOf({ executionId, bytes, isDurable, hasDetachedInput, isForUndo }: EndedRun): string {
+  return `${bytes}${isDurable ? 'j' : ''}${hasDetachedInput ? 'i' : ''}${isForUndo ? 'u' : ''} ${executionId}\n`;
 }
 
 export function retainedBytesOf(execution: Execution): number {
@@ -57,10 +72,11 @@ export function retainedBytesOf(execution: Execution): number {
 /** The runs that an index entry lists. Damaged lines are skipped. */
 export function endedRunsIn({ value }: KeyValue): readonly EndedRun[] {
   if (typeof value !== 'string') return [];
-  return [...value.matchAll(/^(\d+)(j?)(i?) (.+)$/gm)].map(([, bytes, journal, input, id]) => ({
+  return [...value.matchAll(/^(\d+)(j?)(i?)(u?) (.+)$/gm)].map(([, bytes, journal, input, undo, id]) => ({
     executionId: id!,
     bytes: Number(bytes),
     isDurable: journal !== '',
     hasDetachedInput: input !== '',
+    isForUndo: undo !== '',
   }));
 }

@@ -8,7 +8,7 @@ import { KEYS } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import type { RecordForm, StoredPlaced } from '../store/places.js';
 import { withScheduleResult } from '../store/schedule-results.js';
-import { releaseVersionOf, VERSION_11, VERSION_12, VERSION_13 } from '../model/cluster-versions.js';
+import { releaseVersionOf, VERSION_11, VERSION_12, VERSION_13, VERSION_14 } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
 import { markIfUnread, requestCancellation } from '../store/inbox.js';
@@ -68,7 +68,8 @@ export function isVersionUnchanged(store: StoreClient): Compare {
  * the results of its schedule.
  */
 export function listingEnd(store: StoreClient, after: Execution, transaction: Transaction): Transaction {
-  return hasReached(store, VERSION_12) ? withEndListed(withScheduleResult(transaction, after), after) : transaction;
+  if (!hasReached(store, VERSION_12)) return transaction;
+  return withEndListed(withScheduleResult(transaction, after), after, hasReached(store, VERSION_14));
 }
 
 /**
