@@ -117,6 +117,7 @@ export class MemberArchive {
       peers: config.archive?.url === undefined ? this.peers : undefined,
       limits: archiveLimitsOf(config),
       hasSharedRevisions: config.coordinator !== 'gossip',
+      isNodeDown: () => this.node.signal.aborted || !existsSync(config.dataDirectory),
       log,
     }));
   }

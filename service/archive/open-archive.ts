@@ -23,6 +23,8 @@ export interface OpenArchiveOptions {
   readonly peers: Peers | undefined;
   readonly limits: ArchiveLimits;
   readonly hasSharedRevisions: boolean;
+  /** Whether the node has stopped, or is about to halt because its data folder is gone. */
+  readonly isNodeDown: () => boolean;
   readonly log: Log;
 }
 
@@ -75,8 +77,8 @@ export class OpenArchive {
 
   #failed(error: Error): void {
     if (error instanceof ArchiveNotLoaded) return this.close();
-    // The node reports an outage of the store itself.
-    if (error instanceof StoreUnavailable) return;
+    // The node reports an outage of the store, and its own halt.
+    if (error instanceof StoreUnavailable || this.options.isNodeDown()) return;
     if (error.message !== this.#stall?.reason) {
       const effect = 'tasks keep running, and the archive catches up when it works again';
       this.options.log('warn', 'archive-failed', { reason: error.message, effect });

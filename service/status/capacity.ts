@@ -60,7 +60,7 @@ const WAYS_TO_GROW: Readonly<Record<string, string>> = {
 };
 
 export function capacityRemedy(coordinator: string): string {
-  return `add workers, cancel runs that you do not need, or ${WAYS_TO_GROW[coordinator]}`;
+  return `send the signals that runs are waiting for, cancel runs that you do not need, add workers if all slots are busy, or ${WAYS_TO_GROW[coordinator]}`;
 }
 
 /** Undefined while the store has enough room. */

@@ -28,3 +28,8 @@ it('names unreachable nodes with the remedy', () => {
   expect(describeSilence(['n3'])).toBe('n3 does not answer; check that it is running and reachable from this node');
   expect(describeSilence(['n1', 'n2', 'n3'])).toMatch(/^n1, n2 and n3 do not answer; check that they are running/);
 });
+
+it('the advice on a full store does not assume that workers are short', () => {
+  const advice = adviceOn([], { coordinator: 'raft' }, { used: 9, limit: 10, unit: 'bytes' });
+  expect(advice).toMatch(/; send the signals .*add workers if all slots are busy/);
+});
