@@ -17,6 +17,7 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with long ids and la
     page = await node.newPage(browser, { width: 1280, height: 700 });
     await node.startWorker((worker) => {
       worker.handle('charge', () => Promise.reject(new Error(ERROR)));
+      worker.durable('refund', () => Promise.reject(new Error('no')), { retry: { maxAttempts: 1 } });
       worker.durable('convert', async (_input: string, run) => {
         for (const name of ['first', 'second']) await run.step(name, () => large(name));
         await run.waitFor('review');
@@ -36,6 +37,7 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with long ids and la
   it('lists whole ids and errors on a laptop', async () => {
     await page.goto('/#/runs?state=failed');
     await expect.poll(() => page.getByText(ERROR).count()).toBe(2);
+    expect(await page.locator('td .id').allInnerTexts()).toContain(`charge-customer=${IDS[0]}`);
     for (const shown of [page.locator('.table'), ...[...IDS, ERROR].map((text) => page.getByText(text).first())]) {
       const hidden = await shown.evaluate((box) => [
         box.scrollWidth - box.clientWidth,
@@ -56,5 +58,27 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with long ids and la
     expect(await input()).toContain('end of input');
     await page.locator('summary', { hasText: 'Result' }).nth(1).click();
     await expect.poll(() => page.locator('details[open]').innerText()).toContain('end of second');
+  });
+
+  it.each(['rejects', 'ignores'])('shows a run through an older member that %s "brief"', async (reaction) => {
+    await page.goto('about:blank');
+    await page.route(/brief=true/, (route) =>
+      reaction === 'rejects'
+        ? route.fulfill({ status: 400 })
+        : route.continue({ url: route.request().url().replace('brief=true', '') }),
+    );
+    await page.goto('/#/runs/convert=s');
+    await expect.poll(() => page.locator('summary', { hasText: 'Result' }).count()).toBe(2);
+    await page.unrouteAll();
+  });
+
+  it('disables a retry that would be refused', async () => {
+    await page.unrouteAll();
+    await node.submit('s', { id: 'refund', run: { function: 'refund' }, retry: { maxAttempts: 1 } });
+    await page.route(/retry-preview/, (route) => route.fulfill({ json: { refusal: 'no', steps: [], omitted: 0 } }));
+    await page.goto('/#/runs/refund=s');
+    await page.getByRole('button', { name: 'Retry from failed step' }).click();
+    await page.getByText('This retry would be refused').waitFor();
+    expect(await page.locator('dialog [type=submit]').isDisabled()).toBe(true);
   });
 });

@@ -1,5 +1,6 @@
 import type { OmittedValue } from '../../../../service/http/api/brief-reply.js';
-import { get } from './client.js';
+import type { Query } from '../location.js';
+import { ApiError, get } from './client.js';
 
 type Fields = Record<string, unknown>;
 
@@ -10,9 +11,17 @@ function valueAt(document: unknown, path: readonly string[]): unknown {
   return path.reduce((value, name) => (value as Fields | undefined)?.[name], document);
 }
 
+/** Gets a document without its large values. During an upgrade, a member of release 0.4.0 may send all of it. */
+export function getBrief<T>(route: string, query: Query = {}): Promise<T> {
+  return get<T>(route, { ...query, brief: 'true' }).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 400) return get<T>(route, query);
+    throw error;
+  });
+}
+
 /** Gets a whole document, but downloads its large values only if one of them has changed. */
 export async function getReusingValues<T>(route: string): Promise<T> {
-  const { omitted, ...document } = await get<{ readonly omitted: readonly OmittedValue[] }>(route, { brief: 'true' });
+  const { omitted = [], ...document } = await getBrief<{ readonly omitted?: readonly OmittedValue[] }>(route);
   if (omitted.every(({ digest }) => known.has(digest))) {
     for (const { path, digest } of omitted)
       (valueAt(document, path.slice(0, -1)) as Fields)[path.at(-1)!] = known.get(digest);

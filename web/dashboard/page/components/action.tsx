@@ -11,6 +11,14 @@ export type Outcome = { readonly message: string; readonly href?: string; readon
 
 const ShowOutcome = createContext<(outcome: Outcome) => void>(() => undefined);
 
+const SetRefused = createContext<(isRefused: boolean) => void>(() => undefined);
+
+/** Lets the content of an action's dialog disable the button that confirms it. */
+export function useRefusal(isRefused: boolean): void {
+  const setRefused = useContext(SetRefused);
+  useLayoutEffect(() => setRefused(isRefused), [isRefused]);
+}
+
 export function Toasts({ children }: { readonly children: ComponentChildren }): VNode {
   const [outcome, setOutcome] = useState<Outcome>();
   useEffect(() => {
@@ -74,6 +82,7 @@ export function Action(props: ActionProps): VNode | null {
   const showOutcome = useContext(ShowOutcome);
   const [isOpen, setOpen] = useState(false);
   const [isBusy, setBusy] = useState(false);
+  const [isRefused, setRefused] = useState(false);
   const [error, setError] = useState('');
   const submission = useRef('');
   if (!useCaller().mayChange) return null;
@@ -114,13 +123,13 @@ export function Action(props: ActionProps): VNode | null {
       {isOpen && (
         <Dialog title={dialog ?? label} onClose={close}>
           <form onSubmit={submit}>
-            {children}
+            <SetRefused.Provider value={setRefused}>{children}</SetRefused.Provider>
             {error && <Notice tone="danger">{error}</Notice>}
             <div class="buttons">
               <button type="button" onClick={close}>
                 Close
               </button>
-              <button type="submit" class={isDangerous ? 'danger' : 'primary'} aria-busy={isBusy}>
+              <button type="submit" class={isDangerous ? 'danger' : 'primary'} disabled={isRefused} aria-busy={isBusy}>
                 {label}
               </button>
             </div>

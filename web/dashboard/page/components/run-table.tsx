@@ -50,7 +50,7 @@ function nameOf(row: TaskRow): VNode {
   return (
     <>
       <RunLink row={row} />
-      <div class="id">{/[=@~][^+]*/.exec(row.executionId)?.[0].slice(1)}</div>
+      <div class="id">{row.executionId}</div>
     </>
   );
 }

@@ -4,6 +4,7 @@ import type { Execution } from '../../../../scheduler/index.js';
 import type { OmittedValue } from '../../../../service/http/api/brief-reply.js';
 import type { StepList } from '../../../../service/http/api/durable-routes.js';
 import { path, post, useApi, useRefetchAfterChange, type ApiQuery } from '../api/client.js';
+import { getBrief } from '../api/large-values.js';
 import { isOpen } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
 import { Card, Collapsed, Json, Loaded, Notice } from '../components/layout.js';
@@ -23,11 +24,15 @@ type Props = { readonly run: Execution };
 
 /** A page of a durable run's steps and its buffered signals. */
 export function useDurableSteps({ executionId, state, task }: Execution): ApiQuery<StepList> {
-  const query = { after: useLocation().query['after'], limit: PAGE_STEPS, brief: 'true' };
+  const query = { after: useLocation().query['after'], limit: PAGE_STEPS };
   // The node reads the run's whole journal for each request.
   const everyMs = (list: StepList | undefined): number | false =>
     isOpen(state) && (list !== undefined && isLarge(list) ? 10_000 : 1_000);
-  return useApi(path`tasks/${executionId}/steps`, query, { everyMs, enabled: task.durable === true });
+  return useApi(path`tasks/${executionId}/steps`, query, {
+    everyMs,
+    enabled: task.durable === true,
+    load: getBrief<StepList>,
+  });
 }
 
 function isLarge({ total, omitted = [] }: StepList): boolean {

@@ -1,12 +1,14 @@
 import type { VNode } from 'preact';
 import { RETRY_ACTION_LABELS, type RetryPreview } from '../../../../service/client/retry-preview.js';
 import { path, useApi } from '../api/client.js';
+import { useRefusal } from '../components/action.js';
 import { Loaded, Notice } from '../components/layout.js';
 import { escapeControls, plural } from '../format.js';
 
 /** Lists what a retry from the failed step keeps, and what runs again. */
 export function RetrySteps({ executionId }: { readonly executionId: string }): VNode {
   const query = useApi<RetryPreview>(path`tasks/${executionId}/retry-preview`, {}, { everyMs: () => false });
+  useRefusal(typeof query.data?.refusal === 'string');
   return (
     <Loaded query={query}>
       {({ refusal, steps, omitted }) =>
