@@ -225,7 +225,9 @@ export default {
   options: {
     doNotFollow: { path: 'node_modules' },
     // These programs have their own package.json, which `npm ci` does not install.
-    exclude: { path: '^(dist|coverage|orrery-out|(bench/bugs|checks/database-clients|checks/newest-peers)/programs)/' },
+    exclude: {
+      path: '^(dist|coverage|orrery-out|(bench/bugs|checks/database-clients|checks/newest-peers)/programs|checks/applications/tests)/',
+    },
     tsPreCompilationDeps: true,
     detectProcessBuiltinModuleCalls: true,
     skipAnalysisNotInRules: true,

@@ -351,7 +351,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
       route.fulfill({ json: { lines, next: '', hasMore: false, isFinished: true, unreachable: ['n2'] } }),
     );
     await open('?range=1h');
-    await text(card('Failing tasks')).toMatch(/flow\s+s\s+Failed/);
+    await text(card('Failing tasks')).toMatch(/flow\s+flow=s\s+Failed/);
     await text(note('The history is incomplete')).toMatch(/before Jan 1, .* may be missing: the disk was full/);
     await open('runs/greet=s');
     await text(card('Logs')).toMatch(/n2 did not respond.*7 lines omitted.*one line/s);

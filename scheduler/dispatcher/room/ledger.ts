@@ -41,7 +41,7 @@ export function newLedger(): Ledger {
 }
 
 function positionOf({ account }: Loan, { key, createRevision }: KeyValue): string {
-  return `${account}/${inKey(10 ** TIME_DIGITS - 1 - createRevision)}${key}`;
+  return `${account}/${inKey(Number('9'.repeat(TIME_DIGITS)) - createRevision)}${key}`;
 }
 
 export function applyLoanChange({ loans, order, lentBytes }: Ledger, { key, before, after }: Change): void {

@@ -85,19 +85,9 @@ export function instrument(
   const workWrapping = (node: AnyNode): Wrapping | undefined =>
     started.has(node) ? [node.start, ` ${TRACER}.topLevel(${siteOf(node)},(`, node.end, '))'] : undefined;
 
-  const chainWrapping = (node: AnyNode): Wrapping | undefined =>
-    isUsers && node.type === 'ExpressionStatement' && isAssertingChain(node.expression, edits.source)
-      ? [
-          node.start,
-          ` ${TRACER}.unawaited(${siteOf(node)},`,
-          node.end - Number(edits.source[node.end - 1] === ';'),
-          ')',
-        ]
-      : undefined;
-
   function visit(node: AnyNode): void {
     const wrappings = [
-      chainWrapping(node),
+      isUsers ? chainWrapping(node, edits.source, siteOf) : undefined,
       workWrapping(node),
       wrappingOf(node),
       changeWrapping(node, edits.source, isUsers),
@@ -111,6 +101,11 @@ export function instrument(
   }
 
   visit(program);
+}
+
+function chainWrapping(node: AnyNode, source: string, siteOf: (node: AnyNode) => string): Wrapping | undefined {
+  if (node.type !== 'ExpressionStatement' || !isAssertingChain(node.expression, source)) return undefined;
+  return [node.start, ` ${TRACER}.unawaited(${siteOf(node)},`, node.end - Number(source[node.end - 1] === ';'), ')'];
 }
 
 /** Whether a chain of calls has a `then` whose callback asserts something. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DurableContext, Scheduler } from '../../../service/tasks/index.js';
+import type { DurableContext, Scheduler, Workflow } from '../../../service/tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { value, VALUES } from './plan.js';
 
@@ -64,7 +64,9 @@ export function registerTasks(scheduler: Scheduler): void {
 }
 
 /** The user needs the workflow's definition too. Each of its later steps holds a copy of the first step's result. */
-export function registerWorkflow(scheduler: Scheduler) {
+export function registerWorkflow(
+  scheduler: Scheduler,
+): Workflow<null, { read: string; left: null; right: null }, never, null> {
   const slow = (): Promise<null> => sleep(500, null);
   return scheduler
     .workflow<null>('workflows')
