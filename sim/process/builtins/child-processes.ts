@@ -17,9 +17,9 @@ const NOT_FOUND = 127;
 
 export function childProcessModule(process: Process): Exports {
   const { obstacles } = process;
-  const refused =
-    (name: string, report?: (obstacle: Obstacle, last: unknown) => object | undefined) =>
-    (...args: unknown[]): object => {
+  const refused = (name: string, report?: (obstacle: Obstacle, last: unknown) => object | undefined) =>
+    // An arrow function would throw a TypeError for `new`, which the program could catch.
+    function (...args: unknown[]): object {
       const words = args.flat().filter((word) => typeof word === 'string');
       const isHarmless =
         obstacles.isPackageCalling && HARMLESS_COMMANDS.some((command) => command.test(words.join(' ')));
