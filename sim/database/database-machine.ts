@@ -258,6 +258,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
       return this.fail('the client does not read the replies, and too many have piled up', session);
     }
     session.waitsForLock = event.kind === 'lock-wait';
+    if (session.waitsForLock) session.report('lock:wait');
     const holder = event.kind === 'lock-wait-end' ? this.sessions.get(event.holder)?.label : undefined;
     const type = session.waitsForLock ? 'database-wait' : 'database-wait-end';
     this.narrate({ type, connection: session.label, ...(holder !== undefined && { holder }) } satisfies LockRecord);

@@ -6,6 +6,7 @@ import { nodeProcess } from '../process/node-process.js';
 import { simulate, writeProject } from '../process/simulate.fixture.js';
 import type { DatabaseQuery } from '../properties/property.js';
 import type { Scenario } from '../scenario.js';
+import { postgres, redis } from './databases.js';
 import { installationOf } from './engines/installation.js';
 import { ServerUnavailable } from './server/server.js';
 
@@ -59,6 +60,67 @@ export function databaseScenario(
     faults: 'none',
     ...options,
   });
+}
+
+export interface Service {
+  readonly init?: string;
+  /** The members of an object of functions. They can use `query`, `transaction` and, with `hasRedis`, `redis`. */
+  readonly routes: string;
+  /** Runs in the server once it listens. */
+  readonly background?: string;
+  /** It can use `call(route, argument)`. */
+  readonly client: string;
+  readonly poolSize?: number;
+  readonly hasRedis?: boolean;
+}
+
+/** An HTTP server called `api` with its databases, and one client. It has the default faults. */
+export function serviceScenario(service: Service, options: Partial<ScenarioDefinition> = {}): Scenario {
+  const { init, routes, background = '', client, poolSize = 5, hasRedis = false } = service;
+  const folder = writeProject({
+    'api.mjs': `${PRELUDE}
+      const pool = new (load('pg').Pool)({ host: 'db', user: 'postgres', max: ${poolSize} });
+      pool.on('error', () => {}).on('connect', (session) => session.on('error', () => {}));
+      const redis = ${hasRedis} && connectRedis({ host: 'cache' });
+      const queryOn = (session) => async (sql, ...values) => (await session.query(sql, values)).rows;
+      const query = queryOn(pool);
+      async function transaction(work) {
+        const session = await pool.connect();
+        try {
+          await session.query('begin');
+          return await work(queryOn(session));
+        } finally {
+          await session.query('commit').finally(() => session.release());
+        }
+      }
+      const routes = { ${routes} };
+      load('http').createServer(async ({ url }, response) => {
+        const [name, argument] = url.slice(1).split('?');
+        try {
+          response.end(JSON.stringify((await routes[name](argument)) ?? null));
+        } catch (error) {
+          response.writeHead(500).end(error.message);
+        }
+      }).listen(80);
+      ${background}`,
+    'client.mjs': `${PRELUDE}
+      async function call(name, argument = '') {
+        const response = await new Promise((done, fail) => load('http').get('http://api/' + name + '?' + argument, done).on('error', fail));
+        const body = await load('stream/consumers').text(response);
+        if (response.statusCode !== 200) throw new Error(body);
+        return JSON.parse(body);
+      }
+      ${client}
+      process.exit(0);`,
+  });
+  const programs = {
+    db: () => [postgres({ init })],
+    ...(hasRedis && { cache: () => [redis()] }),
+    api: () => [nodeProcess(join(folder, 'api.mjs'))],
+    client: () => [nodeProcess(join(folder, 'client.mjs'))],
+  };
+  const nodes = Object.keys(programs).map((id) => ({ id, ...(id === 'client' && { role: 'client' as const }) }));
+  return scenario({ name: 'service', programs, setup: () => ({ nodes }), ...options });
 }
 
 /** Queries a database that has no clients. */

@@ -3,7 +3,7 @@ import type { ActivityType } from '../faults/aiming/activity.js';
 import { ByteQueue } from '../process/net/byte-queue.js';
 import { BUFFER_BYTES } from '../process/net/connection.js';
 import type { SocketRecord } from '../process/net/narration.js';
-import { Network, type Endpoint } from '../process/net/network.js';
+import { labelOf, Network, type Endpoint } from '../process/net/network.js';
 import type { OperatingSystem } from '../process/process.js';
 import type { DatabaseKind } from '../world/host/machine.js';
 import type { Input } from './server/server.js';
@@ -24,6 +24,7 @@ export class Session {
   private hasServerClosed = false;
   private hasInputEnded = false;
   private mayRequestTls: boolean;
+  private sentBytes = 0;
   private input = '';
   private readonly output = new ByteQueue();
   private readonly names: StatementNames;
@@ -34,8 +35,7 @@ export class Session {
     private readonly system: OperatingSystem,
     kind: DatabaseKind,
   ) {
-    const { sourcePort, port } = endpoint.connection.syn;
-    this.label = `${endpoint.peer}:${sourcePort}->${system.host.node}:${port}`;
+    this.label = labelOf(system.host.node, endpoint);
     this.names = statementNames(kind);
     this.mayRequestTls = kind === 'postgres';
     this.narrate('open');
@@ -90,7 +90,8 @@ export class Session {
     const buffer = Buffer.from(bytes, 'latin1');
     this.system.host.recordOutput(this.label, buffer);
     this.narrate('write', bytes);
-    this.report('socket:response');
+    this.report('socket:response', this.sentBytes);
+    this.sentBytes += bytes.length;
     this.output.push(buffer);
   }
 
@@ -117,11 +118,11 @@ export class Session {
     this.system.device(Network).touch(this.endpoint);
   }
 
-  private report(type: ActivityType): void {
+  report(type: ActivityType, offset?: number): void {
     const { client, statement, system, endpoint } = this;
     const subject = statement === undefined ? client : `${client} (${statement})`;
     const resource = `${client} -> ${system.host.node}:${endpoint.connection.syn.port}`;
-    system.report({ type, subject, resource, peer: client });
+    system.report({ type, subject, resource, peer: client, connection: this.label, offset });
   }
 
   private narrate(event: SocketRecord['event'], bytes?: string): void {

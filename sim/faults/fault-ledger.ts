@@ -10,7 +10,7 @@ import { isAimed } from './aiming/activity.js';
 import { FaultSchedule, type DueFault } from './fault-schedule.js';
 import { NodeHolds } from './node-holds.js';
 import type { FaultPlan, PlannedFault } from './plan.js';
-import type { DatabaseFault, DirectedLinks, WorldControl } from './world-control.js';
+import type { ConnectionFault, DatabaseFault, DirectedLinks, WorldControl } from './world-control.js';
 
 /**
  * Executes a fault plan. It converts faults that are due into commands for the threads that host the nodes, and
@@ -235,6 +235,17 @@ export class FaultLedger implements WorldControl {
 
   injectIntoDatabase(node: number, fault: DatabaseFault): void {
     this.commands.push({ kind: 'database-fault', node, fault });
+  }
+
+  controlConnection(node: number, fault: ConnectionFault): void {
+    this.commands.push({ kind: 'connection-fault', node, fault });
+  }
+
+  /** Ends a fault before its `forMs` is over. It does nothing if the fault has ended. */
+  endEarly(fault: DueFault, nowUs: number): void {
+    if (!this.active.includes(fault)) return;
+    this.schedule.close((planned) => planned !== fault.planned);
+    this.end(fault, nowUs);
   }
 
   private begin(due: DueFault, nowUs: number): void {

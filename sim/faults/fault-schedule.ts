@@ -1,6 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import { assert } from '../../runtime/assert.js';
 import type { Setup } from '../setup.js';
+import type { PlacedActivity } from './aiming/activity.js';
 import { mayCrash } from './draws.js';
 import type { FaultEntry } from './fault-entry.js';
 import type { MessageWatch, Sighting } from '../world/message-watches.js';
@@ -19,6 +20,8 @@ export interface DueFault {
   readonly target: ResolvedTarget;
   /** The index of the node that triggered the fault, if any. */
   readonly observer: number | undefined;
+  /** The activity that triggered the fault, if any. */
+  readonly activity?: PlacedActivity | undefined;
   /** The next stage of a multi-stage fault. */
   readonly cursor: number;
 }
@@ -64,17 +67,17 @@ export class FaultSchedule {
    * Triggers the faults that are waiting for this observation or activity. The faults start at `atUs`, which is the next
    * multiple of the minimum link latency.
    */
-  react(type: string, node: NodeId, atUs: number, subject?: string): void {
+  react(type: string, node: NodeId, atUs: number, activity?: PlacedActivity): void {
     if (this.reactions.length === 0) return;
     let fired = false;
     for (const reaction of this.reactions) {
       const { at } = reaction.planned;
-      if (!('on' in at) || (at.subject !== undefined && at.subject !== subject)) continue;
+      if (!('on' in at) || (at.subject !== undefined && at.subject !== activity?.subject)) continue;
       if (at.on !== type || (at.node !== undefined && at.node !== node)) continue;
       if (at.node === undefined && this.mustSpare(reaction.planned, node)) continue;
       if (--reaction.left > 0) continue;
       fired = true;
-      this.addStart(reaction.planned, reaction.place, atUs, this.indexes.get(node));
+      this.addStart(reaction.planned, reaction.place, atUs, this.indexes.get(node), activity);
     }
     if (fired) this.reactions = this.reactions.filter(({ left }) => left > 0);
   }
@@ -131,10 +134,16 @@ export class FaultSchedule {
     return { place, type: onMessage, occurrence, from: indexOf(from), to: indexOf(to), when };
   }
 
-  private addStart(planned: PlannedFault, place: number, dueUs: number, observer: number | undefined): void {
+  private addStart(
+    planned: PlannedFault,
+    place: number,
+    dueUs: number,
+    observer: number | undefined,
+    activity?: PlacedActivity,
+  ): void {
     const entry = faultEntry(planned.fault);
     const target = this.resolve(planned.target, entry, observer);
-    this.insert({ what: 'begin', dueUs, place, planned, entry, target, observer, cursor: 0 });
+    this.insert({ what: 'begin', dueUs, place, planned, entry, target, observer, activity, cursor: 0 });
   }
 
   private insert(fault: DueFault): void {

@@ -84,6 +84,13 @@ export interface FaultPlan {
     readonly slow?: readonly ('thread-pool' | 'imports' | 'files' | 'sockets' | 'callbacks')[];
     /** Generates more faults during the run, at what the processes do. The result's plan lists those faults instead. */
     readonly aimsFaults?: boolean;
+    /**
+     * Makes the HTTP requests of `client` nodes take turns. Requests that are sent together run in the order of their calls
+     * with 0, and in reverse with 1. Each further 2 moves the first one to the end. Default: they run concurrently.
+     */
+    readonly order?: number;
+    /** The run takes its workload and random choices from its seed plus this number. Default 0. */
+    readonly seedOffset?: number;
     /** Every generated plan has it. Without it, a run starts and ends as in release 0.4.0, so that saved runs reproduce. */
     readonly version?: 2;
   };

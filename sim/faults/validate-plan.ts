@@ -3,6 +3,7 @@ import type { Setup } from '../setup.js';
 import { isActivityType } from './aiming/activity.js';
 import { SLOW_KINDS } from './aiming/process-plan.js';
 import type { PlanContext } from './fault-entry.js';
+import { wholeNumber } from './kinds/template.js';
 import type { FaultPlan, FaultTarget, PlannedFault } from './plan.js';
 import { faultRegistry } from './registry.js';
 
@@ -41,6 +42,8 @@ const planType = t.object({
     t.object({
       slow: t.optional(t.array(t.oneOf(...SLOW_KINDS))),
       aimsFaults: t.optional(t.bool),
+      order: t.optional(wholeNumber('an integer from 0 to 1000000', 0, 1_000_000)),
+      seedOffset: t.optional(t.int),
       version: t.optional(t.int),
     }),
   ),

@@ -63,6 +63,11 @@ export type DatabaseFault =
   /** The node must be down. */
   | { readonly kind: 'failover'; readonly lagUs: number };
 
+/** Acts on one end of a connection. With `limit`, that end reads nothing from `offset` on. */
+export type ConnectionFault =
+  | { readonly kind: 'limit'; readonly connection: string; readonly offset: number }
+  | { readonly kind: 'reset'; readonly connection: string };
+
 /** A target with its names resolved to indexes. */
 export interface ResolvedTarget {
   /** The affected nodes, if the fault targets nodes. */

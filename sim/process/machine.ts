@@ -9,6 +9,7 @@ import { copyPlain, type Message } from '../../runtime/schema/data.js';
 import type { MessageOf } from '../../runtime/schema/schema.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
+import type { ConnectionFault } from '../faults/world-control.js';
 import type { TcpSegment } from '../network/tcp-segments.js';
 import type { ConnectionProblems, Machine, MachineHost, PendingWork } from '../world/host/machine.js';
 import { EventLoop } from './event-loop.js';
@@ -209,6 +210,10 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   resetConnections(peers: readonly NodeId[]): void {
     this.device(Network).resetConnections(peers);
+  }
+
+  controlConnection(fault: ConnectionFault): void {
+    this.network?.control(fault);
   }
 
   waits(): readonly string[] {

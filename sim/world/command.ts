@@ -1,7 +1,7 @@
 import type { CrashKind } from '../disk/index.js';
 import type { DiskFaultStart } from '../faults/active-disk-faults.js';
 import type { FaultPointRule } from '../faults/active-fault-points.js';
-import type { DatabaseFault } from '../faults/world-control.js';
+import type { ConnectionFault, DatabaseFault } from '../faults/world-control.js';
 import type { LinkRule } from '../network/link-rule.js';
 import type { MessageWatch } from './message-watches.js';
 
@@ -43,5 +43,6 @@ export type Command =
   /** Sent once, before all other commands. Lists the messages that trigger faults. */
   | { readonly kind: 'watch-messages'; readonly watches: readonly MessageWatch[] }
   | { readonly kind: 'database-fault'; readonly node: number; readonly fault: DatabaseFault }
+  | { readonly kind: 'connection-fault'; readonly node: number; readonly fault: ConnectionFault }
   | { readonly kind: 'add-disk-fault'; readonly node: number; readonly name: string; readonly faults: DiskFaultStart }
   | { readonly kind: 'remove-disk-fault'; readonly node: number; readonly name: string };

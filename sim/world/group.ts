@@ -90,7 +90,7 @@ export class Group implements NodeWorld {
 
   constructor(private readonly options: GroupOptions) {
     const { prepared, hosted, settings, hooks } = options;
-    const { setup, scenario, timing, seed } = prepared;
+    const { setup, scenario, timing, randomSeed: seed } = prepared;
     this.seed = seed;
     this.seedHash = hashText(`seed ${seed}`);
     this.scenario = scenario;
@@ -359,6 +359,8 @@ export class Group implements NodeWorld {
         return host.faultPoints.remove(command.name);
       case 'database-fault':
         return this.databaseOf(host.index)?.inject(command.fault);
+      case 'connection-fault':
+        return host.machineHost?.machine?.controlConnection(command.fault);
       case 'add-disk-fault':
         return host.diskFaults.add(command.name, command.faults);
       case 'remove-disk-fault':

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import { DELAY_FAULTS } from '../define-scenario.js';
 import type { PlacedActivity } from '../faults/aiming/activity.js';
-import { slowStatement } from '../faults/kinds/database.js';
+import { holdMessage, slowStatement } from '../faults/kinds/database.js';
 import type { PendingTimer, PendingWork } from './host/machine.js';
 import { databaseOf } from './host/process-nodes.js';
 import type { PreparedRun } from './inputs/prepared-run.js';
@@ -48,7 +48,8 @@ export class IdlePollers {
       [this.searchedAfterUs, this.searchAfterUs] = [this.searchAfterUs, undefined];
       return undefined;
     }
-    if (faults.some((kind) => kind !== slowStatement.name && !DELAY_FAULTS.includes(kind))) this.noteFailure();
+    if (faults.some((kind) => ![slowStatement.name, holdMessage.name, ...DELAY_FAULTS].includes(kind)))
+      this.noteFailure();
     for (const { ownCodeUs } of pending) this.noteChange(ownCodeUs);
     const settledUs = this.changedUs + SETTLE_US;
     const idle = pending

@@ -2,6 +2,9 @@ import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { Aimer } from '../faults/aiming/aimer.js';
 import { Hits } from '../faults/aiming/hits.js';
 import type { FaultLedger } from '../faults/fault-ledger.js';
+import { isForMessage } from '../faults/kinds/database.js';
+import { settleMsOf } from '../faults/ordering/messages.js';
+import { TrafficControl } from '../faults/ordering/traffic-control.js';
 import { paletteOf } from '../faults/palette.js';
 import type { FaultPlan } from '../faults/plan.js';
 import type { Usage } from '../usage/usage.js';
@@ -14,10 +17,13 @@ import type { WindowReport } from './report.js';
 
 /** How long a database gets to search for jobs. */
 const SEARCH_US = 20_000;
+/** Requests stop taking turns when they have waited this long in total, because a client may never stop sending. */
+const TURNS_MAX_US = 30_000_000;
 
 /** Follows what the processes of a run do, starts the faults that are aimed at it, and keeps the run going until it is done. */
 export class ProcessWork {
   readonly hits: Hits;
+  readonly traffic: TrafficControl | undefined;
   private readonly aimer: Aimer | undefined;
   private readonly runningClients: Set<string>;
   private readonly pollers: IdlePollers | undefined;
@@ -29,13 +35,19 @@ export class ProcessWork {
     private readonly ledger: FaultLedger,
     private readonly phases: Phases,
   ) {
-    const { scenario, setup, plan, seed } = prepared;
+    const { scenario, setup, plan, randomSeed: seed } = prepared;
     const palette = plan.processes?.aimsFaults === true ? paletteOf(scenario, setup) : undefined;
     this.aimer = palette && new Aimer(palette, plan.faults, seed);
     this.pollers = plan.processes?.version && new IdlePollers(prepared);
     this.hits = new Hits(setup);
     this.runningClients = new Set(setup.nodes.filter(({ role }) => role === 'client').map(({ id }) => id));
-    ledger.onBegin = (fault) => this.hits.begin(fault);
+    const order = plan.processes?.order;
+    if (order !== undefined || plan.faults.some(({ fault }) => isForMessage(fault)))
+      this.traffic = new TrafficControl(setup, ledger, settleMsOf(scenario, setup) * 1000, order);
+    ledger.onBegin = (fault) => {
+      this.hits.begin(fault);
+      this.traffic?.begin(fault);
+    };
   }
 
   /** The plan that repeats this run. */
@@ -51,6 +63,16 @@ export class ProcessWork {
     return { kind: 'list-timers', searchAfterUs: this.pollers?.searchAfterUs };
   }
 
+  /** Call it at the start of each window, after the faults that are due. */
+  advance(nowUs: number): void {
+    const { traffic, phases, prepared } = this;
+    if (traffic === undefined) return;
+    const { waitedUs } = traffic;
+    traffic.advance(nowUs);
+    // Taking turns must not use up the time in which the clients have to finish.
+    if (!prepared.isCut) phases.endUs += traffic.waitedUs - waitedUs;
+  }
+
   observe({ node, observation, atUs }: ObservedRecord): void {
     this.pollers?.noteChange(atUs);
     if (observation.type !== 'process-exited') return;
@@ -59,16 +81,20 @@ export class ProcessWork {
   }
 
   take(reports: readonly WindowReport[], steps: number): void {
-    const { prepared, ledger, phases, aimer } = this;
+    const { prepared, ledger, phases, aimer, traffic } = this;
     const { lookAheadUs, faultUs } = prepared.timing;
     const activities =
       reports.length === 1 ? [...reports[0]!.activities] : reports.flatMap((report) => report.activities);
     for (const activity of activities.sort((a, b) => a.atUs - b.atUs || a.nodeIndex - b.nodeIndex)) {
-      const { type, subject, nodeIndex, atUs } = activity;
+      const { type, nodeIndex, atUs } = activity;
       const startUs = (Math.floor(atUs / lookAheadUs) + 1) * lookAheadUs;
+      if (traffic && (phases.allowsLateFaults ? traffic.waitedUs > TURNS_MAX_US : atUs >= faultUs))
+        traffic.order = undefined;
+      traffic?.note(activity, startUs);
+      ledger.schedule.react(type, prepared.setup.nodes[nodeIndex]!.id, startUs, activity);
+      if (type === 'lock:wait') continue;
       this.pollers?.noteActivity(activity);
       this.hits.add(activity, ledger.active);
-      ledger.schedule.react(type, prepared.setup.nodes[nodeIndex]!.id, startUs, subject);
       // The aimer counts every activity that the schedule counts, so that its faults start at the same ones in a replay.
       const fault = aimer?.aimAt(
         activity,
@@ -87,7 +113,7 @@ export class ProcessWork {
 
   /** @param isWhole Whether the run went on to its end. */
   recordUsage(usage: Usage, isWhole: boolean): void {
-    if (this.aimer !== undefined) this.hits.recordUsage(usage);
+    if (this.aimer !== undefined || this.prepared.plan.processes?.order !== undefined) this.hits.recordUsage(usage);
     if (!isWhole) return;
     for (const timer of this.timers) {
       const isPeriodic = timer.hasFired || this.idleTimers.has(timer);

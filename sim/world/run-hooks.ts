@@ -2,6 +2,7 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { Envelope } from '../../runtime/actor/envelope.js';
 import type { Calendar, Random } from '../../runtime/ports.js';
 import type { TurnGuard } from '../../runtime/actor/turn-guard.js';
+import type { PlacedActivity } from '../faults/aiming/activity.js';
 import type { SentMessage } from '../network/arrival-plan.js';
 import type { ArrivalStrategy } from '../network/latency.js';
 import type { EndOfRun } from '../properties/property.js';
@@ -32,6 +33,8 @@ export interface RunHooks {
    * message is lost.
    */
   readonly onArrival?: ((envelope: Envelope, sentAtUs: number, atUs: number, isUp: boolean) => void) | undefined;
+  /** Called for everything that a process does and at which a fault can be aimed. */
+  readonly onActivity?: ((activity: PlacedActivity) => void) | undefined;
   readonly tamper?: Tamper | undefined;
   /** Called for each action of each node, in order. Used to compare two runs. */
   readonly effects?: EffectListener | undefined;

@@ -137,6 +137,7 @@ export class RunInProgress {
   private runWindow(plan: WindowPlan): void {
     const report = this.group.run(plan, NO_ARRIVALS);
     this.hooks.beforeNode?.(NO_NODE);
+    if (this.hooks.onActivity) for (const activity of report.activities) this.hooks.onActivity(activity);
     this.world.finish([report]);
     this.isOver = this.world.isStopped;
   }

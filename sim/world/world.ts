@@ -87,7 +87,7 @@ export class World {
     private readonly settings: RunSettings,
   ) {
     const { scenario, setup, plan, timing } = prepared;
-    this.ledger = new FaultLedger(plan, setup, prepared.seed);
+    this.ledger = new FaultLedger(plan, setup, prepared.randomSeed);
     this.core = [...prepared.core, ...prepared.unlessHit.map(({ node }) => node)];
     this.livenessSkipReason = this.whyNotOwed();
     this.usage = settings.trackUsage === true ? new Usage() : undefined;
@@ -127,6 +127,7 @@ export class World {
     if (window < this.healWindow) ledger.advance(nowUs);
     else if (!this.hasHealed) this.heal(nowUs);
     else if (ledger.schedule.nextDueUs <= nowUs) this.phases.advanceLateFaults(ledger, nowUs);
+    this.work?.advance(nowUs);
     const due = ledger.takeCommands();
     const commands =
       this.phases.waitsForTimers && window === this.endWindow - 1 ? [...due, this.work!.listCommand] : due;
@@ -267,7 +268,7 @@ export class World {
     return Math.min(
       this.hasHealed ? Infinity : this.healWindow,
       lastWindow,
-      this.windowFrom(this.ledger.schedule.nextDueUs),
+      this.windowFrom(Math.min(this.ledger.schedule.nextDueUs, this.work?.traffic?.dueUs ?? Infinity)),
     );
   }
 

@@ -7,6 +7,7 @@ export const ACTIVITY_VERBS = Object.freeze({
   'socket:request': 'sent a request to',
   'socket:response': 'sent a response to',
   'socket:read': 'read data from',
+  'lock:wait': 'started to wait for a lock for',
   'file:write': 'changed',
   'file:sync': 'started to sync',
   'timer:set': 'set a timer of',
@@ -24,10 +25,25 @@ export interface Activity {
   readonly resource?: string;
   /** The node at the other end of the socket. */
   readonly peer?: NodeId;
+  /** The socket's connection, as in `api:32768->db:5432`. Both ends use the same string. */
+  readonly connection?: string;
+  /** For a write to another node: how many bytes this end had written before. */
+  readonly offset?: number | undefined;
+  /** Set if the write starts an HTTP/1 request. */
+  readonly call?: Call | undefined;
   /** The name of the statement, if this is a request to a database. */
   readonly statement?: string | undefined;
   /** Set when a client reads. The connection then counts as idle until its next activity. */
   readonly isLast?: boolean;
+}
+
+/** When a program asked for a request. On a new connection, the request leaves later and can be overtaken. */
+export interface Call {
+  /** Increases with each call of the node. */
+  readonly number: number;
+  readonly atUs: number;
+  /** If a timer made the call: how long before the call the timer was set. Otherwise 0. */
+  readonly sleptUs: number;
 }
 
 export interface PlacedActivity extends Activity {

@@ -1,6 +1,7 @@
 import type { Setup } from '../../setup.js';
 import type { Usage } from '../../usage/usage.js';
 import type { DueFault } from '../fault-schedule.js';
+import { isForMessage } from '../kinds/database.js';
 import { isAimed, type PlacedActivity } from './activity.js';
 import { familyOf, isCrashBias } from './moves.js';
 
@@ -41,13 +42,16 @@ export class Hits {
     // A reset does all its damage when it starts, and data that is being read has already crossed the link.
     for (const fault of active) {
       const isPast =
-        fault.entry.name === 'reset' || (fault.entry.concerns === 'links' && activity.type === 'socket:read');
+        fault.entry.name === 'reset' ||
+        isForMessage(fault.entry.name) ||
+        (fault.entry.concerns === 'links' && activity.type === 'socket:read');
       if (!isPast) this.check(fault, activity);
     }
   }
 
   begin(fault: DueFault): void {
     const { entry, planned, dueUs } = fault;
+    if (isForMessage(entry.name) && fault.activity !== undefined) return this.check(fault, fault.activity);
     if (!INTERRUPTING.includes(entry.name)) return;
     if (isAimed(planned) && 'on' in planned.at && planned.at.on === 'timer:set') this.faults.add(planned.name);
     for (const activity of this.latest.values()) {

@@ -35,6 +35,7 @@ const WEIGHTS: Readonly<Record<ActivityType, Partial<Record<Move['side'], Weight
   'socket:request': { caller: CALLER, link: LINK, peer: { ...NODE, 'slow-statement': 2 }, self: NODE },
   'socket:response': { link: { ...LINK, reset: 30 }, self: { ...NODE, crash: 24 }, peer: { pause: 4, crash: 4 } },
   'socket:read': { link: LINK, self: NODE },
+  'lock:wait': {},
   'file:write': { caller: { reset: 4 }, self: FILE },
   'file:sync': { self: FILE },
   'timer:set': { caller: { reset: 4 }, self: TIMER },
@@ -50,7 +51,7 @@ export function familyOf(entry: FaultEntry): string {
 
 /** Whether this kind of fault has its whole effect on a process when it starts. */
 export function isInstant(kind: string): boolean {
-  return kind === 'reset' || !faultEntry(kind).lasts;
+  return kind === 'reset' || kind === 'reset-connection' || !faultEntry(kind).lasts;
 }
 
 export function isCrashBias({ name }: FaultEntry): boolean {

@@ -24,6 +24,47 @@ export const slowStatement: FaultEntry = {
   draw: (random, context) => onDatabase(random, context, {}),
 };
 
+/** `TrafficControl` carries these out, because they follow the traffic of all nodes. */
+const forMessages = {
+  ...forNodes,
+  inSwarm: false,
+  begin: () => undefined,
+  end: () => undefined,
+  draw: (random: Random, context: DrawContext) => onDatabase(random, context, {}),
+};
+
+export const holdMessage: FaultEntry = {
+  ...forMessages,
+  name: 'hold-message',
+  describes:
+    'one statement, reply or request waits on its connection, while other connections go on. It is the message that triggered the fault, or else the next one to the node',
+  parameters: {
+    until: t.optional({
+      ...t.object({ on: t.string, subject: t.string, occurrence: t.int, node: t.string }),
+      describes: 'an activity that ends the wait, as `{ on, subject, occurrence, node }`',
+    }),
+    lingerMs: t.optional({ ...milliseconds, describes: 'milliseconds from `until` to the end of the wait' }),
+    requests: t.optional({ ...t.int, describes: 'ends the wait when this many requests have ended or blocked' }),
+    quietMs: t.optional({
+      ...milliseconds,
+      describes: 'ends the wait when the other requests wait for a lock, or are silent for this many milliseconds',
+    }),
+    aloneMs: t.optional({ ...milliseconds, describes: 'milliseconds before the next request gets its turn' }),
+  },
+};
+
+export const resetConnection: FaultEntry = {
+  ...forMessages,
+  name: 'reset-connection',
+  describes:
+    'one statement, reply or request is lost, and only its connection is reset. The message is chosen as for `hold-message`',
+  parameters: {},
+};
+
+export function isForMessage(kind: string): boolean {
+  return kind === holdMessage.name || kind === resetConnection.name;
+}
+
 const failover: FaultEntry = {
   ...forNodes,
   name: 'failover',
@@ -49,4 +90,4 @@ function onDatabase(random: Random, context: DrawContext, params: FaultParams): 
   return onNode(random, { ...context, nodes }, params);
 }
 
-export const databaseFaults: readonly FaultEntry[] = [slowStatement, failover];
+export const databaseFaults: readonly FaultEntry[] = [slowStatement, failover, holdMessage, resetConnection];

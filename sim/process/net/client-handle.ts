@@ -23,6 +23,7 @@ interface ConnectRequest {
 
 /** The handle of a socket that connects. */
 export class ClientHandle extends SocketHandle {
+  private readonly call = this.network.newCall(this.process);
   private connectRequest: ConnectRequest | undefined;
   private bound = { address: ANY_V4, port: 0 };
   /** Why the connection failed before any segment was sent. */
@@ -109,7 +110,7 @@ export class ClientHandle extends SocketHandle {
   }
 
   private open(peer: NodeId, addresses: Omit<Syn, 'type' | 'source'>): void {
-    this.attach(this.network.connect(peer, addresses));
+    this.attach(Object.assign(this.network.connect(peer, addresses), { call: this.call }));
     this.narrate('connect');
   }
 

@@ -32,6 +32,8 @@ export class Connection {
   keepAliveUs = Infinity;
   /** How long sent bytes may go unacknowledged, like `TCP_USER_TIMEOUT`. */
   transferTimeoutUs = TRANSFER.timeoutUs;
+  /** A fault withholds the incoming bytes from this offset on. */
+  readLimit = Infinity;
   /** The id of the peer's socket, or 0 while it is unknown. */
   private peerId: number;
 
@@ -74,12 +76,12 @@ export class Connection {
   }
 
   get readableBytes(): number {
-    return this.incoming.length;
+    return Math.max(0, this.incoming.length - Math.max(0, this.received - this.readLimit));
   }
 
-  /** Whether the peer has ended its stream, and all of it has arrived. */
+  /** Whether the peer has ended its stream, and all of it can be read. */
   get hasPeerEnded(): boolean {
-    return this.received === this.peerEndOffset;
+    return this.hasReceivedEnd && this.received <= this.readLimit;
   }
 
   /** Copies as many bytes as the send buffer has room for, and returns their number. */
@@ -138,6 +140,11 @@ export class Connection {
     return { type: 'tcp-reset', source: this.peerId, target: this.id };
   }
 
+  /** A segment from the peer that changes nothing. */
+  emptySegment(): TcpSegment {
+    return { type: 'tcp-ack', source: this.peerId, target: this.id, ack: 0, limit: 0 };
+  }
+
   /** Handles a segment for this socket. Returns a reset if it came from a socket other than the peer. */
   receive(segment: Exclude<TcpSegment, Syn>, nowUs: number): TcpSegment | undefined {
     if (this.isFinished || (this.peerId !== 0 && segment.source !== this.peerId)) return resetFor(segment);
@@ -174,6 +181,10 @@ export class Connection {
       if (this.mustReset) return [this.resetSegment()];
     }
     return segments;
+  }
+
+  private get hasReceivedEnd(): boolean {
+    return this.received === this.peerEndOffset;
   }
 
   private get sendEnd(): number {
@@ -217,7 +228,7 @@ export class Connection {
 
   private acknowledge(): Omit<Acknowledgement, 'type'> {
     this.ackAtUs = Infinity;
-    this.advertised = { ack: this.received + Number(this.hasPeerEnded), limit: this.receiveLimit };
+    this.advertised = { ack: this.received + Number(this.hasReceivedEnd), limit: this.receiveLimit };
     return { source: this.id, target: this.peerId, ...this.advertised };
   }
 
@@ -245,7 +256,7 @@ export class Connection {
     }
     if (this.isClosed) this.discardIncoming();
     // The delay lets a response carry the acknowledgement.
-    this.ackAtUs = Math.min(this.ackAtUs, isRepeated || this.hasPeerEnded ? nowUs : nowUs + ACK_DELAY_US);
+    this.ackAtUs = Math.min(this.ackAtUs, isRepeated || this.hasReceivedEnd ? nowUs : nowUs + ACK_DELAY_US);
   }
 
   private discardIncoming(): void {
@@ -284,10 +295,11 @@ export class Connection {
 
   private resetError(): Connection['error'] {
     if (this.peerId === 0) return 'ECONNREFUSED';
-    return this.hasPeerEnded ? 'EPIPE' : 'ECONNRESET';
+    return this.hasReceivedEnd ? 'EPIPE' : 'ECONNRESET';
   }
 
   private fail(error: Connection['error']): undefined {
+    this.readLimit = Infinity;
     this.error ??= error;
     this.isFinished = true;
   }

@@ -1,10 +1,14 @@
 import { addressOf, type NodeId } from '../../../runtime/actor/address.js';
 import { resetFor, type TcpSegment } from '../../network/tcp-segments.js';
 import type { CrashKind } from '../../disk/index.js';
+import type { Call } from '../../faults/aiming/activity.js';
+import type { ConnectionFault } from '../../faults/world-control.js';
+import { effectEnvelope } from '../../world/host/simulated-work.js';
 import type { LocalhostAttempt } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
 import { PROCESS_ACTOR } from '../messages.js';
 import type { Device, OperatingSystem, Process } from '../process.js';
+import { PhasedLoop } from '../timing/phased-loop.js';
 import { Connection, type Syn } from './connection.js';
 import { ANY_V4, ANY_V6, isLoopback, isV6 } from './hosts.js';
 import { localhostAttempt } from './localhost-attempts.js';
@@ -16,6 +20,8 @@ export interface Endpoint {
   readonly peer: NodeId;
   /** The process's side of the socket. */
   owner: EndpointOwner | undefined;
+  /** The call that opened the connection, until a request has been sent on it. */
+  call?: Call | undefined;
   /** Whether the connection still has to be handed to a listener. */
   awaitsAccept: boolean;
   timer: Callback | undefined;
@@ -48,6 +54,8 @@ const START_UP_POLL_US = 10_000;
 const HANDSHAKE_MAX_US = 10_000_000;
 /** `fetch` waits 10 s for a handshake and 300 s for a response, so during a longer start the handshake completes first. */
 const BACKLOG = { fromUs: 8_000_000, untilUs: 240_000_000, pollUs: 100_000 };
+/** An HTTP client takes a few callbacks to get from its caller to a socket. */
+const CALL_US = 3_000;
 const ATTEMPTS_MAX = 20;
 
 /** The TCP stack of a node. */
@@ -62,6 +70,7 @@ export class Network implements Device {
   private readonly clients = new Set<string>();
   private readonly changed = new Set<Endpoint>();
   private lastId = 0;
+  private calls = 0;
   private portsTaken = 0;
   private hasServed = false;
   /** The last connection from another node that found no listener. */
@@ -92,6 +101,14 @@ export class Network implements Device {
   connect(peer: NodeId, addresses: Omit<Syn, 'type' | 'source'>): Endpoint {
     const id = ++this.lastId;
     return this.add(peer, new Connection(id, 'client', { type: 'tcp-syn', source: id, ...addresses }));
+  }
+
+  /** Describes a call that the process is making now. */
+  newCall({ loop }: Process): Call {
+    const { host, nowUs } = this.system;
+    const timer = loop instanceof PhasedLoop ? loop.lastTimer : undefined;
+    const sleptUs = timer !== undefined && nowUs - timer.firedUs < CALL_US ? timer.delayUs + nowUs - timer.firedUs : 0;
+    return { number: ++this.calls, atUs: host.timeAfterUs(0), sleptUs };
   }
 
   /** Call this after using a connection. Its segments leave at the end of the turn, so that writes share them. */
@@ -125,6 +142,22 @@ export class Network implements Device {
       if (peer === host.node || !peers.includes(peer) || !connection.isEstablished) continue;
       host.send(addressOf(host.node, PROCESS_ACTOR), connection.resetByPeer());
     }
+  }
+
+  /** It needs no turn. The node sends itself a segment, and the socket's owner notices the change in that turn. */
+  control(fault: ConnectionFault): void {
+    const { host } = this.system;
+    const { connection } =
+      [...this.endpoints.values()].findLast((end) => labelOf(host.node, end) === fault.connection) ?? {};
+    if (connection === undefined) return;
+    const self = addressOf(host.node, PROCESS_ACTOR);
+    // `host.send` would add the latency of a link.
+    const deliver = (segment: TcpSegment): void =>
+      host.callActors(0, (actors) => actors.receive(effectEnvelope(host.node, 0, host.step(), self, segment)));
+    if (fault.kind === 'reset') return deliver(connection.resetByPeer());
+    const { readableBytes } = connection;
+    connection.readLimit = fault.offset;
+    if (connection.readableBytes > readableBytes) deliver(connection.emptySegment());
   }
 
   flush(): void {
@@ -279,6 +312,12 @@ export class Network implements Device {
   private isLocal({ peer }: Endpoint): boolean {
     return peer === this.system.host.node;
   }
+}
+
+/** Names a TCP connection by its client and server, as in `n2:32768->n1:80`. */
+export function labelOf(node: NodeId, { peer, connection: { side, syn } }: Endpoint): string {
+  const [client, server] = side === 'client' ? [node, peer] : [peer, node];
+  return `${client}:${syn.sourcePort}->${server}:${syn.port}`;
 }
 
 function clientKey(node: NodeId, { source }: Syn): string {

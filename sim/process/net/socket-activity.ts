@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
 import { statementNames, type StatementNames } from '../../database/statement-names.js';
-import { withoutIds, type ActivityType } from '../../faults/aiming/activity.js';
+import { withoutIds, type Activity, type ActivityType, type Call } from '../../faults/aiming/activity.js';
 import type { OperatingSystem } from '../process.js';
-import type { Endpoint } from './network.js';
+import { labelOf, Network, type Endpoint } from './network.js';
 
 const HEAD_BYTES = 200;
 const HTTP_REQUEST = /^[A-Z]{3,7} \/[!->@-~]*/;
@@ -14,6 +14,7 @@ const COMMAND = /^\*\d+\r\n\$\d+\r\n([a-zA-Z]+)|^[^]{0,8}?([A-Z]{3,12})\b|^\{"(?
 /** Reports what a process does with a socket. Each activity is named after the client's latest request. */
 export class SocketActivity {
   private readonly resource: string;
+  private readonly connection: string;
   private readonly isClient: boolean;
   /** Set if the peer is a database. */
   private readonly statements: StatementNames | undefined;
@@ -21,6 +22,7 @@ export class SocketActivity {
   private isHttp = false;
   private isMidRead = false;
   private lastWriteStep = -1;
+  private writtenBytes = 0;
 
   constructor(
     private readonly system: OperatingSystem,
@@ -33,6 +35,7 @@ export class SocketActivity {
     const { node } = system.host;
     this.isClient = side === 'client';
     this.resource = `${this.isClient ? `${node} -> ${peer}` : `${peer} -> ${node}`}:${syn.port}`;
+    this.connection = labelOf(node, endpoint);
     this.subject = peer;
     const database = system.host.databaseAt(peer);
     this.statements = database && statementNames(database);
@@ -42,11 +45,17 @@ export class SocketActivity {
   write(bytes: Uint8Array): void {
     const step = this.system.host.step();
     const statement = this.statements?.read(Buffer.from(bytes).toString('latin1'))[0];
+    const offset = this.endpoint.peer === this.system.host.node ? undefined : this.writtenBytes;
+    this.writtenBytes += bytes.length;
     if (step === this.lastWriteStep) return;
     this.lastWriteStep = step;
     if (statement !== undefined) this.subject = `${this.endpoint.peer} (${statement})`;
-    else if (this.isClient && this.statements === undefined) this.nameAfter(bytes);
-    this.report(this.isClient ? 'socket:request' : 'socket:response', statement);
+    const isHttpRequest = this.isClient && this.statements === undefined && HTTP_REQUEST.test(this.nameAfter(bytes));
+    this.report(this.isClient ? 'socket:request' : 'socket:response', {
+      statement,
+      offset,
+      call: isHttpRequest ? this.takeCall() : undefined,
+    });
   }
 
   /** Call this before the bytes are read. A message that is read in pieces counts once. */
@@ -57,22 +66,31 @@ export class SocketActivity {
     if (!this.isMidRead) this.report('socket:read');
   }
 
-  private nameAfter(bytes: Uint8Array): void {
+  private takeCall(): Call {
+    const { call = this.system.device(Network).newCall(this.endpoint.owner!.process!) } = this.endpoint;
+    this.endpoint.call = undefined;
+    return call;
+  }
+
+  /** Returns the start of the bytes. */
+  private nameAfter(bytes: Uint8Array): string {
     const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, HEAD_BYTES)).toString('latin1');
     const request = (HTTP_REQUEST.exec(head) ?? HTTP2_PATH.exec(head))?.[0];
-    if (request === undefined && this.isHttp) return;
+    if (request === undefined && this.isHttp) return head;
     this.isHttp = request !== undefined;
     const name = request === undefined ? COMMAND.exec(head)?.slice(1).join('') : withoutIds(request);
     this.subject = name === undefined ? this.endpoint.peer : `${this.endpoint.peer} (${name})`;
+    return head;
   }
 
-  private report(type: ActivityType, statement?: string): void {
-    const { subject, resource, isClient, endpoint } = this;
+  private report(type: ActivityType, write?: Pick<Activity, 'statement' | 'offset' | 'call'>): void {
+    const { subject, resource, connection, isClient, endpoint } = this;
     this.system.report({
       type,
       subject,
       resource,
-      statement,
+      connection,
+      ...write,
       peer: endpoint.peer,
       isLast: isClient && type === 'socket:read',
     });

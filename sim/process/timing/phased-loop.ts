@@ -27,6 +27,8 @@ const NEXT_PHASE = {
 export class PhasedLoop extends EventLoop {
   /** When the loop last handled I/O, or ran late. */
   lastDelayUs = -Infinity;
+  /** The last timer that fired, among those that keep the process running. */
+  lastTimer: { readonly firedUs: number; readonly delayUs: number } | undefined;
   private phase: keyof typeof NEXT_PHASE = 'start';
   /** The rest of the current phase, last first. */
   private batch: string[] = [];
@@ -95,7 +97,9 @@ export class PhasedLoop extends EventLoop {
     const callback = this.scheduled.get(this.batch.pop() ?? '');
     if (callback === undefined) return undefined;
     this.cancel(callback);
-    if (callback.phase === 'timers') this.history.fire(callback);
+    if (callback.phase !== 'timers') return callback;
+    this.history.fire(callback);
+    if (callback.hasRef) this.lastTimer = { firedUs: this.nowUs(), delayUs: callback.delayUs };
     return callback;
   }
 

@@ -6,7 +6,7 @@ import type { Message } from '../../../runtime/schema/data.js';
 import type { CrashKind, DiskFaults } from '../../disk/index.js';
 import type { Activity } from '../../faults/aiming/activity.js';
 import type { ProcessPlan } from '../../faults/plan.js';
-import type { DatabaseFault } from '../../faults/world-control.js';
+import type { ConnectionFault, DatabaseFault } from '../../faults/world-control.js';
 import type { DatabaseRecording } from '../../run.js';
 import type { NodePlan } from '../../setup.js';
 
@@ -32,6 +32,7 @@ export interface Machine {
   connectionProblems(): ConnectionProblems;
   /** Called when a fault resets the node's connections to these nodes. */
   resetConnections(peers: readonly NodeId[]): void;
+  controlConnection(fault: ConnectionFault): void;
   /** Called when the run has ended. Releases everything that would keep the heap reachable. */
   dispose(): void;
 }

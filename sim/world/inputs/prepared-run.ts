@@ -16,6 +16,8 @@ import { validateWorkload } from './validate-workload.js';
 export interface PreparedRun {
   readonly scenario: Scenario;
   readonly seed: number;
+  /** The seed of the run's random choices. A plan's `seedOffset` makes it differ from `seed`. */
+  readonly randomSeed: number;
   readonly setup: Setup;
   readonly plan: FaultPlan;
   readonly arrivalPlan: ArrivalPlan | undefined;
@@ -58,7 +60,8 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
   if (!Number.isSafeInteger(seed) || seed < 0) throw new InvalidRun(`seed ${seed}: expected a non-negative integer`);
   const whole = timingOf(scenario);
   const timing = spec.cutAtMs === undefined ? whole : cutTiming(whole, spec.cutAtMs);
-  const setup = spec.setup ?? drawSetup(scenario, seed, spec.params);
+  const randomSeed = seed + (spec.plan?.processes?.seedOffset ?? 0);
+  const setup = spec.setup ?? drawSetup(scenario, randomSeed, spec.params);
   // Only generated workloads are validated. A workload that was saved, minimised or taken from another seed can refer
   // to actors that no longer exist.
   const fault = validateSetup(setup, scenario) ?? (isDrawn(spec) ? validateWorkload(setup, scenario) : undefined);
@@ -71,13 +74,14 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
   const oddArrivals =
     arrivalPlan === undefined ? undefined : validateArrivalPlan(arrivalPlan, setup, timing.lookAheadUs);
   if (oddArrivals !== undefined) throw new InvalidPlan(oddArrivals);
-  const healed = healedNodes(scenario, setup, plan, seed);
+  const healed = healedNodes(scenario, setup, plan, randomSeed);
   const { followEvery } = scenario;
   const isFollowed = followEvery !== undefined && seed % followEvery === 0;
   const isCut = timing.endUs < whole.endUs;
   return {
     scenario,
     seed,
+    randomSeed,
     setup,
     plan,
     arrivalPlan,

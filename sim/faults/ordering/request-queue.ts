@@ -1,0 +1,64 @@
+import type { Write } from './messages.js';
+
+/** A request waits at most this long for its turn, because the running one may be a long poll that waits for it. */
+export const WAIT_MAX_US = 1_500_000;
+
+export function inCallOrder(a: Write, b: Write): number {
+  return a.nodeIndex - b.nodeIndex || a.call!.number - b.call!.number;
+}
+
+/** The HTTP requests of a run's clients that have no response yet. Each is known by its connection. */
+export class RequestQueue {
+  private readonly open = new Set<string>();
+  private readonly running = new Set<string>();
+  /** The requests that were sent since the last turn began. They have no place in `line` yet. */
+  private arrivals: Write[] = [];
+  private readonly line: Write[] = [];
+
+  get isRunning(): boolean {
+    return this.running.size > 0;
+  }
+
+  /** When the next request started to wait, or Infinity. */
+  get waitingSinceUs(): number {
+    return (this.line[0] ?? this.arrivals[0])?.atUs ?? Infinity;
+  }
+
+  /** Returns whether the request waits. */
+  add(request: Write, mustWait: boolean): boolean {
+    const { connection } = request;
+    if (this.open.has(connection)) return false;
+    this.open.add(connection);
+    if (mustWait) this.arrivals.push(request);
+    else this.running.add(connection);
+    return mustWait;
+  }
+
+  /** Returns whether the connection had a request. */
+  end(connection: string): boolean {
+    this.running.delete(connection);
+    return this.open.delete(connection);
+  }
+
+  /** Starts the next request's turn. An odd `order` reverses the new requests, and every second one rotates them further. */
+  admit(order: number): Write {
+    const batch = this.arrivals.sort((a, b) => (order % 2 === 0 ? inCallOrder(a, b) : inCallOrder(b, a)));
+    for (const index of batch.keys()) this.line.push(batch[(index + Math.floor(order / 2)) % batch.length]!);
+    this.arrivals = [];
+    const request = this.line.shift()!;
+    this.running.clear();
+    this.resume([request.connection]);
+    return request;
+  }
+
+  /** Ends the turn of the running requests, and returns them. */
+  suspend(): string[] {
+    const connections = [...this.running];
+    this.running.clear();
+    return connections;
+  }
+
+  resume(connections: readonly string[]): void {
+    for (const connection of connections) if (this.open.has(connection)) this.running.add(connection);
+  }
+}
