@@ -10,6 +10,7 @@ import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';
 import type { Database, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
 import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { ChangeTracker } from './changes/change-tracker.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';
 import { jobSearch, NO_JOBS } from './job-search.js';
@@ -54,8 +55,11 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   private settledUs = 0;
   private timer: Callback | undefined;
   private lockWaits: readonly string[] | undefined;
-  /** The simulator's own session, in which it last searched for jobs. */
-  private search: { readonly id: number; reply: string } | undefined;
+  /** The sessions of the simulator itself, each with the reader of its output. */
+  private readonly ownSessions = new Map<number, (bytes: string) => void>();
+  /** The latest search for jobs. */
+  private search: { reply: string } | undefined;
+  private tracker: ChangeTracker | undefined;
 
   constructor(
     host: MachineHost,
@@ -132,14 +136,17 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
 
   searchForJobs(afterUs: number): void {
     if (this.lastSessionId === 0) return;
-    const id = ++this.lastSessionId;
     const afterMs = Math.floor((afterUs - this.runAheadUs + this.wallUs - this.nowUs) / 1000);
     const bytes = jobSearch(this.params, afterMs)
       .map((part) => part.toString('latin1'))
       .join('');
-    this.search = { id, reply: '' };
-    this.inputs.push({ kind: 'open', id }, { kind: 'input', id, bytes });
-    this.host.send(addressOf(this.host.node, PROCESS_ACTOR), { type: 'system' });
+    const search = (this.search = { reply: '' });
+    this.openOwnSession((output) => (search.reply += output))(bytes);
+  }
+
+  override receiveMessage(value: unknown): void {
+    this.tracker ??= new ChangeTracker(this, this.params, (onOutput) => this.openOwnSession(onOutput));
+    this.tracker.receive(value);
   }
 
   override pendingWork(): PendingWork {
@@ -170,6 +177,16 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
 
   release(): void {
     this.server.release();
+  }
+
+  private openOwnSession(onOutput: (bytes: string) => void): (bytes: string) => void {
+    const id = ++this.lastSessionId;
+    this.ownSessions.set(id, onOutput);
+    this.inputs.push({ kind: 'open', id });
+    return (bytes) => {
+      this.inputs.push({ kind: 'input', id, bytes });
+      this.host.send(addressOf(this.host.node, PROCESS_ACTOR), { type: 'system' });
+    };
   }
 
   private accept(endpoint: Endpoint): void {
@@ -247,7 +264,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   private take(event: ServerEvent): void {
     if (event.kind === 'sync' && this.sessions.size > 0)
       return this.report({ type: 'file:sync', subject: 'its log', resource: `the log of ${this.host.node}` });
-    if (event.kind === 'output' && event.id === this.search?.id) this.search.reply += event.bytes;
+    if (event.kind === 'output') this.ownSessions.get(event.id)?.(event.bytes);
     const session = this.sessions.get(event.id);
     if (session === undefined) return;
     this.changed.add(session);

@@ -106,8 +106,8 @@ export class FaultSchedule {
   }
 
   /** Adds a fault that was generated during the run. `place` is its index in the extended plan. */
-  addTriggered(planned: PlannedFault, place: number, atUs: number, observer: number): void {
-    this.addStart(planned, place, atUs, observer);
+  addTriggered(planned: PlannedFault, place: number, atUs: number, observer?: number, activity?: PlacedActivity): void {
+    this.addStart(planned, place, atUs, observer, activity);
   }
 
   /** Cancels the scheduled and triggered events of all faults, except those that `isKept` selects. */

@@ -5,7 +5,7 @@ import type { Observation } from '../../runtime/actor/observation.js';
 import { assert } from '../../runtime/assert.js';
 import type { Random } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
-import { copyPlain, type Message } from '../../runtime/schema/data.js';
+import { copyPlain, type Message, type Plain } from '../../runtime/schema/data.js';
 import type { MessageOf } from '../../runtime/schema/schema.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
@@ -180,6 +180,10 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     });
   }
 
+  receiveMessage(value: Plain): void {
+    this.process?.receiveMessage(value);
+  }
+
   /** The kernel handles segments while the process is blocked. Their callbacks wait for the event loop's next poll. */
   receiveSegment(context: ProcessContext, segment: TcpSegment): void {
     const work = (): void => this.device(Network).receive(nodeOf(context.sender), segment);
@@ -317,7 +321,7 @@ export function bindTo(host: MachineHost): AnyActorDefinition {
     callback: (context) => machine.fire(context, 'callback'),
     system: (context) => machine.fire(context, 'system'),
     signal: (context, _state, { signal }) => machine.receive(context, () => machine.process?.receiveSignal(signal)),
-    message: (context, _state, { value }) => machine.receive(context, () => machine.process?.receiveMessage(value)),
+    message: (context, _state, { value }) => machine.receive(context, () => machine.receiveMessage(value)),
     'tcp-syn': segment,
     'tcp-syn-ack': segment,
     'tcp-data': segment,

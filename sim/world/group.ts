@@ -75,7 +75,7 @@ export class Group implements NodeWorld {
   /** By node index. Undefined for nodes in other groups. */
   private readonly hosts: (NodeHost | undefined)[];
   private readonly agenda: Agenda;
-  private readonly outside: OutsideWork;
+  readonly outside: OutsideWork;
   watches: MessageWatches | undefined;
   private databaseKinds: ReadonlyMap<NodeId, DatabaseKind | undefined> | undefined;
   private running: NodeHost | undefined;

@@ -91,7 +91,7 @@ export class RunInProgress {
     const nodes = this.prepared.setup.nodes.map(({ id }, index) => {
       const host = this.group.hostOf(index);
       const paths = host?.actorNode?.actorPaths() ?? [];
-      const states = new Map(paths.map((path) => [path, this.copyOf(index, path)]));
+      const states = new Map(paths.map((path) => [path, copyOf(this.group, index, path)]));
       return { id, isUp: host?.isUp === true, step: host?.step ?? 0, states };
     });
     return { ...this.world.progress, isOver: this.isOver, nodes };
@@ -109,29 +109,11 @@ export class RunInProgress {
   result(): RunResult {
     try {
       this.advance();
-      return (this.ended ??= this.finish());
+      const wallMs = (this.hooks.stopwatchMs?.() ?? 0) - this.startMs;
+      return (this.ended ??= resultOf(this.prepared, this.world, this.group, wallMs));
     } finally {
       this.group.dispose();
     }
-  }
-
-  private finish(): RunResult {
-    const { group, prepared, hooks } = this;
-    const result = this.world.result(
-      {
-        lanes: prepared.setup.nodes.map((_, index) => group.chains.lanesOf(index)),
-        waits: (index) => group.hostOf(index)?.waits() ?? [],
-        deadLetters: (index) => group.hostOf(index)?.deadLetters.all() ?? [],
-        state: (index, path) => this.copyOf(index, path),
-        database: (index) => group.databaseOf(index),
-        usedNames: () => [group.usedNames()],
-      },
-      (hooks.stopwatchMs?.() ?? 0) - this.startMs,
-      hooks.onEnd,
-    );
-    const refusal = prepared.setup.nodes.map((_, index) => group.databaseOf(index)?.refusal).find(Boolean);
-    if (refusal !== undefined) throw refusal;
-    return result;
   }
 
   private runWindow(plan: WindowPlan): void {
@@ -145,11 +127,29 @@ export class RunInProgress {
   private isTaken(step: StepOf | undefined): boolean {
     return step !== undefined && this.group.hostOf(step.nodeIndex)!.step >= step.step;
   }
+}
 
-  private copyOf(index: number, actorPath: string): unknown {
-    const state = this.group.hostOf(index)?.actorNode?.stateOf(actorPath);
-    return copyState(state, this.prepared.setup.nodes[index]!.id, actorPath);
-  }
+/** The result of a run whose nodes are all in one group. */
+export function resultOf(prepared: PreparedRun, world: World, group: Group, wallMs: number): RunResult {
+  const result = world.result(
+    {
+      lanes: prepared.setup.nodes.map((_, index) => group.chains.lanesOf(index)),
+      waits: (index) => group.hostOf(index)?.waits() ?? [],
+      deadLetters: (index) => group.hostOf(index)?.deadLetters.all() ?? [],
+      state: (index, path) => copyOf(group, index, path),
+      database: (index) => group.databaseOf(index),
+      usedNames: () => [group.usedNames()],
+    },
+    wallMs,
+    group.hooks.onEnd,
+  );
+  const refusal = prepared.setup.nodes.map((_, index) => group.databaseOf(index)?.refusal).find(Boolean);
+  if (refusal !== undefined) throw refusal;
+  return result;
+}
+
+function copyOf(group: Group, index: number, actorPath: string): unknown {
+  return copyState(group.hostOf(index)?.actorNode?.stateOf(actorPath), group.nodes[index]!.id, actorPath);
 }
 
 function breaksAt(

@@ -24,14 +24,14 @@ export class PostgresClient implements Client {
 
   /** Returns the rows of the last statement that has any columns. */
   query(sql: string, values: readonly (string | null)[]): Record<string, unknown>[] {
-    if (values.length === 0) return rowsOf(this.exchange(message('Q', sql)));
+    if (values.length === 0) return this.exchange(message('Q', sql));
     const none = int(0, 2);
     const encoded = values.flatMap((value) =>
       value === null ? [int(-1, 4)] : [int(Buffer.byteLength(value), 4), Buffer.from(value)],
     );
     const bind = message('B', '', '', none, int(values.length, 2), ...encoded, none);
     const execute = message('E', '', int(0, 4));
-    return rowsOf(this.exchange(message('P', '', sql, none), bind, message('D', 'P'), execute, message('S')));
+    return this.exchange(message('P', '', sql, none), bind, message('D', 'P'), execute, message('S'));
   }
 
   /** Runs `COPY … FROM stdin`. */
@@ -39,22 +39,30 @@ export class PostgresClient implements Client {
     this.exchange(message('Q', sql), message('d', Buffer.from(data)), message('c'));
   }
 
-  private exchange(...requests: Buffer[]): readonly Message[] {
-    const replies = this.channel(Buffer.concat(requests), (received) => {
-      const messages = split(received);
-      const isLast = ({ type, body }: Message): boolean => type === 'Z' || (type === 'E' && body.includes('\0VFATAL'));
-      return messages.some(isLast) ? messages : undefined;
-    });
+  private exchange(...requests: Buffer[]): Record<string, unknown>[] {
+    const replies = this.channel(Buffer.concat(requests), repliesIn);
     this.isInTransaction = replies.some(({ type, body }) => type === 'Z' && body.toString() !== 'I');
-    const error = replies.find(({ type }) => type === 'E');
-    if (error === undefined) return replies;
-    // The message, the detail and the hint.
-    const fields = error.body
-      .toString()
-      .split('\0')
-      .filter((field) => /^[MDH]/.test(field));
-    throw new ServerError(fields.map((field) => field.slice(1)).join('; '));
+    return resultOf(replies);
   }
+}
+
+/** Returns undefined until the server has finished its reply. */
+export function repliesIn(received: Buffer): readonly Message[] | undefined {
+  const messages = split(received);
+  const isLast = ({ type, body }: Message): boolean => type === 'Z' || (type === 'E' && body.includes('\0VFATAL'));
+  return messages.some(isLast) ? messages : undefined;
+}
+
+/** Returns the rows of a reply, or throws its error. */
+export function resultOf(replies: readonly Message[]): Record<string, unknown>[] {
+  const error = replies.find(({ type }) => type === 'E');
+  if (error === undefined) return rowsOf(replies);
+  // The message, the detail and the hint.
+  const fields = error.body
+    .toString()
+    .split('\0')
+    .filter((field) => /^[MDH]/.test(field));
+  throw new ServerError(fields.map((field) => field.slice(1)).join('; '));
 }
 
 /** The backend's process id, if these bytes are PostgreSQL's reply to the start of a session. */
@@ -68,7 +76,7 @@ export function postgresSession(user: string, database: string, sql: string): re
   return [startUp(user, database), message('Q', sql), message('X')];
 }
 
-function startUp(user: string, database: string): Buffer {
+export function startUp(user: string, database: string): Buffer {
   const options = { user, database, client_encoding: 'UTF8', default_transaction_read_only: 'off' };
   return message('', int(PROTOCOL_VERSION, 4), ...Object.entries(options).flat(), '');
 }
@@ -79,7 +87,7 @@ function int(value: number, byteCount: number): Buffer {
   return bytes;
 }
 
-function message(type: string, ...parts: (string | Buffer)[]): Buffer {
+export function message(type: string, ...parts: (string | Buffer)[]): Buffer {
   const body = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(`${part}\0`) : part)));
   return Buffer.concat([Buffer.from(type), int(body.length + 4, 4), body]);
 }

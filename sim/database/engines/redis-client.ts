@@ -9,18 +9,27 @@ export class RedisClient implements Client {
   /** @param command The first words, separated by spaces. */
   query(command: string, values: readonly (string | null)[]): unknown {
     const words = [...command.trim().split(/\s+/), ...values.map(String)];
-    return this.channel(redisCommand(words), (received) => parse(received, 0)).value;
+    return this.channel(redisCommand(words), (received) => parseReply(received, 0, 'utf8')).value;
   }
 }
 
 export function redisCommand(words: readonly string[]): Buffer {
+  return encodeCommand(words, 'utf8');
+}
+
+export function encodeCommand(words: readonly string[], encoding: BufferEncoding): Buffer {
   return Buffer.from(
-    `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`,
+    `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word, encoding)}\r\n${word}\r\n`).join('')}`,
+    encoding,
   );
 }
 
 /** Returns undefined if the reply is incomplete. */
-function parse(bytes: Buffer, start: number): { readonly value: unknown; readonly end: number } | undefined {
+export function parseReply(
+  bytes: Buffer,
+  start: number,
+  encoding: BufferEncoding,
+): { readonly value: unknown; readonly end: number } | undefined {
   let end = bytes.indexOf('\n', start) + 1;
   if (end === 0) return undefined;
   const [type, line] = [String.fromCharCode(bytes[start]!), bytes.toString('utf8', start + 1, end - 2)];
@@ -31,10 +40,10 @@ function parse(bytes: Buffer, start: number): { readonly value: unknown; readonl
   if (type === '$')
     return end + count + 2 > bytes.length
       ? undefined
-      : { value: bytes.toString('utf8', end, end + count), end: end + count + 2 };
+      : { value: bytes.toString(encoding, end, end + count), end: end + count + 2 };
   const items: unknown[] = [];
   while (items.length < count) {
-    const item = parse(bytes, end);
+    const item = parseReply(bytes, end, encoding);
     if (item === undefined) return undefined;
     items.push(item.value);
     end = item.end;

@@ -43,9 +43,12 @@ export function countKey({ on, node, subject }: Omit<Trigger, 'occurrence'>): st
   return `${node} ${on} ${subject}`;
 }
 
-/** Sorts the activities from `RunHooks.onActivity` by time, and gives each its trigger. */
-export function logActivities(activities: readonly PlacedActivity[], { nodes }: Setup): readonly LoggedActivity[] {
-  const counts = new Map<string, number>();
+/** Sorts the activities from `RunHooks.onActivity` by time, and gives each its trigger. `counts` holds earlier ones. */
+export function logActivities(
+  activities: readonly PlacedActivity[],
+  { nodes }: Setup,
+  counts = new Map<string, number>(),
+): readonly LoggedActivity[] {
   return activities
     .toSorted((a, b) => a.atUs - b.atUs || a.nodeIndex - b.nodeIndex)
     .map((activity) => {
