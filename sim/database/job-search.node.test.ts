@@ -10,7 +10,9 @@ const KINDS = {
   postgres: {
     database: postgres({ init: 'create schema "A b"; create table "A b".jobs ("Due" timestamptz, epoch bigint)' }),
     start: `const db = await connect(); const ask = db.query.bind(db, 'select 1');
-      const add = (due, epoch) => db.query('insert into "A b".jobs values ($1, $2)', [due, epoch]);`,
+      const add = (due, epoch) => db.query('insert into "A b".jobs values ($1, $2)', [due, epoch]);
+      const put = async (type, value, name = 'v') =>
+        (await db.query('create table t (' + name + ' ' + type + ')'), db.query('insert into t values ($1)', [value]));`,
   },
   redis: {
     database: redis({ settings: { requirepass: 'secret' } }),
@@ -41,6 +43,12 @@ function polling(kind: string, code: string) {
 describe.skipIf(!hasDatabases)('a package that polls', () => {
   test.each([
     ['postgres', 'await add(new Date(), 7)'],
+    ['postgres', `await put('jsonb', { at: new Date(), ms: Date.now(), name: 'Zoë', delay: 0 })`],
+    [
+      'redis',
+      `await db.hset('done', 'job', JSON.stringify({ at: new Date(), ms: Date.now(), name: 'Zoë', delay: 0 }))`,
+    ],
+    ['redis', `await db.set('heartbeat', Date.now() + 20_000, 'EX', 100)`],
     ['redis', `await db.zadd('completed', Date.now(), 'job'); await db.set('cache', 1, 'EX', 100)`],
   ])('%s without jobs is followed only by an older plan', async (kind, code) => {
     const idle = polling(kind, code);
@@ -58,6 +66,25 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
     ['postgres', `await db.query('begin; lock "A b".jobs')`],
     ['redis', `await db.zadd('delayed', soon * 4096, 'job')`],
     ['redis', `await db.zadd('delayed', soon / 1000, 'job')`],
+    ['postgres', 'await add(null, soon * 1000)'],
+    ['postgres', `await put('jsonb', { job: { at: soon } })`],
+    ['postgres', `await put('json', { at: new Date(soon) })`],
+    ['postgres', `await put('text', new Date(soon).toUTCString())`],
+    ['postgres', `await put('text', new Date(soon - 8 * 3600_000).toISOString().replace('Z', '-08:00'))`],
+    ['postgres', `await put('text', btoa(JSON.stringify({ soon })))`],
+    ['postgres', `await put('timestamptz[]', [new Date(soon)])`],
+    ['postgres', `await put('bytea', load('zlib').gzipSync(String(soon)))`],
+    ['postgres', `await put('interval', '150 s')`],
+    ['postgres', `await put('int', 150, 'delay_seconds')`],
+    ['redis', `await db.set('job', JSON.stringify({ soon }), 'EX', 900)`],
+    ['redis', `await db.set('job', soon, 'EX', 900)`],
+    ['redis', `await db.set('job:' + soon, 1)`],
+    ['redis', `await db.hset('jobs', 1, JSON.stringify({ at: new Date(soon) }))`],
+    ['redis', `await db.hset('job', 'delayMs', 150_000)`],
+    ['redis', `await db.sadd('jobs', btoa(JSON.stringify({ soon })))`],
+    ['redis', `await db.zadd('jobs', 0, String(new Date(soon)))`],
+    ['redis', `await db.xadd('jobs', '*', 'at', soon / 1000)`],
+    ['redis', `await db.set('job', load('msgpackr').pack({ soon }))`],
     ['redis', `await db.rpush('active', 'job')`],
     ['redis', `await db.xgroup('CREATE', 'jobs', 'workers', '$', 'MKSTREAM')`],
     ['redis', `if (await db.incr('starts') === 1) process.exit(1)`],

@@ -9,37 +9,95 @@ import type { DatabaseParams } from './params.js';
 /** Only a search that ran to its end and found nothing replies with this. */
 export const NO_JOBS = 'orrery:no-jobs';
 
-/** Finds a list, a stream with a consumer group, or a sorted set whose highest score is not a time in the past. */
-const REDIS_SEARCH = `
-  local after, database = tonumber(ARGV[1]), 0
-  while not redis.pcall('SELECT', database).err do
-    for _, key in ipairs(redis.call('KEYS', '*')) do
-      local kind = redis.call('TYPE', key).ok
-      if kind == 'list' or kind == 'stream' and #redis.call('XINFO', 'GROUPS', key) > 0 then return 1 end
-      if kind == 'zset' then
-        local score = tonumber(redis.call('ZRANGE', key, -1, -1, 'WITHSCORES')[2])
-        if score > after or score > 0 and score < after / 2 then return 1 end
+const DAY_MS = 86_400_000;
+
+/** How the times that a run could reach look in text, such as JSON. */
+interface DueTimes {
+  /** The range of the first ten digits of a time since 1970, in any unit. */
+  readonly firstSecond: number;
+  readonly lastSecond: number;
+  /** The ISO dates, in any time zone. */
+  readonly days: readonly string[];
+  /** A time in UTC that sorts before this date and time is in the past. */
+  readonly firstUtc: string;
+}
+
+function dueTimes(afterMs: number): DueTimes {
+  const firstSecond = Math.floor(afterMs / 1000);
+  return {
+    firstSecond,
+    lastSecond: firstSecond + OVERTIME_MAX_US / 1e6,
+    days: [-1, 0, 1, 2].map((days) => new Date(afterMs + days * DAY_MS).toISOString().slice(0, 10)),
+    firstUtc: new Date(afterMs).toISOString().slice(0, 19).replace('T', ''),
+  };
+}
+
+/**
+ * Finds a list, a stream with a consumer group, a sorted set whose highest score is not a time in the past, or a key or
+ * value that may hold a due time. That includes binary data, JSON or gzip in base64, a date in words and a long delay.
+ */
+function redisSearch(afterMs: number): string {
+  const { firstSecond, lastSecond, days, firstUtc } = dueTimes(afterMs);
+  return `
+    local reads = { string = {'GET'}, hash = {'HGETALL'}, set = {'SMEMBERS'}, zset = {'ZRANGE', 0, -1}, stream = {'XRANGE', '-', '+'} }
+    local opaque = { '[%z\\1-\\8]', ' [\\128-\\191]', '[\\194-\\255][^\\128-\\191]', '%WeyJ', '%WH4sI', '20%d%d,? %d+:%d%d',
+      '[Dd]elay[%a_]*%W+[1-9]%d%d%d%d', '[Dd]elay_?[Ss]%a*%W+[1-9]', '[Dd]elay_?[Mm]in%a*%W+[1-9]' }
+    local function flat(value)
+      if type(value) ~= 'table' then return value or '' end
+      for index, each in ipairs(value) do value[index] = flat(each) end
+      return table.concat(value, ' ')
+    end
+    local function mayBeDue(text, first)
+      for _, pattern in ipairs(opaque) do if text:find(pattern) then return true end end
+      for digits in text:gmatch('(${'%d'.repeat(10)})%d*') do
+        if tonumber(digits) >= first and tonumber(digits) <= ${lastSecond} then return true end
+      end
+      for day, rest in text:gmatch('(%d%d%d%d%-%d%d%-%d%d)()') do
+        local time = text:match('^.(%d%d:%d%d:%d%d)[.%d]*Z', rest)
+        if ('${days.join()}'):find(day, 1, true) and (not time or day .. time >= '${firstUtc}') then return true end
       end
     end
-    database = database + 1
-  end
-  return '${NO_JOBS}'`;
+    local database, now = 0, redis.call('TIME')[1]
+    while not redis.pcall('SELECT', database).err do
+      for _, key in ipairs(redis.call('KEYS', '*')) do
+        local kind = redis.call('TYPE', key).ok
+        if not reads[kind] or kind == 'stream' and #redis.call('XINFO', 'GROUPS', key) > 0 then return 1 end
+        if kind == 'zset' then
+          local score = tonumber(redis.call('ZRANGE', key, -1, -1, 'WITHSCORES')[2])
+          if score > ${afterMs} or score > 0 and score < ${afterMs} / 2 then return 1 end
+        end
+        local text = flat(redis.call(reads[kind][1], key, unpack(reads[kind], 2)))
+        local mayBeHeartbeat = tonumber(text) and redis.call('PTTL', key) > 0
+        if mayBeDue(key .. ' ' .. text, mayBeHeartbeat and now + 1 or ${firstSecond}) then return 1 end
+      end
+      database = database + 1
+    end
+    return '${NO_JOBS}'`;
+}
 
-/** Finds a time that a run could reach: a timestamp, or a number of seconds or milliseconds since 1970. */
+/** Finds a timestamp that a run could reach, an interval, or any other value that `redisSearch` would find. */
 function postgresSearch(afterMs: number): string {
-  const range = `between ${afterMs} and ${afterMs + OVERTIME_MAX_US / 1000}`;
-  return `set lock_timeout = 1;
+  const { firstSecond, lastSecond, days, firstUtc } = dueTimes(afterMs);
+  const mayBeDue = String.raw`is_due or words ~ '\meyJ|\mH4sI|20\d\d,? \d+:\d\d|[Dd]elay[A-Za-z_]*\W+[1-9]'
+    or exists (select from regexp_matches(words, '(\d{10})\d*', 'g') m where m[1]::int8 between ${firstSecond} and ${lastSecond})
+    or exists (select from regexp_matches(words, '(${days.join('|')})(?:.(\d\d:\d\d:\d\d)[.\d]*(?:Z|\+00))?', 'g') m
+      where m[2] is null or m[1] || m[2] >= '${firstUtc}')`;
+  return `set lock_timeout = 1; set jit = off; set standard_conforming_strings = on;
     do $$ declare search text; has_job boolean; begin
       if exists (select from pg_database where not datistemplate and datname not in ('postgres', current_database()))
         then raise 'other databases cannot be searched'; end if;
       for search in
-        select format('select exists (select from %s where %s)', attrelid::regclass, string_agg(format(
-          case when typcategory = 'D' then 'extract(epoch from %1$I) * 1000 ${range}'
-          else '%1$I ${range} or %1$I * 1000.0 ${range}' end, attname), ' or '))
+        select format($q$select exists (select from (select %s as is_due, array_to_string(array[%s]::text[], ' ') as words
+          from %s offset 0) r where ${mayBeDue})$q$,
+          string_agg(format(case
+            when typname in ('bytea', 'interval', 'time', 'timetz') then '%I is not null'
+            when typcategory = 'D' then 'extract(epoch from %I) between ${afterMs / 1000} and ${lastSecond}'
+            else 'false' end, attname), ' or '),
+          string_agg(format('%L || %I::text collate "C"', attname || ' ', attname), ', ') filter (where typcategory <> 'D'),
+          attrelid::regclass)
         from pg_class c join pg_attribute on attrelid = c.oid join pg_type t on t.oid = atttypid
         where relkind = 'r' and relpersistence <> 't' and attnum > 0
           and relnamespace not in ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)
-          and (typcategory = 'D' or typname in ('int4', 'int8', 'float8', 'numeric'))
         group by attrelid
       loop
         execute search into has_job;
@@ -53,5 +111,5 @@ function postgresSearch(afterMs: number): string {
 export function jobSearch({ kind, user, database, settings }: DatabaseParams, afterMs: number): readonly Buffer[] {
   if (kind === 'postgres') return postgresSession(user, database, postgresSearch(afterMs));
   const login = settings['requirepass'] ? [['AUTH', settings['requirepass']]] : [];
-  return [...login, ['EVAL', REDIS_SEARCH, '0', String(afterMs)], ['QUIT']].map(redisCommand);
+  return [...login, ['EVAL', redisSearch(afterMs), '0'], ['QUIT']].map(redisCommand);
 }
