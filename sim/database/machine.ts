@@ -28,6 +28,9 @@ function serverFor({ node, nodePlans, recording, processPlan }: MachineHost, par
     return new RealServer(new Lockstep(installation, params), template);
   } catch (error) {
     if (error instanceof ServerUnavailable && recording) return new RecordedServer(recording, error.message);
-    throw error instanceof ServerError ? new InvalidRun(`${node}: ${error.message}`) : error;
+    if (!(error instanceof ServerError)) throw error;
+    const invalid = new InvalidRun(`${node}: ${error.message}`);
+    // A test runner would print the simulator's frames and source below the message.
+    throw Object.assign(invalid, { stack: String(invalid) });
   }
 }

@@ -76,6 +76,20 @@ describe.skipIf(!hasDatabases)('an init command', { timeout: 300_000 }, () => {
     expect(await load()).toMatchObject([{ now: expect.stringContaining('2023-12-31'), v: null }]);
   });
 
+  it('that fails runs again only when its inputs change, and its error has no stack', async () => {
+    const cwd = writeProject({ 'migrate.sh': 'exit 3' });
+    const load = () => rowsAfter('printf x >> runs; sh migrate.sh', { cwd, inputs: ['migrate.sh'] });
+    const failure = { stack: expect.stringMatching(/^InvalidRun: db: .*exited with code 3.*$/) };
+    const errors = [await load().catch((error) => error), await load().catch((error) => error)];
+    expect([readFileSync(join(cwd, 'runs'), 'utf8'), ...errors.map(({ stack }) => ({ stack }))]).toEqual([
+      'x',
+      failure,
+      failure,
+    ]);
+    writeFileSync(join(cwd, 'migrate.sh'), CREATE);
+    expect(await load()).toEqual([{ v: 1 }]);
+  });
+
   it.each(isRoot ? ['root', 'another user'] : ['this user'])('reaches only the private server as %s', async (user) => {
     const cwd = writeProject({ 'try.mjs': TRY_DECOYS });
     const decoys = await startDecoys(cwd);

@@ -24,6 +24,8 @@ const SUPERUSER = 'postgres';
 
 /** The templates that this thread used last, oldest first. */
 const loaded = new Map<string, Image>();
+/** Failures are not cached on disk, because their fix may be outside the inputs, such as installing the tool. */
+const failedCommands = new Map<string, { readonly digest: string; readonly error: ServerError }>();
 
 export function templateOf(
   installation: Installation,
@@ -49,7 +51,15 @@ export function templateOf(
       const empty = cachedImage(serverKey, () => createEmpty(installation, params));
       return withServer(installation, params, (server) => initialise(server, empty, node, firstSeed, inputs));
     };
-    image = cachedImage([serverKey, key], build, () => commands.map(digestOfInputs).join());
+    const digestOf = (): string => commands.map(digestOfInputs).join();
+    const failed = failedCommands.get(key);
+    if (failed !== undefined && failed.digest === digestOf()) throw failed.error;
+    try {
+      image = cachedImage([serverKey, key], build, digestOf);
+    } catch (error) {
+      if (commands.length > 0 && error instanceof ServerError) failedCommands.set(key, { digest: digestOf(), error });
+      throw error;
+    }
     for (const step of init) if ('path' in step) warnOfSkippedProgram(step.path);
   }
   loaded.delete(key);
