@@ -67,6 +67,17 @@ test('code in a vm context gets the simulated clock and randomness', async () =>
   expect((await simulateProgram(program)).lines).toEqual(lines);
 });
 
+test('a vm context has the time zone and language of its process', async () => {
+  const program = `import vm from 'node:vm';
+    const code = \`[new Date(0).getHours(), new Date(0), Date(), +new Date(2020, 1), +new Date('2020-01-01T00:00'),
+      Date.parse('1 May 2020'), new Date(0).setHours(3), new Date(0).toLocaleString(), [1.5, 1000n].toLocaleString(),
+      'ä'.localeCompare('z'), Intl.DateTimeFormat().resolvedOptions().timeZone, new Intl.DateTimeFormat().format()].join()\`;
+    const context = vm.createContext();
+    for (process.env.TZ of ['Asia/Tokyo', 'America/Lima']) console.log(vm.runInContext(code, context) + '\\n' + eval(code));`;
+  const { lines } = await simulateProgram(program, { env: { LANG: 'sv_SE' } });
+  expect(lines).toEqual([lines[1], expect.stringMatching(/^9,/), lines[3], expect.stringMatching(/^19,/)]);
+});
+
 test('a vm context keeps its own classes, globals and options', async () => {
   const { real, simulated } = await runBothWays(`import vm from 'node:vm';
     const sandbox = {};

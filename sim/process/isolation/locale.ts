@@ -51,8 +51,8 @@ export class Locale {
   }
 
   /** Returns the process's `Intl`. A formatter that is given no date uses the node's wall clock. */
-  createIntl(): object {
-    const intl = Object.create(hostIntl) as Record<string, unknown>;
+  createIntl(original: object = hostIntl): object {
+    const intl = Object.create(original) as Record<string, unknown>;
     for (const name of Object.getOwnPropertyNames(hostIntl)) {
       const type = intl[name] as Method;
       if (!('supportedLocalesOf' in type)) continue;
