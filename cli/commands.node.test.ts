@@ -280,7 +280,7 @@ describe('a hunt', () => {
 
     process.env['CELL_ENDS'] = 'yes';
     const ended = await orrery('replay', artifact, '--no-guard').finally(() => delete process.env['CELL_ENDS']);
-    expect(ended.stdout).toContain('no longer fails: run-ends holds');
+    expect(ended.stdout).toContain('no longer fails: the recorded failure (run-ends) did not occur');
     expect(ended.code).toBe(0);
 
     const small = await orrery('minimise', artifact, '--budget-s', '1');

@@ -72,7 +72,7 @@ export function describeVerdict({ kind, then, now, missedFaults, divergence }: R
         ? `reproduces at the same step ${then.step}, but after different events`
         : `reproduces at another step: ${then.property} at ${String(now?.step)} (recorded at ${then.step})`;
     case 'no-longer-fails':
-      return `no longer fails: ${then.property} holds`;
+      return `no longer fails: the recorded failure (${then.property}) did not occur`;
     case 'diverged':
       return `diverged${divergence === undefined ? '' : ` at ${describeSteps(divergence)}`}: ${whyNothing(now, missedFaults)}`;
   }
