@@ -6,7 +6,7 @@ import { onHost } from '../globals.js';
 import type { CompiledModule } from './compile.js';
 import { cacheOf, inputOf } from './disk-cache.js';
 import { NAMESPACE, type ModuleRequest } from './es-syntax.js';
-import { resolveModule } from './resolve.js';
+import { isPath, resolveModule } from './resolve.js';
 import { isPackageFile, shortPath } from './source-places.js';
 import { NODE_MAJOR, readSource } from './translate.js';
 import { isTypeScript } from './tsconfig.js';
@@ -74,9 +74,26 @@ export class Linker {
   }
 
   /** Links the imports of a compiled module that Node loads. tsx also allows named imports from JSON. */
-  linkCompiled(file: string, requests: readonly ModuleRequest[]): void {
-    for (const request of requests)
-      if (isCode(this.graph.resolve(request.specifier, file))) this.checkRequest(request, file);
+  linkCompiled(file: string, requests: readonly ModuleRequest[], isVerbatim: boolean): void {
+    for (const request of requests) {
+      if (isVerbatim) this.checkVerbatim(request.specifier, request.attributes, file);
+      if (isVerbatim || isCode(this.graph.resolve(request.specifier, file))) this.checkRequest(request, file);
+    }
+  }
+
+  /** Checks an import of TypeScript that reaches Node as it is written. */
+  checkVerbatim(specifier: string, attributes: ModuleRequest['attributes'], parentFile: string): void {
+    const file = this.graph.resolve(specifier, parentFile);
+    try {
+      // Other specifiers may name the output of a build that has not run.
+      if (isPath(specifier) || /^[@~]\//.test(specifier) || (isPackageFile(file) && this.graph.isStrict(file)))
+        resolveModule('import', specifier, parentFile.replace(/tsx?$/, 'js'));
+    } catch (error) {
+      const { message, code } = error as NodeJS.ErrnoException;
+      const remedy = 'the start script runs Node without a loader, so give the path of a file with its extension';
+      throw Object.assign(new Error(`${message}; ${remedy}`), { code });
+    }
+    if (!isTypeScript(file)) this.requireFormat(file, attributes, parentFile);
   }
 
   /** The imports of a linked module that an import cycle in the user's own modules could leave uninitialised. */
@@ -99,7 +116,10 @@ export class Linker {
 
   /** Checks the extension of an imported file against the import's attributes. */
   checkFormat(file: string, attributes: ModuleRequest['attributes'], parentFile: string): void {
-    if (!this.graph.isStrict(parentFile) || !this.graph.isStrict(file)) return;
+    if (this.graph.isStrict(parentFile) && this.graph.isStrict(file)) this.requireFormat(file, attributes, parentFile);
+  }
+
+  private requireFormat(file: string, attributes: ModuleRequest['attributes'], parentFile: string): void {
     const fail = (code: string, problem: string): never => {
       throw Object.assign(new TypeError(`${shortPath(parentFile)} imports ${shortPath(file)}, ${problem}`), { code });
     };

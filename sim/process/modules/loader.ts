@@ -18,7 +18,8 @@ import { ReplacedModules } from './replaced-modules.js';
 import { resolveModule, type RequestKind } from './resolve.js';
 import { isOwnFile, isPackageFile, shortPath } from './source-places.js';
 import { NODE_MAJOR } from './translate.js';
-import { isTypeScript, keepsImportsForNode } from './tsconfig.js';
+import { isTypeScript } from './tsconfig.js';
+import { Strictness } from './strictness.js';
 import { isTypeScriptLoader, loaderExports, registerTypeScript } from './typescript-loaders.js';
 import { findWritten, writtenSource } from './written-modules.js';
 
@@ -37,17 +38,16 @@ export class ModuleLoader implements Modules {
   readonly commonJs: CommonJs;
   private readonly importables = new Map<string, Importable>();
   private readonly strictImports = new Map<string, Importable>();
-  /** The ES modules whose text the program has produced. It may differ from the file, or have none. */
-  private readonly producedFiles = new Set<string>();
+  private readonly rules: Strictness;
   private readonly addons: Addons;
   private ownLinker: Linker | undefined;
-  private hasTypeScriptLoader = false;
 
   constructor(
     private readonly process: Process,
     private readonly tracer: CallbackTracer,
     private readonly obstacles: ProcessObstacles,
   ) {
+    this.rules = new Strictness(process);
     this.addons = new Addons(process, obstacles);
     this.commonJs = new CommonJs({
       cwd: () => process.cwd,
@@ -103,14 +103,9 @@ export class ModuleLoader implements Modules {
   }
 
   registerTypeScript(): void {
-    this.hasTypeScriptLoader = true;
+    this.rules.hasTypeScriptLoader = true;
     this.ownLinker = undefined;
     registerTypeScript(this.process, this.commonJs);
-  }
-
-  /** Whether the process is the client of `simulateServers`, whose files are written for vitest. */
-  private get isTest(): boolean {
-    return this.process.params.replaceModules?.['vitest'] !== undefined;
   }
 
   private get linker(): Linker {
@@ -118,32 +113,10 @@ export class ModuleLoader implements Modules {
       {
         resolve: (specifier, parentFile) => this.resolve('import', specifier, parentFile),
         compile: (file) => this.compile(file),
-        isStrict: (file) => this.isStrict(file),
+        isStrict: (file) => this.rules.isStrict(file),
       },
-      JSON.stringify([this.process.mainFile, this.process.params.replaceModules, this.hasTypeScriptLoader]),
+      JSON.stringify([this.process.mainFile, this.process.params.replaceModules, this.rules.hasTypeScriptLoader]),
     ));
-  }
-
-  /** Whether the project runs a file through a compiler or a test runner. */
-  private isTransformed(file: string): boolean {
-    if (isTypeScript(file)) return true;
-    return (this.isTest || (this.hasTypeScriptLoader && !/\.[cm]js$/.test(file))) && !isPackageFile(file);
-  }
-
-  /** Whether Node links a TypeScript module's imports in production, after `tsc` or under `tsx`. */
-  private isCompiledForNode(file: string): boolean {
-    if (!isTypeScript(file) || this.isTest || isPackageFile(file)) return false;
-    return !this.process.local(ReplacedModules).substitutes.has(file) && keepsImportsForNode(file);
-  }
-
-  private isStrict(file: string): boolean {
-    return (
-      !this.isTransformed(file) &&
-      !this.producedFiles.has(file) &&
-      writtenSource(this.process, file) === undefined &&
-      !isTypeScriptLoader(file) &&
-      !this.process.local(ReplacedModules).substitutes.has(file)
-    );
   }
 
   private resolve(kind: RequestKind, request: string, parentFile: string): string {
@@ -154,7 +127,7 @@ export class ModuleLoader implements Modules {
     } catch (error) {
       const written = findWritten(this.process, kind, request, parentFile);
       if (written !== undefined) return written;
-      if (!(this.isTest || this.hasTypeScriptLoader) || isPackageFile(parentFile)) throw error;
+      if (!(this.rules.isTest || this.rules.hasTypeScriptLoader) || isPackageFile(parentFile)) throw error;
       try {
         // vitest and tsx resolve the imports of JavaScript like those of TypeScript.
         return modules.resolve(kind, request, `${parentFile}.ts`);
@@ -176,12 +149,12 @@ export class ModuleLoader implements Modules {
     try {
       const compiled = text === undefined ? compileFile(file, isLowered) : compileText(file, text, isLowered);
       if (compiled.format === 'commonjs') return compiled;
-      if (text !== undefined) this.producedFiles.add(file);
+      if (text !== undefined) this.rules.producedFiles.add(file);
       if (
         file.endsWith('.js') &&
         packageTypeOf(file) === 'commonjs' &&
-        !this.hasTypeScriptLoader &&
-        this.isStrict(file)
+        !this.rules.hasTypeScriptLoader &&
+        this.rules.isStrict(file)
       )
         throw new SyntaxError(`${shortPath(file)} is an ES module, but its package.json has "type": "commonjs"`);
       return compiled;
@@ -237,7 +210,12 @@ export class ModuleLoader implements Modules {
 
   private requireEsModule(file: string, compiled: CompiledModule): unknown {
     const module = this.importable(file, compiled);
-    if (module instanceof EsModule && module.isEvaluating && !this.hasTypeScriptLoader && this.isStrict(file)) {
+    if (
+      module instanceof EsModule &&
+      module.isEvaluating &&
+      !this.rules.hasTypeScriptLoader &&
+      this.rules.isStrict(file)
+    ) {
       const message = `require() cannot load the ES module ${shortPath(file)} in a cycle; use import()`;
       throw Object.assign(new Error(message), { code: 'ERR_REQUIRE_CYCLE_MODULE' });
     }
@@ -260,8 +238,10 @@ export class ModuleLoader implements Modules {
       const file = this.resolve('import', String(specifier), parentFile);
       const attributes = options?.with ?? (NODE_MAJOR < 22 ? options?.assert : undefined) ?? {};
       // tsx also lets packages import JSON without an attribute.
-      if (!this.hasTypeScriptLoader) this.linker.checkFormat(file, attributes, parentFile);
-      const find = (): Importable => this.importFrom(file, this.isStrict(parentFile));
+      if (!this.rules.hasTypeScriptLoader) this.linker.checkFormat(file, attributes, parentFile);
+      if (this.rules.isCompiledForNode(parentFile) && this.rules.runner === 'node')
+        this.linker.checkVerbatim(String(specifier), attributes, parentFile);
+      const find = (): Importable => this.importDynamically(file, parentFile);
       if (this.importables.has(file)) return this.evaluateSoon(find);
       return this.evaluateSoon(
         find,
@@ -273,6 +253,15 @@ export class ModuleLoader implements Modules {
         throw error;
       });
     }
+  }
+
+  private importDynamically(file: string, parentFile: string): Importable {
+    const { rules } = this;
+    const load = (): unknown => this.commonJs.loadFile(file, null);
+    const isCommonJs = isCode(file) && !(this.importable(file) instanceof EsModule);
+    if (isCommonJs && rules.unwrapsDynamicImports(parentFile) && '__esModule' in Object(load()))
+      return new ImportedObject(load, undefined, true);
+    return this.importFrom(file, rules.isStrict(parentFile) || (isCommonJs && rules.isCompiledForNode(parentFile)));
   }
 
   /** Resolves to a module's namespace. It avoids `await`, which would bypass a worker thread's `PromiseQueue`. */
@@ -298,7 +287,7 @@ export class ModuleLoader implements Modules {
   /** Where Node itself links a CommonJS module, the importer sees only the exports that Node detects. */
   private importFrom(file: string, isLinkedByNode: boolean): Importable {
     const module = this.importable(file);
-    if (module instanceof EsModule || file.startsWith('node:') || !isLinkedByNode || !this.isStrict(file))
+    if (module instanceof EsModule || file.startsWith('node:') || !isLinkedByNode || !this.rules.isStrict(file))
       return module;
     if (!this.strictImports.has(file))
       this.strictImports.set(
@@ -324,17 +313,17 @@ export class ModuleLoader implements Modules {
   private newImportable(file: string, compiled: CompiledModule | undefined): Importable {
     const { commonJs } = this;
     if (compiled?.format !== 'module') return new ImportedObject(() => commonJs.loadFile(file, null));
-    const isCompiledForNode = !compiled.hasRequire && this.isCompiledForNode(file);
-    if (isCompiledForNode) this.linker.linkCompiled(file, compiled.requests);
+    const isCompiledForNode = !compiled.hasRequire && this.rules.isCompiledForNode(file);
+    if (isCompiledForNode) this.linker.linkCompiled(file, compiled.requests, this.rules.runner === 'node');
     else this.linker.link(file);
     const find = (specifier: string): Importable => {
       const target = this.resolve('import', specifier, file);
-      const found = this.importFrom(target, this.isStrict(file) || (isCompiledForNode && isCode(target)));
+      const found = this.importFrom(target, this.rules.isStrict(file) || (isCompiledForNode && isCode(target)));
       if (!compiled.hasRequire || found instanceof EsModule) return found;
       // In production, the imports of such a TypeScript file are calls of `require`, which a tracing library sees.
       const load = (): unknown =>
         commonJs.isRequireHooked ? commonJs.createRequire(file)(specifier) : commonJs.loadFile(target, null);
-      return new ImportedObject(load, undefined, true);
+      return new ImportedObject(load, undefined, this.rules.followsCompiler);
     };
     const start = (module: EsModule): Promise<void> => this.startEsModule(file, this.adapt(file, compiled), module);
     return new EsModule(file, compiled.requests, start, find);
@@ -344,7 +333,7 @@ export class ModuleLoader implements Modules {
   private adapt(file: string, compiled: CompiledModule): CompiledModule {
     if (compiled.isPackage || compiled.hasRequire) return compiled;
     const variables = Object.create(null) as object;
-    if (this.isStrict(file)) {
+    if (this.rules.isStrict(file)) {
       for (const { variable, binding, path } of this.linker.importsOf(file)) {
         if (!path.some((each) => (this.importables.get(each) as Partial<EsModule> | undefined)?.isEvaluating)) continue;
         const get = (): unknown => {
@@ -353,7 +342,7 @@ export class ModuleLoader implements Modules {
         };
         Object.defineProperty(variables, variable, { get, set: () => undefined });
       }
-    } else if (!this.isTest && isInModulePackage(file)) {
+    } else if (!this.rules.isTest && isInModulePackage(file)) {
       return compiled;
     } else if (COMMONJS_VARIABLE.test(compiled.code)) {
       Object.assign(variables, {

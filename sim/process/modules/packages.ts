@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 
 interface Manifest {
   readonly type?: string;
+  readonly scripts?: Readonly<Record<string, string>>;
   readonly description?: string;
   readonly keywords?: readonly string[];
 }

@@ -1,7 +1,8 @@
 import { createRequire } from 'node:module';
-import { dirname } from 'node:path';
+import { dirname, parse } from 'node:path';
 import type * as GetTsconfig from 'get-tsconfig';
 import { onHost } from '../globals.js';
+import { manifestOf } from './packages.js';
 import { warnOnce } from './warnings.js';
 
 /** A tsconfig.json, merged with the files that it extends. */
@@ -30,10 +31,39 @@ export function projectOf(file: string): Project | undefined {
   return projects.get(folder);
 }
 
-/** Whether a TypeScript file's tsconfig.json leaves its `import` statements to Node, and not to a bundler. */
-export function keepsImportsForNode(file: string): boolean {
+/**
+ * How a project runs its TypeScript. With `node`, Node gets the imports as they are written. A `compiler` may rewrite
+ * their paths, and leaves the linking to Node.
+ */
+export type Runner = 'node' | 'tsx' | 'compiler' | 'bundler' | 'unknown';
+
+const BUNDLER =
+  /\b(bun|deno|esbuild|jiti|ncc|next|nx|parcel|pkgroll|rolldown|rollup|rspack|tsdown|tsup|unbuild|vite|webpack)\b/;
+const PLAIN_BUILD_STEP = /^\s*(tsc|rm|rimraf|cp|prisma)( [^;|&]*)?$/;
+const PLAIN_START =
+  /^(?:NODE_ENV=\w+ )?node(?: --(?:env-file\S+|enable-source-maps|watch|experimental-\w+-types))* ([\w./-]+)$/;
+
+/** Reads the scripts in the package.json of a main module. */
+export function runnerOf(mainFile: string): Runner {
+  const { scripts } = manifestOf(mainFile);
+  const { start = '', dev = '', build = '', postbuild } = scripts ?? {};
+  const entry = PLAIN_START.exec(start)?.[1] ?? '';
+  const isPlainBuild = postbuild === undefined && build.split('&&').every((step) => PLAIN_BUILD_STEP.test(step));
+  // Another main module, such as a fake service, never runs in production.
+  if (parse(entry).name === parse(mainFile).name && (isTypeScript(entry) || isPlainBuild)) return 'node';
+  if (/(^|[ =])tsx\b/.test(start || (build ? '' : dev))) return 'tsx';
+  if (/\bts-node\b/.test(start)) return 'compiler';
+  if (BUNDLER.test(Object.values(scripts ?? {}).join())) return 'bundler';
+  return isPlainBuild ? 'compiler' : 'unknown';
+}
+
+/** Whether Node links a file's imports in production. In a file that compiles to CommonJS, that concerns only `import()`. */
+export function keepsImportsForNode(file: string, runner: Runner, isCommonJs: boolean): boolean {
+  if (runner === 'tsx') return true;
   const { module = '', moduleResolution = '' } = projectOf(file)?.options ?? {};
-  return /^(node|es)/i.test(module) && /^node/i.test(moduleResolution);
+  if (isCommonJs) return runner !== 'bundler' && /^node/i.test(module);
+  if (/^(node|es)/i.test(module) && /^node/i.test(moduleResolution)) return true;
+  return runner === 'unknown' ? projectOf(file) === undefined : runner !== 'bundler';
 }
 
 function read(folder: string): Project | undefined {

@@ -57,6 +57,69 @@ test.each([
   expect(violation ?? lines.join()).toMatch(outcome);
 });
 
+const BUNDLER = { module: 'ESNext', moduleResolution: 'Bundler' };
+const DYNAMIC = `import('tools/plain.js').then(({ table }) => console.log(table)); const table = '';`;
+const [TSX, TSC] = [{ start: 'tsx main.ts' }, { build: 'rm -rf dist && tsc -p .', start: 'node dist/main.js' }];
+
+test.each([
+  ['module', undefined, {}, NAMED, /no such export/],
+  ['module', undefined, { start: 'bun main.ts' }, NAMED, /^users$/],
+  ['module', BUNDLER, TSX, NAMED, /no such export/],
+  ['module', BUNDLER, { ...TSX, build: 'vite build' }, NAMED, /no such export/],
+  ['module', BUNDLER, TSC, NAMED, /no such export/],
+  ['module', BUNDLER, { ...TSC, build: 'tsc && esbuild --bundle main.ts' }, NAMED, /^users$/],
+  ['module', BUNDLER, TSX, `import { table } from './named.js';`, /no such export/],
+  ['module', BUNDLER, TSX, `import { table } from './models';`, /^users$/],
+  ['module', BUNDLER, TSC, `import { table } from './models/user.js';`, /^users$/],
+  ['module', BUNDLER, TSC, `import { table } from './models/user';`, /Cannot find module.*start script/],
+  ['module', BUNDLER, TSC, `const { table } = await import('./models');`, /Directory import/],
+  ['module', BUNDLER, TSC, `import table from './data.json';`, /needs `with/],
+  ['module', BUNDLER, TSC, `import all from './data.json' with { type: 'json' }; const { table } = all;`, /^users$/],
+  ['module', BUNDLER, { ...TSC, build: 'tsc && tsc-alias' }, `import { table } from './models';`, /^users$/],
+  ['module', BUNDLER, { ...TSC, start: 'node dist/other.js' }, `import { table } from './models';`, /^users$/],
+  ['module', undefined, { start: 'node main.ts' }, `import table from 'tools/plain';`, /Cannot find module/],
+  ['module', undefined, { start: 'node --import tsx main.ts' }, `import { table } from './models';`, /^users$/],
+  ['module', NODE_NEXT, {}, DYNAMIC, /^undefined$/],
+  ['module', NODE_NEXT, TSX, DYNAMIC.replace('plain', 'table'), /^users$/],
+  ['module', NODE_NEXT, TSC, DYNAMIC.replace('plain', 'table'), /^undefined$/],
+  ['module', BUNDLER, TSC, `import { table } from './data.json' with { type: 'json' };`, /no such export/],
+  ['module', BUNDLER, TSX, `const table = (await import('tools/table.js')).default;`, /^users$/],
+  ['commonjs', { module: 'CommonJS' }, TSC, `const table = (await import('tools/table.js')).default;`, /^users$/],
+  ['commonjs', NODE_NEXT, {}, DYNAMIC, /^undefined$/],
+  ['commonjs', { module: 'CommonJS' }, TSX, DYNAMIC, /^undefined$/],
+  ['commonjs', { module: 'CommonJS' }, TSC, DYNAMIC, /^users$/],
+])(
+  'a %s project with %j and %j runs %s as its scripts would',
+  async (type, compilerOptions, scripts, text, outcome) => {
+    const { lines, violation } = await simulateProgram({
+      'main.ts': `${text} console.log(table);`,
+      ...PROJECT,
+      'node_modules/tools/package.json': '{}',
+      'named.js': `${NAMED} export { table };`,
+      'node_modules/tools/plain.js': `const all = { table: 'users' }; module.exports = all;`,
+      'package.json': JSON.stringify({ type, scripts }),
+      ...(compilerOptions && { 'tsconfig.json': JSON.stringify({ compilerOptions }) }),
+    });
+    expect(violation ?? lines.join('')).toMatch(outcome);
+  },
+);
+
+test.each([
+  ['main.ts', `import all from 'tools/table.js'; const { table } = all;`],
+  ['main.mts', NAMED],
+])('the plan of an earlier release links %s as that release did', async (main, text) => {
+  const files = {
+    [main]: `${text} console.log(table);`,
+    'tsconfig.json': JSON.stringify({ compilerOptions: NODE_NEXT }),
+  };
+  const { lines } = await simulateProgram(
+    { ...files, ...PROJECT },
+    {},
+    { seed: 1, plan: { faults: [], processes: {} } },
+  );
+  expect(lines).toEqual(['users']);
+});
+
 test('a test file keeps what vitest allows', async () => {
   const main = `import { table } from 'tools/table.js'; import data from './data.json'; import './models';
     console.log(table, data.table, typeof __dirname);`;
