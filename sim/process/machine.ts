@@ -51,6 +51,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   private delayedOutputUs = -1;
   /** The time of the run minus the node's clock. */
   protected runAheadUs = 0;
+  private lastIoUs = 0;
   private readonly subjects = new Set<string>();
   /** The user's awaits that were unfinished when the process last exited. */
   private abandoned: readonly string[] = [];
@@ -124,6 +125,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   report(activity: Activity): void {
     const { host, subjects } = this;
     if (host.processPlan === undefined) return;
+    if (!activity.type.startsWith('timer:')) this.lastIoUs = this.nowUs;
     if (subjects.size < SUBJECTS_MAX) subjects.add(activity.subject);
     host.report(
       subjects.has(activity.subject) ? activity : { ...activity, subject: '*' },
@@ -231,7 +233,9 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     const history = this.device(TimerHistory);
     const timers = (this.process?.threads.members ?? [])
       .flatMap(({ loop }) => (loop instanceof PhasedLoop ? loop.timers() : []))
-      .map(([timer, dueUs]) => history.pending(timer, dueUs + this.runAheadUs));
+      .map(([timer, dueUs]) => history.pending(timer, dueUs + this.runAheadUs, dueUs - this.lastIoUs))
+      // A test that has returned gets a warning only for an unfinished assertion.
+      .map((timer) => (this.process?.leftover?.isRunning ? { ...timer, period: undefined, isNew: false } : timer));
     const startingUs = (this.network?.backlogUs ?? -Infinity) + this.runAheadUs;
     return { node: this.host.node, timers, ownCodeUs: history.ownCodeUs, startingUs };
   }
@@ -253,7 +257,8 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   abandonedAwaits(): readonly string[] {
-    return this.abandoned.map((place) => `${this.host.node} at ${place}`);
+    const places = this.process?.leftover?.isRunning ? this.process.waits() : this.abandoned;
+    return places.map((place) => `${this.host.node} at ${place}`);
   }
 
   dispose(): void {
@@ -262,15 +267,16 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   private ended(params: ProcessParams, { code, signal, failure, isFatal, awaits = [], isStuck }: Ending): void {
-    // The client of `simulateServers` exits when its function returns, so an async helper may not have reached its checks.
-    this.abandoned = code === 0 && 'ORRERY_TEST' in params.env ? (this.process?.waits() ?? []) : awaits;
+    const leftover = this.process?.leftover;
+    this.abandoned = code === 0 && leftover !== undefined ? this.process!.waits() : awaits;
     this.process = undefined;
-    this.observe({
-      type: 'process-exited',
-      code,
-      signal,
-      ...(isStuck === true && this.host.processPlan && { isStuck }),
-    });
+    if (code !== 0 || !leftover?.isRunning)
+      this.observe({
+        type: 'process-exited',
+        code,
+        signal,
+        ...(isStuck === true && this.host.processPlan && { isStuck }),
+      });
     for (const device of this.devices.values()) device.processEnded?.();
     if (failure !== undefined && (isFatal || !params.restart))
       this.host.fail(failure.property, failure.text, failure.place);

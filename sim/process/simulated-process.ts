@@ -17,14 +17,15 @@ import { drainMicrotasks, requireWorkingDrain } from './microtasks.js';
 import { ModuleLoader } from './modules/loader.js';
 import { packageFolderOf } from './modules/packages.js';
 import { userPlaceIn } from './modules/source-places.js';
-import { keepWarm } from './modules/warm-code.js';
 import { ProcessObstacles } from './obstacles/obstacles.js';
 import type { Ending, OperatingSystem, Process, Thread } from './process.js';
 import { isRealResource, ResourceWatch } from './resource-watch.js';
 import { groupOf, type ThreadGroup } from './threads/thread-group.js';
 import { CallbackTracer } from './tracer.js';
+import { LeftoverWork } from './tracing/leftover-work.js';
 import { narrateUnheardError, packageLinesIn } from './tracing/package-lines.js';
 import { trackProcess } from './tracing/thread-control.js';
+import { keepWarm } from './warm-code.js';
 
 /** Unwinds the stack of a process that has ended. */
 class ProcessEnded extends Error {}
@@ -57,6 +58,8 @@ export class SimulatedProcess implements Process {
     stop: () => this.stopAtObstacle(),
   });
   readonly modules: ModuleLoader = new ModuleLoader(this, this.tracer, this.obstacles);
+  /** Only the client of `simulateServers` has this. */
+  readonly leftover: LeftoverWork | undefined;
   private readonly builtins = new Map<string, unknown>();
   private readonly releases: (() => void)[] = [];
   private ending: Ending | undefined;
@@ -85,6 +88,8 @@ export class SimulatedProcess implements Process {
       [hostProcess, 'emit', (event: string, ...args: unknown[]) => this.hostEvent(event, args)],
     ]);
     globals.object[Symbol.for('orrery.observe')] = (observation: Observation) => this.observe(observation);
+    if ('ORRERY_TEST' in params.env)
+      globals.object[Symbol.for('orrery.leftover')] = this.leftover = new LeftoverWork(this, this.tracer.checks);
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
     keepWarm(this);
@@ -113,6 +118,7 @@ export class SimulatedProcess implements Process {
     this.globals.enter();
     try {
       this.call(callback, resource);
+      this.leftover?.afterCallback();
       if (this.loop.referenced === 0 && !threads.isMainBlocked) this.exitIfIdle();
     } finally {
       this.tracer.finish();
@@ -219,9 +225,9 @@ export class SimulatedProcess implements Process {
     for (const release of this.releases.splice(0)) release();
   }
 
-  /** The user's lines at which an `await` has not finished. */
+  /** The user's lines at which an `await` has not finished. After a test has returned, only its assertions matter. */
   waits(): readonly string[] {
-    return this.tracer.waits();
+    return this.leftover?.hasReturned === true ? this.tracer.pendingChecks() : this.tracer.waits();
   }
 
   /** Called from an async hook, which must not throw. */

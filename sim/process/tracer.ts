@@ -26,6 +26,8 @@ const promisePrototype = Object.getOwnPropertyDescriptors(Promise.prototype);
 export class CallbackTracer {
   /** The real file of the main module, which may have been named by a link or without its TypeScript extension. */
   mainFile = '';
+  /** The awaits in functions that assert or throw, and the promise chains that do. */
+  readonly checks = new PendingAwaits();
   private lastSite = NO_SITE;
   private recorder: LineRecorder | undefined;
   private callers: Callers | undefined;
@@ -73,6 +75,11 @@ export class CallbackTracer {
     return this.awaits.sites().map(describeWait);
   }
 
+  /** The user's lines behind which an assertion has yet to run. */
+  pendingChecks(): readonly string[] {
+    return this.checks.sites().map(describeWait);
+  }
+
   /**
    * Describes the work that a process leaves behind when it exits by itself. A background loop may rightly wait forever, so
    * only the program's last top-level promise counts as stuck.
@@ -90,8 +97,10 @@ export class CallbackTracer {
   }
 
   /** Called with a promise that nothing awaits, although its callback has an assertion. */
-  unawaited(site: number, promise: unknown): void {
+  unawaited<T>(site: number, promise: T): T {
     this.awaits.suspend(site, promise);
+    this.checks.suspend(site, promise);
+    return promise;
   }
 
   /** The last of the user's lines that is known to have run. */
@@ -126,11 +135,18 @@ export class CallbackTracer {
     return this.process.isAlive ? value : new Promise(() => undefined);
   }
 
+  /** Called instead of `awaiting` in a function that asserts or throws. */
+  awaitingCheck(site: number, value: unknown): unknown {
+    if (this.process.system.host.isClient) this.checks.suspend(site, value);
+    return this.awaiting(site, value);
+  }
+
   /** Called when the user's code resumes after an `await`. `pause` runs a `debugger` statement on that line. */
   resumed<T>(site: number, value: T, pause: () => void): T {
     this.lastSite = site;
     this.hasRunOwnCode = true;
     this.awaits.resume(site);
+    this.checks.resume(site);
     if (!this.isWatched) return value;
     this.callers?.run(site);
     this.recording?.resume(site, value);

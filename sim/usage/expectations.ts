@@ -1,3 +1,4 @@
+import { DELAY_FAULTS } from '../define-scenario.js';
 import { isActivityType } from '../faults/aiming/activity.js';
 import { hasOnlyProcesses } from '../faults/aiming/process-plan.js';
 import type { FaultEntry } from '../faults/fault-entry.js';
@@ -23,6 +24,8 @@ export interface RuledOutFault {
  * of a hunt can be merged.
  */
 export interface Expectations {
+  /** Whether a scenario of processes omits `faults`. Its author has not asked for any fault to hit. */
+  readonly hasDefaultDelays?: boolean;
   /** The `always` and `eventually` properties, such as `always.movedOnce`. */
   readonly properties: readonly string[];
   /** The `sometimes` properties, named in the same way as in `properties`. */
@@ -74,10 +77,16 @@ export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>
   const kinds = entries.map(({ name }) => name).filter((name) => isConfigured(name, options));
   // Most of the standard kinds are rare with processes. Their hunts warn about the work that no fault hit instead.
   const allowed = isAimed ? [] : kinds.filter((kind) => !excluded.includes(kind));
+  const hasDefaultDelays = isAimed && options?.faults === DELAY_FAULTS;
   return {
+    hasDefaultDelays,
     properties: [...propertiesOf(scenario, 'always'), ...propertiesOf(scenario, 'eventually')],
     lookouts: propertiesOf(scenario, 'sometimes'),
-    faultKinds: distinct([...allowed, ...namedKinds(options), ...planned.map(({ fault }) => fault)]),
+    faultKinds: distinct([
+      ...allowed,
+      ...(hasDefaultDelays ? [] : namedKinds(options)),
+      ...planned.map(({ fault }) => fault),
+    ]),
     faultPoints: distinct([...(options?.faultPoints ?? []), ...paramsOf('point')]),
     observations: distinct([
       ...(options?.reactTo ?? []),

@@ -51,12 +51,12 @@ export function findingsOf(
     ...unmatched('fault-point', expected.faultPoints, 'fault points that no run reached'),
     ...unmatched('observation', expected.observations, 'faults wait for observations that no run emitted'),
     ...unmatched('message', expected.messages, 'faults wait for messages that no run sent between nodes'),
-    ...warningsOfProcesses(usage),
+    ...warningsOfProcesses(expected, usage),
   ];
   return { ruledOut, warnings };
 }
 
-function warningsOfProcesses(usage: Usage): readonly string[] {
+function warningsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): readonly string[] {
   const hit = new Set(usage.names('hit'));
   const sentence = (kind: NameKind, text: string): readonly string[] => {
     const names = usage.names(kind).filter((name) => !hit.has(name));
@@ -64,8 +64,8 @@ function warningsOfProcesses(usage: Usage): readonly string[] {
   };
   return [
     ...sentence('probe', 'probes of features that cannot be simulated (the program continued without them)'),
-    ...sentence('connection', 'connections that no fault hit'),
-    ...sentence('file', 'files that no fault hit'),
+    ...(hasDefaultDelays ? [] : sentence('connection', 'connections that no fault hit')),
+    ...(hasDefaultDelays ? [] : sentence('file', 'files that no fault hit')),
     ...sentence('unfired-timer', 'timers that were due after the end of a run (set healMs to wait for them)'),
     ...sentence(
       'periodic-timer',

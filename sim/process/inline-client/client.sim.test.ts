@@ -4,16 +4,18 @@ import { simulate, writeProject } from '../simulate.fixture.js';
 import { diffLines } from './assertion-diff.js';
 import { serversScenario } from './servers-scenario.js';
 
-function run(client: string, suite = 'describe', index = 0) {
+function run(client: string, suite = 'describe', index = 0, { plan, ...options }: Record<string, any> = {}) {
   const folder = writeProject({
+    'api.cjs': `require('http').createServer(({ url, socket }, response) =>
+      url === '/reset' ? socket.resetAndDestroy() : setTimeout(() => response.end(), url.slice(1))).listen(80);`,
     'client.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { describe, expect } from 'vitest';
       import { exit } from 'node:process'; import { setTimeout as sleep } from 'node:timers/promises';
       ${suite}('suite', (row) => simulateServers('test', { servers: {}, async client() { ${client} } }));`,
   });
   const place = { file: join(folder, 'client.test.mjs'), test: 'test', index };
   return simulate(
-    serversScenario(place, { servers: {}, faults: 'none', client() {} }),
-    { seed: 1 },
+    serversScenario(place, { servers: { api: './api.cjs' }, faults: 'none', client() {}, ...options }),
+    { seed: 1, plan },
     { trackUsage: true },
   );
 }
@@ -70,9 +72,42 @@ test('a failed assertion has a diff of limited length', async () => {
 
 test.each([
   '[1].forEach(async (one) => expect(await sleep(50, one)).toBe(2))',
-  'sleep(50, 1).then((one) => expect(one).toBe(2))',
   'if (sleep) (sleep(50, 1)).then((one) => expect(one).toBe(2)).finally(() => {}); else;',
-])('an assertion that was not awaited is reported: %s', async (source) => {
-  const { result } = await run(source);
+  `void fetch('http://api/25000').then(() => expect(1).toBeOneOf([2]))`,
+  `const verify = () => expect(1).toBe(2); [1].map(() => fetch('http://api').then(verify))`,
+  `(await import('node:http')).get('http://api', () => expect(1).toBe(2))`,
+  'setTimeout(() => setTimeout(() => expect(1).toBe(2), 900_000), 60_000)',
+  `(async () => { for (let i = 0; i < 500; i++) await sleep(50); throw new Error('never ready'); })()`,
+  `process.on('unhandledRejection', () => {}); sleep(5).then(() => expect(1).toBe(2))`,
+  'setInterval(() => {}, 1); sleep(500).then(() => expect(sleep(5, 1)).resolves.toBe(2))',
+])('an assertion that was not awaited fails the seed: %s', async (source) => {
+  expect((await run(source)).violation).toMatch(/^process-failed: .*(expected 1 to be 2|be one of|never ready)/);
+});
+
+test.each([
+  `(async () => { for (;;) await fetch('http://api/100'); })()`,
+  '(async () => { for (;;) await sleep(60_000); })()',
+  `setInterval(() => fetch('http://api/reset'), 1000)`,
+  `(async () => { await fetch('http://api/reset'); })()`,
+  `(await import('node:http')).get('http://api/reset')`,
+  `(await import('node:net')).connect(80, 'api')`,
+  `setTimeout(() => { throw new Error('too slow'); }, 5000)`,
+  `sleep(5).then(() => expect(1).toBe(1)).then(() => process.exit())`,
+])('a client passes without a warning if it leaves %s', async (source) => {
+  for (const options of [{}, { healMs: 100 }]) {
+    const { violation, result } = await run(source, 'describe', 0, options);
+    expect(violation).toBeUndefined();
+    expect(result.usage.join()).not.toMatch(/abandoned-await|on client/);
+    expect(result.steps).toBeLessThan(1500);
+  }
+});
+
+test.each([
+  ['new Promise(() => {})', {}],
+  ['sleep(60_000)', { healMs: 100 }],
+  ['sleep(5)', { plan: { faults: [], processes: {} } }],
+])('an assertion behind %s that never runs with %j gets a warning', async (promise, options) => {
+  const { result, violation } = await run(`(async () => expect(await ${promise}).toBe(2))()`, 'describe', 0, options);
+  expect(violation).toBeUndefined();
   expect(result.usage).toContainEqual(expect.stringMatching(/^abandoned-await\tclient at .*client\.test\.mjs:3/));
 });

@@ -2,15 +2,16 @@
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { findDeclared } from '../../loading/declared-tests.js';
+import type { LeftoverWork } from '../tracing/leftover-work.js';
 import { withDiff } from './assertion-diff.js';
 import type { ServersDefinition } from './servers-scenario.js';
 import { loadedAssertions, place, startClient } from './test-api.js';
 
 const exit = process.exit.bind(process);
-let hasPassed = false;
+const leftover = Reflect.get(globalThis, Symbol.for('orrery.leftover')) as LeftoverWork;
 
 process.exit = (code = process.exitCode): never => {
-  if (Number(code ?? 0) !== 0) return exit(code);
+  if (Number(code ?? 0) !== 0 || leftover.hasReturned) return exit(code);
   const error = new Error(
     'the client called process.exit() before its function returned, which could skip assertions; return instead',
   );
@@ -19,7 +20,7 @@ process.exit = (code = process.exitCode): never => {
   throw error;
 };
 process.on('exit', (code) => {
-  if (code === 0 && !hasPassed) process.exitCode = 1;
+  if (code === 0 && !leftover.hasReturned) process.exitCode = 1;
 });
 process.on('uncaughtExceptionMonitor', (error) => {
   const diff = error instanceof Error ? loadedAssertions()?.diffOf(error) : undefined;
@@ -35,15 +36,23 @@ function fail(error: unknown): void {
 }
 
 /**
- * Ends the process, even if a socket or a timer is still open. Node reports unhandled rejections in order, so this waits
- * for one of its own to learn of earlier ones. Waiting for an immediate would add a step to saved runs.
+ * Hands over to the work that the client has left behind. Node reports unhandled rejections in order, so this waits for
+ * one of its own to learn of earlier ones. Waiting for an immediate would add a step to saved runs.
  */
 function pass(): void {
   const last = new Error('the client has returned');
-  process.prependListener('unhandledRejection', (reason) => {
-    if (reason !== last && process.listenerCount('unhandledRejection') === 1) throw reason;
-    hasPassed = reason === last;
-    if (hasPassed) exit();
+  const hadHandler = process.listenerCount('unhandledRejection') > 0;
+  process.removeAllListeners('unhandledRejection').removeAllListeners('uncaughtException');
+  process.on('unhandledRejection', (reason) => {
+    if (reason === last) {
+      process.on('uncaughtException', (error) => {
+        if (leftover.isFailedCheck(error, false)) throw error;
+      });
+      leftover.finish(() => exit());
+    } else if (leftover.isFailedCheck(reason, !hadHandler) || !(hadHandler || leftover.hasReturned)) {
+      process.removeAllListeners('uncaughtException');
+      throw reason;
+    }
   });
   process.nextTick(() => void Promise.reject(last));
 }

@@ -13,6 +13,8 @@ const PAUSE = '(()=>{debugger})';
 const WITHOUT_EFFECT = /^(Import|Export|Function|Empty|Block|Try)/;
 const OBVIOUS_VALUE = /^(Literal|.*FunctionExpression|ClassExpression)$/;
 
+const ASSERTION = /\b(expect|assert|throw\b)/;
+
 const BUILT_IN =
   '(?:Object|Function|Array|String|Number|BigInt|Boolean|Symbol|Date|RegExp|Error|Promise|Map|Set|JSON|Math|Reflect|Buffer|URL|EventEmitter)';
 const BUILT_IN_OBJECT = new RegExp(String.raw`^${BUILT_IN}(\.prototype)?$`);
@@ -47,11 +49,11 @@ export function instrument(
   const siteOf = ({ loc }: AnyNode): string =>
     isUsers ? `${FIRST_SITE}+${sites.add(loc!.start.line, loc!.start.column + 1)}` : String(NO_SITE);
 
-  function wrappingOf(node: AnyNode): Wrapping | undefined {
+  function wrappingOf(node: AnyNode, asserts: boolean): Wrapping | undefined {
     switch (node.type) {
       case 'AwaitExpression': {
         const site = siteOf(node);
-        edits.append(node.start + 'await'.length, `${TRACER}.awaiting(${site},`);
+        edits.append(node.start + 'await'.length, `${TRACER}.${asserts ? 'awaitingCheck' : 'awaiting'}(${site},`);
         return [node.start, isUsers ? `${TRACER}.resumed(${site},` : '', node.end, isUsers ? `),${PAUSE})` : ')'];
       }
       case 'WhileStatement':
@@ -85,18 +87,19 @@ export function instrument(
   const workWrapping = (node: AnyNode): Wrapping | undefined =>
     started.has(node) ? [node.start, ` ${TRACER}.topLevel(${siteOf(node)},(`, node.end, '))'] : undefined;
 
-  function visit(node: AnyNode): void {
+  function visit(node: AnyNode, asserts = false): void {
+    if (isUsers && node.type.includes('Function')) asserts = ASSERTION.test(edits.source.slice(node.start, node.end));
     const wrappings = [
       isUsers ? chainWrapping(node, edits.source, siteOf) : undefined,
       workWrapping(node),
-      wrappingOf(node),
+      wrappingOf(node, asserts),
       changeWrapping(node, edits.source, isUsers),
       isUsers ? assertionWrapping(node, edits.source) : undefined,
     ].filter((each) => each !== undefined);
     for (const [start, before] of wrappings) if (before !== '') edits.prepend(start, before);
     const statements = isUsers ? statementsOf(node) : [];
     for (const statement of statements) edits.prepend(statement.start, lineReport(siteOf(statement)));
-    forEachChild(node, visit);
+    forEachChild(node, (child) => visit(child, asserts));
     for (const [, , end, after] of wrappings.reverse()) if (after !== '') edits.append(end, after);
   }
 
@@ -104,17 +107,18 @@ export function instrument(
 }
 
 function chainWrapping(node: AnyNode, source: string, siteOf: (node: AnyNode) => string): Wrapping | undefined {
-  if (node.type !== 'ExpressionStatement' || !isAssertingChain(node.expression, source)) return undefined;
-  return [node.start, ` ${TRACER}.unawaited(${siteOf(node)},`, node.end - Number(source[node.end - 1] === ';'), ')'];
+  if (node.type !== 'ExpressionStatement') return undefined;
+  const chain = node.expression.type === 'UnaryExpression' ? node.expression.argument : node.expression;
+  if (!isAssertingChain(chain, source)) return undefined;
+  return [chain.start, ` ${TRACER}.unawaited(${siteOf(node)},`, chain.end, ')'];
 }
 
 /** Whether a chain of calls has a `then` whose callback asserts something. */
 function isAssertingChain(node: AnyNode, source: string): boolean {
   if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return false;
   const { object, property } = node.callee;
-  return (
-    /^then\([^]*\b(expect|assert)\b/.test(source.slice(property.start, node.end)) || isAssertingChain(object, source)
-  );
+  const call = source.slice(property.start, node.end);
+  return (call.startsWith('then(') && ASSERTION.test(call)) || isAssertingChain(object, source);
 }
 
 /** The calls that are statements outside any function, such as `main().catch(…)`, and the operands of top-level awaits. */

@@ -147,6 +147,17 @@ describe('the end of a run', () => {
     ]);
   });
 
+  test.each([
+    ['a reaper', 'setTimeout(() => setInterval(() => {}, 1000), 5)', 0],
+    ['a schedule', 'setInterval(() => {}, 1000)', 1],
+    ['a poller', `setTimeout(() => setInterval(() => require('fs').writeFileSync('a', 'b'), 1000), 5)`, 1],
+  ])('with the default faults and %s in a package has only warnings that need action', async (_name, code, count) => {
+    const folder = writeProject({ 'node_modules/timer/index.js': code });
+    const server = `serve(() => {}); require(${JSON.stringify(join(folder, 'node_modules/timer'))});`;
+    const { warnings } = await explore(cluster({ server, client: `call('/');` }), { seeds: 1 });
+    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^periodic work/)));
+  });
+
   test('warns that a sweep may have more to do, and reaches it with healMs', async () => {
     const programs = {
       server: `serve(() => {}); setInterval(() => assert(performance.now() < 900_000, 'expired'), 60_000).unref();`,

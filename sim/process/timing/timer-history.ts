@@ -18,6 +18,9 @@ export class TimerHistory implements Device {
   private readonly firings = new Map<number, number>();
   /** By the call with its exact delay. */
   private readonly calls = new Map<string, { readonly isRepeated: boolean; readonly firedUs?: number }>();
+  /** The kinds that were set or fired in a step that ran the user's code. */
+  private readonly ownKinds = new Set<number>();
+  private latest = { step: -1, kinds: new Set<number>() };
 
   constructor(private readonly system: OperatingSystem) {}
 
@@ -44,9 +47,11 @@ export class TimerHistory implements Device {
 
   noteOwnCode(): void {
     this.ownCodeUs = this.system.host.timeAfterUs(0);
+    if (this.latest.step === this.system.host.step()) for (const kind of this.latest.kinds) this.ownKinds.add(kind);
   }
 
-  pending(timer: Callback, dueUs: number): PendingTimer {
+  /** @param quietUs The time from the node's last use of a socket or file until the timer is due. */
+  pending(timer: Callback, dueUs: number, quietUs: number): PendingTimer {
     const { isClient, node } = this.system.host;
     const count = this.firings.get(scaleMs(timer)) ?? 0;
     const use = isClient && timer.hasRef ? 'client' : timer.scheduleCount > 1 ? 'repeating' : 'single';
@@ -54,9 +59,14 @@ export class TimerHistory implements Device {
     const periodMs = Number((timer.delayUs / 1000).toPrecision(timer.scheduleCount > 1 ? 3 : 1));
     const { isRepeated = false, firedUs = Infinity } = this.calls.get(timer.cause) ?? {};
     const mayBeBackoff = !isRepeated && timer.scheduleCount <= 1 && timer.delayUs <= BACKOFF_MAX_US;
+    // A package's interval that neither involves the user's code nor does I/O, such as the reaper of a connection pool.
+    const isHousekeeping = timer.scheduleCount > 1 && !this.ownKinds.has(scaleMs(timer)) && quietUs > 2 * timer.delayUs;
     return {
       name: `${timer.cause} on ${node}`,
-      period: timer.cause.startsWith('set') ? `${timer.cause.replace(/\d+/, String(periodMs))} on ${node}` : undefined,
+      period:
+        timer.cause.startsWith('set') && !isHousekeeping
+          ? `${timer.cause.replace(/\d+/, String(periodMs))} on ${node}`
+          : undefined,
       roundStartUs: mayBeBackoff ? -Infinity : Math.min(firedUs, dueUs - timer.delayUs),
       dueUs,
       isNew: count === 0 && timer.hasRef,
@@ -66,6 +76,9 @@ export class TimerHistory implements Device {
   }
 
   private report(type: 'timer:set' | 'timer:fire', timer: Callback): void {
+    const step = this.system.host.step();
+    if (step !== this.latest.step) this.latest = { step, kinds: new Set() };
+    this.latest.kinds.add(scaleMs(timer));
     // A client gets only network faults.
     if (!this.system.host.isClient) this.system.report({ type, subject: `up to ${scaleMs(timer)} ms` });
   }
