@@ -20,7 +20,8 @@ describe.skipIf(program === undefined)('the debugger, opened from disk', () => {
   let failure: Awaited<ReturnType<typeof writeTransfersPage>>;
 
   beforeAll(async () => {
-    failure = await writeTransfersPage(project.folder);
+    // The tests move a crash, so they need a seed that has only one.
+    failure = await writeTransfersPage(project.folder, '61..61');
     browser = await launchChromium();
     page = await newPage(browser);
     page.on('pageerror', ({ message }) => errors.push(message));

@@ -9,11 +9,12 @@ import { PACKAGE_ROOT } from './file/package-root.js';
  */
 export async function writeTransfersPage(
   folder: string,
+  seeds = '1..500',
 ): Promise<{ readonly artifact: string; readonly file: string }> {
   cpSync(join(PACKAGE_ROOT, 'examples/02-transfers'), folder, { recursive: true });
   const artifactOf = async (...args: string[]): Promise<string> =>
     /artifact +(\S+)/.exec((await runHere(folder, ...args)).stdout)![1]!;
-  const found = await artifactOf('hunt', './scenario.ts#transfersForgetful', '--seeds', '61..500', '--workers', '1');
+  const found = await artifactOf('hunt', './scenario.ts#transfersForgetful', '--seeds', seeds, '--workers', '1');
   const artifact = await artifactOf('minimise', found);
   const { code, stderr } = await runHere(folder, 'ui', artifact, '--html', 'failure.html');
   if (code !== 0) throw new Error(stderr);

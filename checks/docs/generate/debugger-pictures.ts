@@ -19,7 +19,7 @@ try {
   };
   await openFile(page, (await writeTransfersPage(project.folder)).file);
   await take('failure');
-  await page.fill('[type=search]', 'node-started after node-crashed');
+  await page.fill('[type=search]', 'node-started after moved');
   await page.keyboard.press('Enter');
   await page.waitForSelector('[aria-label^="What the restart"]');
   await page.fill('[type=search]', '');
@@ -27,7 +27,7 @@ try {
   await take('restart', 'main');
   await page.emulateMedia({ colorScheme: 'dark' });
   await page.click('[role=tab]:text("Faults")');
-  await page.getByLabel(/Remove crash/).click();
+  await page.getByLabel(/^Remove shared-server$/).click();
   await page.click('[role=tab]:text("Compare")');
   await take('what-if');
 } finally {

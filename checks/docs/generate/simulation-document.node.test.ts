@@ -30,8 +30,8 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'docs/simulation/testing-servers.md': [],
   'docs/simulation/fault-plans.md': [/\nviolated: movedOnce/],
   'docs/simulation/debugging.md': [
-    /decided\.(\w+): nothing -> done[^]*: crash on [^]*! [^]*decided\.\1: nothing -> done/,
-    /Without crash-\d+, the run does not fail/,
+    /decided\.(\w+): nothing -> done[^]*observes node-crashed[^]*! [^]*decided\.\1: nothing -> done/,
+    /Without \S+-latency, the run does not fail/,
     /The failure does not depend on chance/,
   ],
   'docs/simulation/checking.md': [/history\.jsonl\tillegal/, /skew\.jsonl\tillegal.*G-single/],
