@@ -1,10 +1,16 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { RunSpec } from '../../scenario.js';
 import { simulate, writeProject } from '../simulate.fixture.js';
 import { diffLines } from './assertion-diff.js';
-import { serversScenario } from './servers-scenario.js';
+import { serversScenario, type ServersDefinition } from './servers-scenario.js';
 
-function run(client: string, suite = 'describe', index = 0, { plan, ...options }: Record<string, any> = {}) {
+function run(
+  client: string,
+  suite = 'describe',
+  index = 0,
+  { plan, ...options }: Partial<RunSpec & ServersDefinition> = {},
+) {
   const folder = writeProject({
     'api.cjs': `require('http').createServer(({ url, socket }, response) =>
       url === '/reset' ? socket.resetAndDestroy() : setTimeout(() => response.end(), url.slice(1))).listen(80);`,
@@ -111,3 +117,11 @@ test.each([
   expect(violation).toBeUndefined();
   expect(result.usage).toContainEqual(expect.stringMatching(/^abandoned-await\tclient at .*client\.test\.mjs:3/));
 });
+
+test.each(['http://api', 'http://api:81'])(
+  'an unawaited helper fails if %s keeps it from its assertion',
+  async (url) => {
+    const { violation } = await run(`(async () => expect(await (await fetch('${url}')).json()).toBe(1))()`);
+    expect(violation).toMatch(/JSON|fetch failed/);
+  },
+);

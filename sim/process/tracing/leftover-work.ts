@@ -15,6 +15,8 @@ export class LeftoverWork {
   hasReturned = false;
   private exit: (() => void) | undefined;
   private callbacks = 0;
+  /** The sites of `checks` that were pending after the previous callback. */
+  private pendingSites: readonly number[] = [];
   private isOverdue = false;
   private readonly awaitedDelaysUs = new Set<number>();
 
@@ -41,22 +43,26 @@ export class LeftoverWork {
 
   afterCallback(): void {
     if (this.exit === undefined) return;
+    this.pendingSites = this.checks.sites();
     const isSpent = ++this.callbacks > CALLBACKS_MAX.other || this.isOverdue;
-    if (isSpent && (this.callbacks > CALLBACKS_MAX.asserting || this.checks.sites().length === 0))
+    if (isSpent && (this.callbacks > CALLBACKS_MAX.asserting || this.pendingSites.length === 0))
       this.process.attempt(this.exit);
   }
 
   /**
-   * Whether an error comes from an assertion library, or from the user's own async code. A broken connection and a
-   * timeout that was never cleared say nothing about a test that has ended.
+   * Whether an error comes from an assertion library or the user's own async code, or has kept an assertion from running.
+   * A poller's broken connection and a timeout that was never cleared say nothing about a test that has ended.
    */
   isFailedCheck(error: unknown, isRejection: boolean): boolean {
     if (!(error instanceof Error || types.isNativeError(error))) return isRejection;
     if (error.name === 'AssertionError' || 'expected' in error || 'matcherResult' in error) return true;
+    if (!isRejection || error.name === 'AbortError') return false;
+    const sites = this.checks.sites();
+    if (this.pendingSites.some((site) => !sites.includes(site))) return true;
     const frame = /^\s+at .*/m.exec(this.process.local(StackTraces).forReport(String(error.stack)))?.[0] ?? '';
     // The simulator's own frames are hidden, so its errors seem to come from their caller.
     const isFromNode = 'code' in error || frame.includes('at async ');
-    return isRejection && !isFromNode && userPlaceIn(frame) !== undefined;
+    return !isFromNode && userPlaceIn(frame) !== undefined;
   }
 
   private waitUntil(dueUs: number): void {
