@@ -1,6 +1,7 @@
 import type { AnyAddress } from '../runtime/actor/address.js';
 import type { DeadLetterReason } from '../runtime/actor/dead-letter.js';
 import type { ObservedRecord } from '../runtime/actor/observation.js';
+import type { AccessLog } from './access/access.js';
 import type { FaultPlan } from './faults/plan.js';
 import type { ArrivalPlan } from './network/arrival-plan.js';
 import type { Violation } from './properties/property.js';
@@ -22,6 +23,8 @@ export interface RunSettings {
   readonly keepTrace?: boolean | undefined;
   /** Record what actors pass to `Context.narrate`. This does not affect the run. */
   readonly narrate?: boolean | undefined;
+  /** @internal Fill in `RunResult.accessLog`. This does not affect the run. */
+  readonly keepAccesses?: boolean | undefined;
   /** Collect the abstract protocol states that the run reaches. */
   readonly countStates?: boolean | undefined;
   /**
@@ -71,6 +74,8 @@ export interface RunResult {
   readonly recordings?: Readonly<Record<string, DatabaseRecording>>;
   /** With `narrate`: the records that actors passed to `Context.narrate`, in trace order. */
   readonly narration?: readonly ObservedRecord[];
+  /** @internal With `keepAccesses`, if the run has a database. With `narrate` too, it has the application's lines. */
+  readonly accessLog?: AccessLog;
   /** Undeliverable messages, in node order. Absent if there were none. They do not affect the fingerprint. */
   readonly deadLetters?: readonly DeadLetterCount[];
   /**

@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module';
 import { addressOf } from '../../runtime/actor/address.js';
 import type { Observation } from '../../runtime/actor/observation.js';
 import type { CrashKind } from '../disk/index.js';
@@ -8,16 +9,17 @@ import { PROCESS_ACTOR } from '../process/messages.js';
 import { ANY_V6 } from '../process/net/hosts.js';
 import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';
-import type { Database, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
+import type { Database, DatabaseFacts, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
 import { InvalidRun } from '../world/inputs/prepared-run.js';
 import { ChangeTracker } from './changes/change-tracker.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';
+import type * as Footprints from './footprints/access-logs.js';
 import { jobSearch, NO_JOBS } from './job-search.js';
 import { localhostAdvice } from './localhost-advice.js';
 import type { LockRecord } from './narration.js';
 import type { DatabaseParams } from './params.js';
-import { Recorder } from './recording.js';
+import { RecordedServer, Recorder } from './recording.js';
 import {
   OUTPUT_BYTES_MAX,
   type Input,
@@ -34,6 +36,8 @@ const SYNC_US = { min: 200, max: 3_000 };
 const KEEP_ALIVE_SECONDS = 10;
 /** A server's timers keep firing for this long after its last input, so that it can finish syncing in the background. */
 const SETTLE_US = 2_500_000;
+/** The CommandComplete message of a statement that may have changed the schema. */
+const SCHEMA_CHANGE = /C\0{3}[^](CREATE|ALTER|DROP|DO\0)/;
 
 /** The machine of a database node. It passes bytes between simulated sockets and the server. */
 export class DatabaseMachine extends SimulatedMachine implements Database {
@@ -60,15 +64,17 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   /** The latest search for jobs. */
   private search: { reply: string } | undefined;
   private tracker: ChangeTracker | undefined;
+  private catalog: unknown;
+  private accessLogs: Footprints.AccessLogs | undefined;
 
   constructor(
     host: MachineHost,
     private readonly params: DatabaseParams,
-    server: Server,
+    private readonly unrecorded: Server,
   ) {
     super(host);
     this.engine = ENGINES[params.kind];
-    this.server = host.isTraced ? new Recorder(server) : server;
+    this.server = host.isTraced ? new Recorder(unrecorded) : unrecorded;
   }
 
   override boot(): void {
@@ -175,6 +181,19 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     return this.server instanceof Recorder ? this.server.recording() : undefined;
   }
 
+  facts(): DatabaseFacts {
+    const { unrecorded, params } = this;
+    if (params.kind === 'postgres' && !(unrecorded instanceof RecordedServer)) {
+      const query = { kind: 'statement', statement: loadFootprints().CATALOG_QUERY, values: [] } as const;
+      this.catalog ??= (unrecorded.query(query).value as unknown[] | undefined)?.[0];
+    }
+    return { catalog: this.catalog, wallAheadUs: this.wallUs - this.nowUs - this.runAheadUs };
+  }
+
+  accessLog(...args: Parameters<Database['accessLog']>): ReturnType<Database['accessLog']> {
+    return (this.accessLogs ??= new (loadFootprints().AccessLogs)()).take(...args);
+  }
+
   release(): void {
     this.server.release();
   }
@@ -270,6 +289,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     this.changed.add(session);
     if (event.kind === 'closed') return session.serverClosed();
     if (event.kind === 'output') {
+      if (this.catalog !== undefined && SCHEMA_CHANGE.test(event.bytes)) this.catalog = undefined;
       this.hasRefusedLogin ||= this.engine.refusesLogin(event.bytes, session.statement);
       if (session.unsentBytes <= OUTPUT_BYTES_MAX) return session.send(event.bytes);
       return this.fail('the client does not read the replies, and too many have piled up', session);
@@ -304,4 +324,8 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     const culprit = session?.statement === undefined ? '' : `${session.statement} from ${session.client}: `;
     this.host.fail('database-failed', culprit + text);
   }
+}
+
+function loadFootprints(): typeof Footprints {
+  return createRequire(import.meta.url)('./footprints/access-logs.js') as typeof Footprints;
 }

@@ -54,5 +54,7 @@ export function remoteDatabase(lines: readonly DatabaseLine[], nodeIndex: number
     query: (...args) => call('query', ...args),
     advice: (attempts) => call('advice', attempts),
     recording: () => call('recording'),
+    facts: () => call('facts'),
+    accessLog: (...args) => call('accessLog', ...args),
   };
 }

@@ -63,7 +63,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   get isNarrated(): boolean {
-    return this.context?.isNarrated === true;
+    return this.context?.isNarrated === true && !this.host.narratesOnlyAccesses;
   }
 
   get isBusy(): boolean {

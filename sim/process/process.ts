@@ -4,6 +4,7 @@ import type { AnyAddress } from '../../runtime/actor/address.js';
 import type { Observation } from '../../runtime/actor/observation.js';
 import type { Random } from '../../runtime/ports.js';
 import type { Message } from '../../runtime/schema/data.js';
+import type { Attribution } from '../access/records.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
 import type { MachineHost } from '../world/host/machine.js';
@@ -29,7 +30,7 @@ export interface OperatingSystem {
   /** The monotonic clock. It restarts with the node. */
   readonly nowUs: number;
   readonly wallUs: number;
-  /** Whether `narrate` has an effect. Use it only to skip building a record, because it must not change the run. */
+  /** Whether the run wants all records of `narrate`. Use it only to skip building a record, because it must not change the run. */
   readonly isNarrated: boolean;
   /** Whether the process is blocked, so that nothing can enter it. */
   readonly isBusy: boolean;
@@ -132,6 +133,8 @@ export interface Process {
   cwd: string;
   readonly modules: Modules;
   readonly obstacles: Obstacles;
+  /** Set if the run records its accesses to databases. */
+  readonly origins: OriginTracker | undefined;
   /** Undefined in the main thread. */
   readonly thread: Thread | undefined;
   /** The time since the process started. Each call counts as a little work, so that a busy wait ends. */
@@ -172,4 +175,18 @@ export interface Process {
   end(ending: Ending): void;
   /** Drops the process or thread without running any of its code. */
   dispose(): void;
+}
+
+/** Knows on whose behalf the code of a process runs. See `tracing/origins.ts`. */
+export interface OriginTracker {
+  noteOwnCode(): void;
+  created(resource: object): void;
+  loaded(file: string, module: { readonly exports: unknown }): void;
+  idOf(resource?: object): number;
+  ofWrite(): Attribution;
+  enterReply(connection: string): Attribution;
+  enterRequest(handle: object, connection: string): void;
+  enterHttp(channel: object, label?: string, connection?: string): void;
+  endHttp(handle: object): void;
+  leave(): void;
 }

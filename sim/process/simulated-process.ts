@@ -1,4 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
+import { createRequire } from 'node:module';
 import { constants } from 'node:os';
 import hostProcess from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +9,7 @@ import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import { createBuiltin, globalReplacements, prepareThread } from './builtins/index.js';
 import { ProcessObject } from './builtins/process-object.js';
 import type { EventLoop } from './event-loop.js';
-import { Globals, runningProcess } from './globals.js';
+import { Globals, onHost, runningProcess } from './globals.js';
 import { Locale } from './isolation/locale.js';
 import { SharedObjects } from './isolation/shared-objects.js';
 import { StackTraces } from './isolation/stack-traces.js';
@@ -23,6 +24,7 @@ import { isRealResource, ResourceWatch } from './resource-watch.js';
 import { groupOf, type ThreadGroup } from './threads/thread-group.js';
 import { CallbackTracer } from './tracer.js';
 import { LeftoverWork } from './tracing/leftover-work.js';
+import type * as OriginsModule from './tracing/origins.js';
 import { narrateUnheardError, packageLinesIn } from './tracing/package-lines.js';
 import { trackProcess } from './tracing/thread-control.js';
 import { keepWarm } from './warm-code.js';
@@ -46,6 +48,7 @@ export class SimulatedProcess implements Process {
   readonly pid: number;
   readonly loop: EventLoop;
   readonly threads: ThreadGroup;
+  readonly origins: Process['origins'];
   isAlive = true;
   cwd: string;
   private readonly startUs: number;
@@ -92,6 +95,7 @@ export class SimulatedProcess implements Process {
       globals.object[Symbol.for('orrery.leftover')] = this.leftover = new LeftoverWork(this, this.tracer.checks);
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
+    this.origins = system.host.narratesAccesses() ? new (loadOrigins().Origins)(this) : undefined;
     keepWarm(this);
     trackProcess(this, { place: () => this.tracer.lastPlace(), abandon: () => this.abandon() });
   }
@@ -377,6 +381,10 @@ export class SimulatedProcess implements Process {
   private currentPlace(): string {
     return userPlaceIn(this.local(StackTraces).current()) ?? this.tracer.lastPlace();
   }
+}
+
+function loadOrigins(): typeof OriginsModule {
+  return onHost(() => createRequire(import.meta.url)('./tracing/origins.js')) as typeof OriginsModule;
 }
 
 function summaryOf(error: unknown): string {

@@ -4,7 +4,6 @@ import type { RanLine } from '../world/host/machine.js';
 import { describeSite, NO_SITE, shortPath, sourceOfSite } from './modules/source-places.js';
 import type { Process } from './process.js';
 import { TimerHistory } from './timing/timer-history.js';
-import { Callers } from './tracing/callers.js';
 import { LineRecorder } from './tracing/line-recorder.js';
 import { isPending, PendingAwaits } from './tracing/pending-awaits.js';
 import { clearPause, isPauseDue } from './tracing/thread-control.js';
@@ -30,7 +29,8 @@ export class CallbackTracer {
   readonly checks = new PendingAwaits();
   private lastSite = NO_SITE;
   private recorder: LineRecorder | undefined;
-  private callers: Callers | undefined;
+  /** Only set in a narrated run. */
+  private origins: Process['origins'];
   private readonly awaits = new PendingAwaits();
   /** Whether a line needs more than its site to be stored, because it is recorded or a debugger waits for it. */
   private isWatched = false;
@@ -51,7 +51,7 @@ export class CallbackTracer {
     this.microtasks = 0;
     this.iterations = 0;
     if (isNarrated) (this.recorder ??= new LineRecorder()).start(host.step(), resource);
-    if (isNarrated) this.callers ??= this.process.local(Callers);
+    if (isNarrated) this.origins = this.process.origins;
     this.isWatched = isNarrated || isPauseDue(host.node);
   }
 
@@ -113,7 +113,7 @@ export class CallbackTracer {
     this.lastSite = site;
     this.hasRunOwnCode = true;
     if (!this.isWatched) return false;
-    this.callers?.run(site);
+    this.origins?.noteOwnCode();
     this.recording?.run(site);
     return this.takePause();
   }
@@ -128,7 +128,7 @@ export class CallbackTracer {
   awaiting(site: number, value: unknown): unknown {
     if (site !== NO_SITE) {
       this.lastSite = site;
-      this.callers?.run(site);
+      this.origins?.noteOwnCode();
       this.awaits.suspend(site, value);
       if (this.isWatched) this.recording?.suspend(site);
     }
@@ -148,7 +148,7 @@ export class CallbackTracer {
     this.awaits.resume(site);
     this.checks.resume(site);
     if (!this.isWatched) return value;
-    this.callers?.run(site);
+    this.origins?.noteOwnCode();
     this.recording?.resume(site, value);
     if (this.takePause()) pause();
     return value;
@@ -164,7 +164,7 @@ export class CallbackTracer {
 
   /** Called for each new promise, tick or other asynchronous resource. */
   created(resource: object): void {
-    this.callers?.passOn(resource);
+    this.process.origins?.created(resource);
     if (++this.microtasks !== MICROTASKS_MAX) return;
     this.onEndlessLoop(`one callback created ${MICROTASKS_MAX} promises and ticks`);
     // V8 cannot be told to stop running microtasks, so the loop is starved instead. `then` now ignores its callbacks,

@@ -1,11 +1,13 @@
 // What the end of a run takes from its databases.
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import type { AccessLog } from '../access/access.js';
 import type { DatabaseQuery, Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Setup } from '../setup.js';
 import type { FinalDatabase } from './host/machine.js';
 import type { UsedNames } from './report.js';
 
-type DatabaseAt = (nodeIndex: number) => FinalDatabase | undefined;
+export type DatabaseAt = (nodeIndex: number) => FinalDatabase | undefined;
 
 export function queryOf({ nodes }: Setup, databaseAt: DatabaseAt): DatabaseQuery {
   const run: DatabaseQuery = (node, statement, parameters = []) => {
@@ -51,4 +53,16 @@ export function recordingsOf({ nodes }: Setup, databaseAt: DatabaseAt): Pick<Run
     return recording === undefined ? [] : [[id, recording] as const];
   });
   return entries.length === 0 ? {} : { recordings: Object.fromEntries(entries) };
+}
+
+export function accessLogOf(
+  { nodes }: Setup,
+  databaseAt: DatabaseAt,
+  records: readonly ObservedRecord[],
+): AccessLog | undefined {
+  const found = nodes.flatMap(({ id }, index) => {
+    const database = databaseAt(index);
+    return database === undefined ? [] : { id, database };
+  });
+  return found[0]?.database.accessLog(records, new Map(found.map(({ id, database }) => [id, database.facts()])));
 }

@@ -9,7 +9,7 @@ import { foldFingerprint } from '../trace/fingerprint.js';
 import { failureGroup } from '../trace/failure-group.js';
 import { mergeInTraceOrder } from '../trace/trace-recorder.js';
 import { Usage } from '../usage/usage.js';
-import { queryOf, recordingsOf, withAdvice } from './final-databases.js';
+import { accessLogOf, queryOf, recordingsOf, withAdvice, type DatabaseAt } from './final-databases.js';
 import type { FinalDatabase } from './host/machine.js';
 import type { PreparedRun } from './inputs/prepared-run.js';
 import type { LastStep, UsedNames, WindowPlan, WindowReport } from './report.js';
@@ -64,6 +64,7 @@ export class World {
   private readonly maxSteps: number;
   private readonly untilStep: StepOf | undefined;
   private readonly trace: TraceRecord[] = [];
+  private readonly accessRecords: ObservedRecord[] = [];
   private readonly narration: ObservedRecord[] = [];
   private readonly failures: TurnFailure[] = [];
   private readonly crashes: Violation[] = [];
@@ -174,7 +175,7 @@ export class World {
     );
     const violations = [...this.crashes, ...applicable];
     const deadLetters = setup.nodes.flatMap((_, index) => final.deadLetters(index));
-    return {
+    const result: RunResult = {
       seed,
       fingerprint: foldFingerprint(final.lanes),
       steps: this.steps,
@@ -200,6 +201,14 @@ export class World {
         ? {}
         : { failureGroup: failureGroup(violations[0]!, setup, this.lastObserved, this.failures) }),
     };
+    // This comes last, because it queries the servers.
+    const accessLog = settings.keepAccesses === true ? this.takeAccessLog(final.database) : undefined;
+    return accessLog === undefined ? result : { ...result, accessLog };
+  }
+
+  /** With `keepAccesses`: the accesses since the last call. It may query the servers, so call it while they are idle. */
+  takeAccessLog(databaseAt: DatabaseAt): RunResult['accessLog'] {
+    return accessLogOf(this.prepared.setup, databaseAt, this.accessRecords.splice(0));
   }
 
   private heal(nowUs: number): void {
@@ -358,6 +367,7 @@ export class World {
   private takeNarrations(reports: readonly WindowReport[]): void {
     for (const { record } of mergeInTraceOrder(reports.map(({ narrations }) => narrations))) {
       if (this.settings.narrate === true) this.narration.push(record);
+      if (this.settings.keepAccesses === true) this.accessRecords.push(record);
       if (this.prepared.isFollowed && this.checker.violations.length === 0) this.checker.follow(record);
     }
   }

@@ -1,4 +1,10 @@
-import { displayed, TEXT_LENGTH_MAX, VALUES_MAX, type Access } from './exchange.js';
+import { VALUES_MAX, type RedisCommand, type SqlCommand } from '../../access/wire/exchange.js';
+
+export interface Access {
+  readonly resources: readonly string[];
+  readonly values: readonly string[];
+  readonly isWrite: boolean;
+}
 
 const STRING_OR_SPACE = /('(?:[^']|'')*'|"[^"]*")|(?:\s|--.*|\/\*[^]*?\*\/)+/g;
 const LITERAL = /'(?:[^']|'')*'|(?<![$\w])\d+\b/g;
@@ -6,19 +12,13 @@ const TABLE = /\b(?:from|join|into|update|truncate|table|schema) (?:only |table 
 const NOT_AN_UPDATE = /\b(?:for (?:no key )?|do |on )update\b/g;
 const WRITE = /\b(?:insert|update|delete|merge|truncate|create|alter|drop|call)\b/;
 
-/** Formats a statement and its parameters as one line. A long statement loses its middle, which is usually a list of columns. */
-export function statementText(sql: string, parameters: readonly string[]): string {
-  const text = compact(sql);
-  const half = TEXT_LENGTH_MAX / 2;
-  const shown =
-    text.length > TEXT_LENGTH_MAX ? `${displayed(text, half)} ${displayed(text.slice(-half))}` : displayed(text);
-  const values = parameters.map((value, index) => `$${index + 1} = ${value}`).join(', ');
-  return values === '' ? shown : `${shown}  [${displayed(values)}]`;
-}
-
 /** The estimate only decides which statements an explanation shows first. It does not see into functions or triggers. */
-export function accessOf(sql: string, parameters: readonly string[]): Access {
-  const text = compact(sql);
+export function accessOf(command: SqlCommand | RedisCommand): Access {
+  if ('words' in command) {
+    const [name, ...values] = command.words;
+    return { resources: values.slice(0, 1), values, isWrite: !name!.includes('GET') };
+  }
+  const [text, parameters] = [compact(command.sql.slice(0, 20_000)), command.parameters.map(String)];
   const words = text.replaceAll(LITERAL, '?').replaceAll('"', '').toLowerCase().replaceAll(NOT_AN_UPDATE, '');
   return {
     resources: [...new Set(Array.from(words.matchAll(TABLE), ([, name]) => name!.replace(/^public\./, '')))],

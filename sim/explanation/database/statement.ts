@@ -1,5 +1,5 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
-import type { Access } from './exchange.js';
+import type { Access } from './sql-text.js';
 
 /** An SQL statement or a Redis command, from the application's call to the reply. */
 export interface Statement extends Access {

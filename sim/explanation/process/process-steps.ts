@@ -1,9 +1,11 @@
 import { actorPathOf, nodeOf, type AnyAddress, type NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
+import { AccessRecorder } from '../../access/recorder.js';
+import { hostsOf } from '../../access/wire/exchange.js';
 import type { RunResult } from '../../run.js';
 import type { RanLine } from '../../world/host/machine.js';
-import { hostsOf, Traffic, type Transfer } from './traffic.js';
+import { Traffic, type Transfer } from './traffic.js';
 import { oneLine } from './wire-text.js';
 
 /** What a process did in one step. */
@@ -87,7 +89,7 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
       traffic.endWait(observation['connection'] as string, observation['holder'] as string | undefined);
     else addRecord(step, observation);
   }
-  for (const transfer of traffic.transfers()) {
+  for (const transfer of transfersWithCallers(traffic, narration)) {
     steps.get(transfer.sentAt)?.sent.push(transfer);
     steps.get(transfer.receivedAt ?? '')?.received.push(transfer);
     for (const { step, offset, text } of transfer.splits ?? []) {
@@ -95,7 +97,6 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
       steps.get(step)?.notes.unshift({ kind: 'split', text: what, causedBy: transfer.sentAt });
     }
   }
-  correctCallers(steps);
   return new Map(
     [...steps].filter(([, { lines, received, sent, notes }]) =>
       [lines, received, sent, notes.filter(({ kind }) => kind !== 'split')].some(({ length }) => length > 0),
@@ -108,18 +109,17 @@ export function packageLinesOf({ notes, sentBy = [] }: ProcessStep): readonly Ra
   return [...notes.flatMap(({ packageLines = [] }) => packageLines), ...sentBy];
 }
 
-/**
- * A pool sends a queued statement from the callback of whichever statement freed the connection. So the line that resumes
- * with the reply is better evidence of the caller, unless that step has several replies.
- */
-function correctCallers(steps: ProcessSteps): void {
-  for (const statement of [...steps.values()].flatMap(({ sent }) => sent.flatMap(({ statement }) => statement ?? []))) {
-    const step = steps.get(statement.reply?.receivedAt ?? '');
-    const line = step?.lines[0];
-    if (step?.received.length !== 1 || line?.resumes !== true || line.continues === undefined) continue;
-    const awaitedAt = `${step.node}:${line.continues}`;
-    if (statement.caller?.step !== awaitedAt) statement.caller = { place: line.place, step: awaitedAt };
-  }
+function transfersWithCallers(traffic: Traffic, narration: readonly ObservedRecord[]): readonly Transfer[] {
+  // Only a write to a database has an origin.
+  const writes = narration.filter(
+    ({ observation }) => observation.type === 'process-socket' && 'origin' in observation,
+  );
+  const databases = new Set(writes.map(({ observation }) => hostsOf(observation['connection'] as string).server));
+  const { accesses } = new AccessRecorder(databases).take(narration, () => ({ touches: [] }));
+  const callers = accesses.map(
+    ({ connection, sent, offset, caller }) => [`${connection} ${sent.step} ${offset}`, caller] as const,
+  );
+  return traffic.transfers(databases, new Map(callers));
 }
 
 function addRecord(step: ProcessStep, record: Observation): void {
@@ -180,7 +180,6 @@ interface SocketEvent {
   readonly side: 'client' | 'server';
   readonly bytes: Uint8Array;
   readonly code: string;
-  readonly caller?: { readonly place: string; readonly step: number };
   readonly packageLines?: readonly RanLine[];
 }
 
@@ -189,8 +188,7 @@ function addSocketEvent(step: ProcessStep, record: SocketEvent, traffic: Traffic
   if (event === 'connect') return traffic.connect(connection);
   if (event === 'open') return side === 'server' ? traffic.accept(connection) : undefined;
   if (event === 'write') step.sentBy ??= packageLines;
-  const caller = record.caller && { ...record.caller, step: `${step.node}:${record.caller.step}` };
-  if (event === 'write') return traffic.write(connection, side, step.step, bytes, caller);
+  if (event === 'write') return traffic.write(connection, side, step.step, bytes);
   if (event === 'read') return traffic.read(connection, side, step.step, bytes);
   const { client, server } = hostsOf(connection);
   const [peer, which] =

@@ -1,12 +1,14 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
-import type { Exchange } from '../database/exchange.js';
-import { decodePostgres } from '../database/postgres-decoder.js';
-import { decodeRedis } from '../database/redis-decoder.js';
+import { decoderFor } from '../../access/connection.js';
+import { hostsOf, latin1, markAt, type Exchange } from '../../access/wire/exchange.js';
+import { accessOf } from '../database/sql-text.js';
 import type { Statement } from '../database/statement.js';
 import { cut } from '../format/short-value.js';
 import { responseParts, splitText, wireMessages, type WireMessage } from './wire-text.js';
 
 type Side = 'client' | 'server';
+/** By the connection of a statement, the step that sent it and its offset. */
+type Callers = ReadonlyMap<string, Statement['caller']>;
 
 /** A message that one process wrote to a socket. */
 export interface Transfer {
@@ -31,7 +33,6 @@ export interface Transfer {
 
 /** Only this much of each direction of a connection is decoded. Later writes are shown by their length. */
 const STREAM_BYTES_MAX = 8_000_000;
-const SLICE_BYTES = 4096;
 const SPLITS_MAX = 3;
 const QUOTED_REQUEST_MAX = 40;
 
@@ -39,7 +40,6 @@ const QUOTED_REQUEST_MAX = 40;
 interface Mark {
   readonly step: StepAddress;
   readonly end: number;
-  readonly caller: Statement['caller'];
 }
 
 /** One direction of a connection. */
@@ -61,12 +61,6 @@ type Connection = Readonly<Record<Side, Stream>> & {
   session?: string;
 };
 
-/** The host names in the name of a connection, such as `n2:32768->n1:80`. */
-export function hostsOf(connection: string): Readonly<Record<Side, string>> {
-  const [client = '', server = ''] = connection.split('->').map((end) => end.replace(/:\d+$/, ''));
-  return { client, server };
-}
-
 /** Reassembles messages from the reads and writes of sockets, which can split and merge them. */
 export class Traffic {
   private readonly all: Connection[] = [];
@@ -84,12 +78,11 @@ export class Traffic {
     if (connection !== undefined) this.open.server.set(name, connection);
   }
 
-  write(name: string, side: Side, step: StepAddress, bytes: Uint8Array, caller?: Statement['caller']): void {
+  write(name: string, side: Side, step: StepAddress, bytes: Uint8Array): void {
     const stream = this.open[side].get(name)?.[side];
     if (stream === undefined) return;
-    addMark(stream.writes, step, bytes.length, caller);
-    for (let at = 0; at < bytes.length && stream.bytes.length < STREAM_BYTES_MAX; at += SLICE_BYTES)
-      stream.bytes += String.fromCharCode(...bytes.subarray(at, at + SLICE_BYTES));
+    addMark(stream.writes, step, bytes.length);
+    stream.bytes += latin1(bytes.subarray(0, STREAM_BYTES_MAX - stream.bytes.length));
   }
 
   read(name: string, side: Side, step: StepAddress, bytes: Uint8Array): void {
@@ -122,19 +115,20 @@ export class Traffic {
     if (wait !== undefined) wait.holder = this.open.server.get(holder);
   }
 
-  transfers(): readonly Transfer[] {
+  /** @param databases The ids of the database nodes. */
+  transfers(databases: ReadonlySet<string> = new Set(), callers: Callers = new Map()): readonly Transfer[] {
     const sessionCounts = new Map<string, number>();
     const decoded = this.all.map((connection) => {
       const { name, client, server } = connection;
-      const exchanges = decodePostgres(client.bytes, server.bytes) ?? decodeRedis(client.bytes, server.bytes);
-      if (exchanges === undefined) return undefined;
-      const host = hostsOf(name).client;
+      const exchanges = decoderFor(client.bytes)?.decode(client.bytes, server.bytes);
+      const { client: host, server: peer } = hostsOf(name);
+      if (exchanges === undefined && !databases.has(peer)) return undefined;
       sessionCounts.set(host, (sessionCounts.get(host) ?? 0) + 1);
       connection.session = `${host}#${sessionCounts.get(host)}`;
       return exchanges;
     });
     return this.all.flatMap((connection, index) => {
-      if (decoded[index] !== undefined) return sessionTransfers(connection, decoded[index]);
+      if (decoded[index] !== undefined) return sessionTransfers(connection, decoded[index], callers);
       const { name, client, server } = connection;
       const hosts = hostsOf(name);
       const requests = messagesOf(client, []);
@@ -154,8 +148,8 @@ function newStream(): Stream {
   return { bytes: '', writes: [], reads: [] };
 }
 
-function addMark(marks: Mark[], step: StepAddress, length: number, caller?: Mark['caller']): void {
-  marks.push({ step, caller, end: (marks.at(-1)?.end ?? 0) + length });
+function addMark(marks: Mark[], step: StepAddress, length: number): void {
+  marks.push({ step, end: (marks.at(-1)?.end ?? 0) + length });
 }
 
 function messagesOf({ bytes, writes }: Stream, requests: readonly string[]): readonly WireMessage[] {
@@ -196,27 +190,21 @@ function transfersOf(messages: readonly WireMessage[], stream: Stream, from: str
   });
 }
 
-/** The write or read that included the byte at this offset. */
-function markAt(marks: readonly Mark[], offset: number): Mark | undefined {
-  let [low, high] = [0, marks.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (marks[middle]!.end <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return marks[low];
-}
-
-function sessionTransfers(connection: Connection, exchanges: readonly Exchange[]): readonly Transfer[] {
+function sessionTransfers(
+  connection: Connection,
+  exchanges: readonly Exchange[],
+  callers: Callers,
+): readonly Transfer[] {
   const { name, client, server, session = '' } = connection;
   const hosts = hostsOf(name);
   const waits = [...connection.waits];
   const transfers: Transfer[] = [];
-  for (const { request, reply: span, access, isInTransaction } of exchanges) {
+  for (const { request, reply: span, command, isRoutine, isInTransaction } of exchanges) {
+    const access = command && !isRoutine ? accessOf(command) : undefined;
     if (span === undefined && server.bytes.length >= STREAM_BYTES_MAX) break;
     const reply = span && {
       text: span.text,
-      isError: span.isError,
+      isError: span.errorCode !== undefined,
       sentAt: markAt(server.writes, span.end - 1)!.step,
       receivedAt: markAt(server.reads, span.end - 1)?.step,
     };
@@ -238,7 +226,8 @@ function sessionTransfers(connection: Connection, exchanges: readonly Exchange[]
     }
     if (request === undefined) continue;
     const { text } = request;
-    const { step: sentAt, caller } = markAt(client.writes, request.start)!;
+    const sentAt = markAt(client.writes, request.start)!.step;
+    const caller = callers.get(`${name} ${sentAt} ${request.start}`);
     const wait = waits.splice(0, waits.findLastIndex(({ written }) => written < (span?.end ?? Infinity)) + 1).at(-1);
     // A server can fail or wait before it has read the whole request.
     const hasStarted = reply !== undefined || wait !== undefined;

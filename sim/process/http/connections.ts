@@ -40,6 +40,7 @@ export class Connections {
     };
     parser.onIncoming = (request, shouldKeepAlive) => {
       connection.request = request;
+      this.observe(socket, request);
       return onIncoming(request, shouldKeepAlive);
     };
     this.open.set(socket, connection);
@@ -67,6 +68,13 @@ export class Connections {
     for (const [socket, { request }] of this.speakingHttp()) {
       if (request?.complete === true && socket._httpMessage?.writableEnded !== false) socket.destroy();
     }
+  }
+
+  private observe(socket: HttpSocket, request: IncomingMessage & { upgrade?: boolean }): void {
+    const { origins } = this.process;
+    const handle = (socket as { _handle?: { readonly label?: string } | null })._handle ?? {};
+    origins?.enterHttp(handle, `${request.method} ${request.url}`, handle.label);
+    if (request.upgrade === true) origins?.endHttp(handle);
   }
 
   /** A connection loses its parser when it is upgraded, and then belongs to the program. */

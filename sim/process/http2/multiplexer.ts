@@ -2,6 +2,7 @@
 // the real event loop turns.
 import type { Duplex } from 'node:stream';
 import type { Callback, EventLoop } from '../event-loop.js';
+import { runningProcess } from '../globals.js';
 import { CODE, encodeFrame, FLAG, PAYLOAD_BYTES_MAX, PREFACE, TYPE, words, type Frame } from './frames.js';
 import { IncomingMessage } from './incoming-message.js';
 
@@ -111,6 +112,7 @@ export class Multiplexer {
     }
     const channel = this.channels.get(id);
     if (channel === undefined) return;
+    runningProcess()?.origins?.enterHttp(channel.incoming);
     if (type === TYPE.window) channel.sentBytes -= payload.readUInt32BE();
     if (type === TYPE.reset) this.close(channel, payload.readUInt32BE());
     if (type !== TYPE.data && type !== TYPE.headers) return;

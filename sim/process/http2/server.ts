@@ -65,6 +65,7 @@ class ServerHttp2Session extends Http2Session {
     if (!incoming.accepts(frame)) return this.multiplexer.send(TYPE.reset, 0, id, words(CODE.protocol));
     const { headers, raw } = decodeHeaders(payload);
     const stream = this.#open(id, headers, (flags & FLAG.endStream) !== 0, incoming);
+    currentProcess().origins?.enterHttp(incoming, `${String(headers[':method'])} ${String(headers[':path'])}`);
     process.nextTick(() => this.emit('stream', stream, headers, flags, raw));
   }
 

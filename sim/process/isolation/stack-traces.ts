@@ -8,11 +8,13 @@ import type { Process } from '../process.js';
 
 const RELATIVE_FILE = /(?<=\(|at |at async )\.\.?\/[^()\n]*?(?=:\d+:\d+)/g;
 const ENTRY_FILE = /[\\/]simulated-process\.[jt]s$/;
+const HIDDEN_FILE = /[\\/]process[\\/]tracing[\\/]origins\.[jt]s$/;
 
 /** Formats the stack traces of one process, with paths that are relative to its project. */
 export class StackTraces {
   private readonly project: string;
   private readonly realPaths = new Map<string, string>();
+  private hiddenFrames = 0;
 
   constructor(private readonly process: Process) {
     const folder = process.params.project ?? packageFolderOf(process.mainFile);
@@ -23,7 +25,7 @@ export class StackTraces {
   readonly format = (error: Error, frames: readonly NodeJS.CallSite[]): string => {
     const { project } = this;
     let text = project === dirname(project) ? titleOf(error) : titleOf(error).replaceAll(project + sep, './');
-    for (const frame of frames) {
+    for (const frame of this.withoutHidden(frames)) {
       const file =
         frame.getFileName() ?? /\(((?:\/|[A-Z]:\\)[^()]*):\d+:\d+\)/.exec(frame.getEvalOrigin() ?? '')?.[1] ?? '';
       // The frames of the simulator have URLs, because Node loaded its modules.
@@ -46,6 +48,19 @@ export class StackTraces {
   /** Gives the stack traces in a text their real paths and original lines, for a report. */
   forReport(text: string): string {
     return mapStack(text.replace(RELATIVE_FILE, (path) => this.realPaths.get(path) ?? resolve(this.project, path)));
+  }
+
+  /** Makes room for the frames that only an observed run has, so that they do not push others out of a stack trace. */
+  addHiddenFrames(count: number): void {
+    this.hiddenFrames += count;
+    Error.stackTraceLimit += count;
+  }
+
+  private withoutHidden(frames: readonly NodeJS.CallSite[]): readonly NodeJS.CallSite[] {
+    if (this.hiddenFrames === 0) return frames;
+    return frames
+      .filter((frame) => !HIDDEN_FILE.test(frame.getFileName() ?? ''))
+      .slice(0, Error.stackTraceLimit - this.hiddenFrames);
   }
 
   private describe(frame: { toString(): string }, file: string): string {

@@ -182,6 +182,7 @@ export class ModuleLoader implements Modules {
       return this.evaluate(module, file, text);
     }
     this.leave();
+    this.process.origins?.loaded(file, module);
     return result;
   }
 

@@ -20,11 +20,13 @@ export interface FilePlaces {
   readonly sites: readonly (readonly [line: number, source: string])[];
   /** Set if the module was compiled from TypeScript. The edits shift the columns in its stack traces. */
   readonly compiled: { readonly source: string; readonly sourceMap: string; readonly edits: Edit[] } | undefined;
+  /** Set if the module names a source map of its own. `offset` is the length of the code before its first line. */
+  readonly built?: { readonly source: string; readonly edits: Edit[]; readonly offset: number };
 }
 
 /** These tables grow with the compiled modules, which a thread keeps for all runs. */
 const sites: { readonly place: string; readonly source: string }[] = [];
-const userFiles = new Map<string, FilePlaces['compiled']>();
+const userFiles = new Map<string, FilePlaces>();
 const sourceMaps = new Map<string, SourceMap>();
 /** The source maps of the modules that were compiled without `await`, by file. */
 export const loweringMaps = new Map<string, string>();
@@ -56,12 +58,15 @@ export class SiteCollector {
     this.lines = text.split('\n');
   }
 
-  get places(): FilePlaces {
+  /** @param code The compiled module. */
+  placesIn(code: string): FilePlaces {
     const {
       sourceMap,
       edits: { source, edits },
     } = this;
-    return { sites: this.sites, compiled: sourceMap === undefined ? undefined : { source, sourceMap, edits } };
+    if (sourceMap !== undefined) return { sites: this.sites, compiled: { source, sourceMap, edits } };
+    const built = source.includes('# sourceMappingURL=') && { source, edits, offset: code.indexOf(this.edits.apply()) };
+    return { sites: this.sites, compiled: undefined, ...(built && { built }) };
   }
 
   /** Returns the site's number within the module. Lines and columns start at 1. */
@@ -82,9 +87,14 @@ export class SiteCollector {
 /** Registers one of the user's own modules. Returns the number of its first site in this thread. */
 export function addUserFile(file: string, places: FilePlaces): number {
   const [first, path] = [sites.length, shortPath(file)];
-  userFiles.set(file, places.compiled);
+  userFiles.set(file, places);
   for (const [line, source] of places.sites) sites.push({ place: `${path}:${line}`, source });
   return first;
+}
+
+/** Undefined unless this is one of the user's own modules. */
+export function placesOf(file: string): FilePlaces | undefined {
+  return userFiles.get(file);
 }
 
 /** Returns `file:line`. The path is relative to the working directory if the file is inside it. */
@@ -100,7 +110,7 @@ export function sourceOfSite(site: number): string {
 /** Corrects the lines of TypeScript files in any stack traces that the text contains. */
 export function mapStack(text: string): string {
   return text.replace(POSITION, (position, file: string, line: string, column: string) => {
-    const compiled = userFiles.get(file);
+    const compiled = userFiles.get(file)?.compiled;
     if (compiled === undefined) return position;
     const originalColumn = new Edits(compiled.source, compiled.edits).originalColumn(Number(line), Number(column));
     return `${file}:${originalLine(compiled.sourceMap, Number(line), originalColumn)}:1`;

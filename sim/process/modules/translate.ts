@@ -91,7 +91,15 @@ export function translateText(
     const code = `${hasRequire ? HEADER : ES_HEADER}${body}${FOOTER}${sites?.debuggerComment() ?? ''}`;
     // This finds syntax errors. V8 reuses the work when the same code is compiled again.
     scriptOf(code, file);
-    return { format, code, requests, localExports, hasRequire, places: sites?.places, inputs: compiled?.inputs ?? [] };
+    return {
+      format,
+      code,
+      requests,
+      localExports,
+      hasRequire,
+      places: sites?.placesIn(code),
+      inputs: compiled?.inputs ?? [],
+    };
   };
   if (isModule === true) return translateAs('module');
   try {

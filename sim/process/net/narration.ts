@@ -1,7 +1,6 @@
 // The records that sockets add to a narrated run. Explanations show them.
 
 import type { RanLine } from '../../world/host/machine.js';
-import type { Caller } from '../tracing/callers.js';
 
 /** Something that a program did with a socket, or learned from it. */
 export type SocketRecord = {
@@ -17,8 +16,6 @@ export type SocketRecord = {
   readonly code?: string;
   /** The lines of packages that wrote to the socket or closed it. */
   readonly packageLines?: readonly RanLine[];
-  /** The user's line that caused a `write`. */
-  readonly caller?: Caller;
 };
 
 export type ListeningRecord = {

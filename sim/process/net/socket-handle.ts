@@ -4,7 +4,6 @@ import type { Random } from '../../../runtime/ports.js';
 import { Handle, type Callback } from '../event-loop.js';
 import type { Process } from '../process.js';
 import { Durations } from '../timing/durations.js';
-import { Callers } from '../tracing/callers.js';
 import { callingPackageLines } from '../tracing/package-lines.js';
 import { SEGMENT_BYTES } from './connection.js';
 import { cancelIdleTimeout, refreshIdleTimeout } from './idle-timeout.js';
@@ -56,7 +55,7 @@ export class SocketHandle implements EndpointOwner {
   private readonly reader: Handle;
   private readonly random: Random;
   private readonly splitPercent: number;
-  private label = '';
+  label = '';
   private activity: SocketActivity | undefined;
   private isReading = false;
   private isReadFinished = false;
@@ -97,17 +96,23 @@ export class SocketHandle implements EndpointOwner {
     this.activity = new SocketActivity(this.process.system, endpoint);
   }
 
+  /** A `read` also sets the origin of the code that handles the bytes, until `Origins.leave`. */
   narrate(event: SocketRecord['event'], details?: Pick<SocketRecord, 'bytes' | 'code'>): void {
     const { process, endpoint, label } = this;
-    if (!process.system.isNarrated || endpoint === undefined) return;
+    const { system, origins } = process;
+    if (!(system.isNarrated || origins) || endpoint === undefined) return;
     const { side } = endpoint.connection;
     const record: SocketRecord = { type: 'process-socket', event, connection: label, side, ...details };
-    if (event === 'write' || event === 'end' || event === 'close')
+    if (system.isNarrated && (event === 'write' || event === 'end' || event === 'close'))
       Object.assign(record, { packageLines: callingPackageLines() });
-    const caller = event === 'write' ? process.local(Callers).current() : undefined;
-    if (caller !== undefined) Object.assign(record, { caller });
+    // A socket is created before its host name is looked up, and so in the order of the program's calls.
+    if (origins) Object.assign(record, { id: origins.idOf(event === 'connect' ? this.resource : undefined) });
+    if (details?.bytes === undefined) return system.narrate(record);
+    const isDatabase = system.host.databaseAt(endpoint.peer) !== undefined;
+    if (isDatabase) Object.assign(record, event === 'write' ? origins?.ofWrite() : origins?.enterReply(label));
+    else if (event === 'read' && side === 'server') origins?.enterRequest(this, label);
     // The program may reuse its buffer.
-    process.system.narrate(details?.bytes === undefined ? record : { ...record, bytes: new Uint8Array(details.bytes) });
+    system.narrate({ ...record, bytes: new Uint8Array(system.isNarrated || isDatabase ? details.bytes : []) });
   }
 
   runEvents(): void {
@@ -291,8 +296,11 @@ export class SocketHandle implements EndpointOwner {
     this.bytesRead += bytes.length;
     this.narrate('read', { bytes });
     refreshIdleTimeout(socket);
-    const wantsMore = userBuffer === undefined ? socket.push(Buffer.from(bytes.buffer)) : this.fill(userBuffer, bytes);
-    if (wantsMore) return;
+    try {
+      if (userBuffer === undefined ? socket.push(Buffer.from(bytes.buffer)) : this.fill(userBuffer, bytes)) return;
+    } finally {
+      this.process.origins?.leave();
+    }
     this.reading = false;
     this.readStop();
   };

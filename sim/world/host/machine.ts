@@ -1,8 +1,10 @@
 import type { ActorSpec, AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { NodePorts, Random } from '../../../runtime/ports.js';
 import type { Message } from '../../../runtime/schema/data.js';
+import type { AccessLog } from '../../access/access.js';
 import type { CrashKind, DiskFaults } from '../../disk/index.js';
 import type { Activity } from '../../faults/aiming/activity.js';
 import type { ProcessPlan } from '../../faults/plan.js';
@@ -64,6 +66,17 @@ export interface FinalDatabase {
   advice(attempts: readonly LocalhostAttempt[]): string | undefined;
   /** Only a traced run has one. */
   recording(): DatabaseRecording | undefined;
+  facts(): DatabaseFacts;
+  /** Builds the accesses to all databases from the records since the last call. A run always asks the same database. */
+  accessLog(records: readonly ObservedRecord[], databases: ReadonlyMap<NodeId, DatabaseFacts>): AccessLog;
+}
+
+/** What is needed to analyse the statements that a database has run. */
+export interface DatabaseFacts {
+  /** Undefined for Redis, and if the server could not be asked. */
+  readonly catalog: unknown;
+  /** The server's wall clock minus the time of the run. */
+  readonly wallAheadUs: number;
 }
 
 export interface Database extends FinalDatabase {
@@ -116,6 +129,10 @@ export interface MachineHost {
   /** Undefined in a plan that an older release saved. Such a run must keep its fingerprint. */
   readonly processPlan: ProcessPlan | undefined;
   readonly isTraced: boolean;
+  /** Whether the narration is only wanted for `RunSettings.keepAccesses`, and so needs no lines or output. */
+  readonly narratesOnlyAccesses: boolean;
+  /** Whether the run has a database, and narrates the accesses to it. */
+  narratesAccesses(): boolean;
   /** This node's entry in `RunSpec.recordings`. */
   readonly recording: DatabaseRecording | undefined;
   databaseAt(node: NodeId): DatabaseKind | undefined;

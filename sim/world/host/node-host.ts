@@ -422,7 +422,9 @@ export class NodeHost {
       ...(guard === undefined ? {} : { guard }),
       random: (name) => randomStream(`${this.world.seed}/${this.id}/${this.actorNode?.incarnation ?? 0}/${name}`),
       observe: (record) => this.observe(record),
-      ...(this.world.isNarrated ? { narrate: (record) => this.recorder.narration(record) } : {}),
+      ...(this.world.isNarrated || this.world.settings.keepAccesses
+        ? { narrate: (record) => this.recorder.narration(record) }
+        : {}),
       diagnose: ({ actor, step, error }) => this.diagnose(actor, step, error),
       deadLetter: (letter) => this.deadLetters.add(letter),
       // The node's code is still running, so the halt is deferred until the current call returns.

@@ -64,6 +64,8 @@ type MachineFact =
   | 'nodePlans'
   | 'processPlan'
   | 'isTraced'
+  | 'narratesOnlyAccesses'
+  | 'narratesAccesses'
   | 'recording'
   | 'databaseAt';
 
@@ -77,6 +79,10 @@ export function machineFacts(world: NodeWorld, { id, role }: NodePlan): Pick<Mac
     nodePlans: world.nodes,
     processPlan: world.processPlan,
     isTraced: world.trace !== undefined,
+    narratesOnlyAccesses: !world.isNarrated,
+    narratesAccesses: () =>
+      (world.isNarrated || world.settings.keepAccesses === true) &&
+      world.nodes.some((node) => world.databaseAt(node.id)),
     recording: world.recordings?.[id],
     databaseAt: world.databaseAt,
   };

@@ -1,12 +1,11 @@
 // Decodes Redis's protocols RESP2 and RESP3.
-import { displayed, utf8, VALUES_MAX, valueText, type Access, type Exchange, type Span } from './exchange.js';
+import { withoutIds } from '../../faults/aiming/activity.js';
+import { hashText } from '../../fate.js';
+import { displayed, utf8, VALUES_MAX, valueText, type Decoder, type Exchange, type Span } from './exchange.js';
 
 const DEPTH_MAX = 32;
 const ROUTINE = /^(AUTH|HELLO|CLIENT|INFO|PING|QUIT|COMMAND)$/;
 const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
-const READ =
-  /^(H?M?GET|GET(BIT|RANGE)|HGETALL|H?EXISTS|H?KEYS|HVALS|P?TTL|TYPE|WATCH|LINDEX|LPOS|XREAD|.*(LEN|CARD|COUNT|SCAN|MEMBERS?|_RO)|[LXZ](REV)?(RANGE(BY.*)?|RANK)|ZM?SCORE)$/;
-const ONLY_KEYS = /^(DEL|UNLINK|EXISTS|MGET|WATCH|RENAME|RENAMENX)$/;
 
 interface Value extends Span {
   /** The first byte. */
@@ -15,38 +14,48 @@ interface Value extends Span {
   readonly items?: readonly Value[];
 }
 
-/** Decodes both directions of a connection. Returns undefined if the client does not speak Redis's protocol. */
-export function decodeRedis(client: string, server: string): readonly Exchange[] | undefined {
-  if (!/^\*\d+\r\n\$\d+\r\n/.test(client)) return undefined;
-  const replies = new Replies(server);
-  const exchanges: Exchange[] = [];
-  let isInTransaction = false;
-  for (let request = valueAt(client, 0); request?.items !== undefined; request = valueAt(client, request.end)) {
-    const [first = '', ...args] = request.items.map(({ bytes }) => bytes);
-    const name = utf8(first).toUpperCase();
-    const reply = replies.to(name, args);
-    if (/^(MULTI|EXEC|DISCARD|RESET)$/.test(name)) isInTransaction = name === 'MULTI';
-    exchanges.push({
-      request: { start: request.start, end: request.end, text: commandText(name, args) },
-      ...(reply && { reply: replyOf(reply) }),
-      ...(!ROUTINE.test(name) && { access: accessOf(name, args, reply) }),
-      isInTransaction,
-    });
-  }
-  return [...exchanges, ...replies.unrequested().map((value) => ({ reply: replyOf(value), isInTransaction }))];
-}
-
-/** Separates the replies to commands from published messages. */
-class Replies {
+export class RedisDecoder implements Decoder {
+  private bytes = '';
   private at = 0;
-  private readonly pushed: Value[] = [];
+  /** Published messages, which arrive between the replies. */
+  private pushed: Value[] = [];
   /** Channels, patterns and shard channels, by the prefix of their commands. */
   private readonly subscriptions = new Map(['', 'P', 'S'].map((kind) => [kind, new Set<string>()]));
   private hasPushType = false;
 
-  constructor(private readonly bytes: string) {}
+  static isStart(client: string): boolean {
+    return /^\*\d+\r\n\$\d+\r\n/.test(client);
+  }
 
-  to(name: string, args: readonly string[]): Value | undefined {
+  decode(client: string, server: string): readonly Exchange[] {
+    [this.bytes, this.at, this.pushed] = [server, 0, []];
+    const exchanges: Exchange[] = [];
+    let isInTransaction = false;
+    for (let request = valueAt(client, 0); request?.items !== undefined; request = valueAt(client, request.end)) {
+      const [first = '', ...args] = request.items.map(({ bytes }) => bytes);
+      const name = utf8(first).toUpperCase();
+      const reply = this.replyTo(name, args);
+      if (/^(MULTI|EXEC|DISCARD|RESET)$/.test(name)) isInTransaction = name === 'MULTI';
+      exchanges.push({
+        request: { start: request.start, end: request.end, text: commandText(name, args) },
+        ...(reply && {
+          reply: {
+            ...replyOf(reply),
+            checksum: hashText(server.slice(reply.start, reply.end)),
+            isAborted: name === 'EXEC' && reply.type === '_',
+          },
+        }),
+        ...(ROUTINE.test(name)
+          ? { isRoutine: true }
+          : { command: { shape: shapeOf(name, args), words: [name, ...args] } }),
+        isInTransaction,
+        ...(reply && !isInTransaction && { idleAt: reply.end }),
+      });
+    }
+    return [...exchanges, ...this.unrequested().map((value) => ({ reply: replyOf(value), isInTransaction }))];
+  }
+
+  private replyTo(name: string, args: readonly string[]): Value | undefined {
     const first = this.next();
     const [, kind, un] = SUBSCRIPTION.exec(name) ?? [];
     if (kind === undefined || first?.items === undefined) return first;
@@ -59,7 +68,7 @@ class Replies {
     return { ...last, start: first.start };
   }
 
-  unrequested(): readonly Value[] {
+  private unrequested(): readonly Value[] {
     for (let value = this.next(); value !== undefined; value = this.next()) this.pushed.push(value);
     return this.pushed;
   }
@@ -114,7 +123,9 @@ function commandText(name: string, args: readonly string[]): string {
 }
 
 function replyOf(value: Value): NonNullable<Exchange['reply']> {
-  return { start: value.start, end: value.end, text: displayed(replyText(value)), isError: '-!'.includes(value.type) };
+  const { type, start, end, bytes, items } = value;
+  const errorCode = '-!'.includes(type) ? bytes.split(' ', 1)[0] : undefined;
+  return { start, end, text: displayed(replyText(value)), errorCode, isEmpty: type === '_' || items?.length === 0 };
 }
 
 function replyText({ type, bytes, items }: Value): string {
@@ -126,13 +137,9 @@ function replyText({ type, bytes, items }: Value): string {
   return `{${texts.map((text, index) => `${index === 0 ? '' : index % 2 === 0 ? ', ' : ': '}${text}`).join('')}}`;
 }
 
-function accessOf(name: string, args: readonly string[], reply: Value | undefined): Access {
-  const isScript = /^(EVAL|FCALL)/.test(name);
-  const keys = isScript ? args.slice(2, 2 + Number(args[1])) : ONLY_KEYS.test(name) ? args : args.slice(0, 1);
-  const texts = (list: readonly string[]): string[] => list.slice(0, VALUES_MAX).map((arg) => valueText(arg, ''));
-  return {
-    resources: texts(keys).map((key) => displayed(key)),
-    values: texts(isScript ? args.slice(2) : args),
-    isWrite: keys.length > 0 && !READ.test(name) && !(reply?.type === '_' && args.some((arg) => /^[nx]x$/i.test(arg))),
-  };
+function shapeOf(name: string, args: readonly string[]): string {
+  // A driver sends a script's source the first time, and its hash afterwards.
+  const words = name.startsWith('EVAL') ? ['EVAL', args[1], args[1] === '0' ? '' : args[2]] : [name, '', args[0]];
+  const key = withoutIds(displayed(utf8(words.pop() ?? '')));
+  return displayed([...words, key].filter(Boolean).join(' '));
 }

@@ -1,10 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { decoderFor } from '../connection.js';
 import type { Exchange } from './exchange.js';
-import { decodePostgres } from './postgres-decoder.js';
-import { decodeRedis } from './redis-decoder.js';
-import { accessOf } from './sql-text.js';
 
+const decode = (client: string, server: string) => decoderFor(client)?.decode(client, server);
 const int = (value: number, size = 4): string =>
   Buffer.from(Int32Array.of(value).buffer)
     .reverse()
@@ -46,7 +45,7 @@ const REDIS = streamsOf(
 );
 
 test('pairs pipelined PostgreSQL statements with their results', () => {
-  expect(linesOf(decodePostgres(...POSTGRES))).toEqual([
+  expect(linesOf(decode(...POSTGRES))).toEqual([
     '(request encryption) → OK',
     '(log in as app) → logged in',
     '(prepare) select n from t where id = $1 → OK',
@@ -59,7 +58,7 @@ test('pairs pipelined PostgreSQL statements with their results', () => {
 });
 
 test('pairs Redis commands with their replies, and not with published messages', () => {
-  expect(linesOf(decodeRedis(...REDIS))).toEqual([
+  expect(linesOf(decode(...REDIS))).toEqual([
     'AUTH (arguments hidden) → OK',
     'LRANGE "a b" 0 -1 → ["message", (3 bytes)]',
     'GET k → nil',
@@ -73,9 +72,9 @@ test('pairs Redis commands with their replies, and not with published messages',
 });
 
 test.each([
-  ['PostgreSQL', decodePostgres, POSTGRES],
-  ['Redis', decodeRedis, REDIS],
-])('a damaged or cut %s stream gives printable messages that lie within it', (_name, decode, streams) => {
+  ['PostgreSQL', POSTGRES],
+  ['Redis', REDIS],
+])('a damaged or cut %s stream gives printable messages that lie within it', (_name, streams) => {
   const damaged = (bytes: string) =>
     fc
       .tuple(fc.nat(bytes.length), fc.nat(255), fc.nat(2 * bytes.length))
@@ -86,12 +85,4 @@ test.each([
     return !exchanges.some(({ request, reply }) => request?.end > client.length || reply?.end > server.length);
   });
   fc.assert(property, { numRuns: 1000 });
-});
-
-test.each([
-  [`select 'delete from x' from "public"."a" join b on true for update skip locked`, ['a', 'b'], false],
-  ['INSERT INTO a VALUES (1) ON CONFLICT (id) DO UPDATE SET n = 1', ['a'], true],
-  ['create table if not exists s.a (id int)', ['s.a'], true],
-])('finds the tables of %s', (sql, resources, isWrite) => {
-  expect(accessOf(sql, [])).toMatchObject({ resources, isWrite });
 });

@@ -1,5 +1,5 @@
 // The framing and the values of PostgreSQL's frontend/backend protocol, version 3.
-import { utf8, valueText, type Span } from './exchange.js';
+import { utf8, valueText, type Span, type SqlValue } from './exchange.js';
 
 const [BOOL, INT8, INT2, INT4, FLOAT4, FLOAT8, UUID] = [16, 20, 21, 23, 700, 701, 2950] as const;
 
@@ -19,7 +19,7 @@ export class Frame implements Span {
   }
 
   integer(size: 2 | 4): number {
-    return Number(unsigned(this.bytes(size))) | 0;
+    return smallUnsigned(this.bytes(size)) | 0;
   }
 
   string(): string {
@@ -51,7 +51,7 @@ export class Frame implements Span {
 /** Returns undefined if the message is incomplete. A client's first messages have no type byte. */
 export function frameAt(bytes: string, start: number, hasType = true): Frame | undefined {
   const lengthAt = hasType ? start + 1 : start;
-  const end = lengthAt + Number(unsigned(bytes.slice(lengthAt, lengthAt + 4)));
+  const end = lengthAt + smallUnsigned(bytes.slice(lengthAt, lengthAt + 4));
   if (end < lengthAt + 4 || end > bytes.length) return undefined;
   return new Frame(bytes.slice(start, lengthAt), start, end, bytes.slice(lengthAt + 4, end));
 }
@@ -70,6 +70,18 @@ export function valueTexts(
   });
 }
 
+/** Like `valueTexts`, but exact and without quotes. */
+export function sqlValues(
+  values: readonly (string | null)[],
+  types: readonly number[],
+  formats: readonly number[],
+): SqlValue[] {
+  return values.map((bytes, index) => {
+    if (bytes === null) return null;
+    return (formats[index] ?? formats[0]) === 1 ? binaryText(bytes, types[index])?.replaceAll("'", '') : utf8(bytes);
+  });
+}
+
 function binaryText(bytes: string, type: number | undefined): string | undefined {
   if (bytes.length > 16) return undefined;
   const bits = unsigned(bytes);
@@ -82,4 +94,10 @@ function binaryText(bytes: string, type: number | undefined): string | undefined
 
 function unsigned(bytes: string): bigint {
   return bytes.split('').reduce((sum, byte) => sum * 256n + BigInt(byte.charCodeAt(0)), 0n);
+}
+
+function smallUnsigned(bytes: string): number {
+  let sum = 0;
+  for (let index = 0; index < bytes.length; index++) sum = sum * 256 + bytes.charCodeAt(index);
+  return sum;
 }

@@ -1,6 +1,14 @@
-import { displayed, type Exchange, type Span } from './exchange.js';
-import { frameAt, valueTexts, type Frame } from './postgres-frames.js';
-import { accessOf, statementText } from './sql-text.js';
+import { hashText } from '../../fate.js';
+import {
+  displayed,
+  TEXT_LENGTH_MAX,
+  type Decoder,
+  type Exchange,
+  type Span,
+  type SqlCommand,
+  type SqlValue,
+} from './exchange.js';
+import { frameAt, sqlValues, valueTexts, type Frame } from './postgres-frames.js';
 
 const [CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST] = [80_877_102, 80_877_103, 80_877_104] as const;
 const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
@@ -19,16 +27,23 @@ const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
 /** Sync, Flush, passwords and the data of a COPY belong to the request before them. */
 const TRAILING = 'SHpdcf';
 const ROWS_MAX = 3;
+const RETURNED_ROWS_MAX = 100;
+/** The text and the shape of a statement come from this much of it. */
+const SQL_LENGTH_MAX = 20_000;
+const STRING_OR_SPACE = /('(?:[^']|'')*'|"[^"]*")|(?:\s|--.*|\/\*[^]*?\*\/)+/g;
+/** Literals, parameters, and the names of savepoints, which are often generated. */
+const VARYING = /'(?:[^']|'')*'|(?:\$|-|\b)\d[\d.]*\b|\b(?:true|false)\b|(?<=\bsavepoint )\S+/gi;
 
 interface Prepared {
   readonly sql: string;
   parameterTypes: readonly number[];
-  columns: readonly { readonly name: string; readonly type: number }[];
+  columns: readonly { readonly name: string; readonly type: number; readonly number: number }[];
 }
 
 interface Portal {
   readonly prepared: Prepared;
   readonly parameters: readonly string[];
+  readonly values: readonly SqlValue[];
   readonly resultFormats: readonly number[];
 }
 
@@ -39,18 +54,20 @@ interface Draft {
   isExecuted?: true;
   replySpan?: Span;
   isCutOff?: true;
-  error?: string;
+  error?: ReturnType<typeof errorOf>;
+  /** Of the last CommandComplete. */
+  tag?: string;
+  checksum?: number;
+  returned?: SqlCommand['returned'];
   rows: Frame[];
   readonly results: string[];
 }
 
-/** Decodes both directions of a connection. Returns undefined if the client does not speak PostgreSQL's protocol. */
-export function decodePostgres(client: string, server: string): readonly Exchange[] | undefined {
-  return FIRST_MESSAGE.test(client) ? new Decoder(client, server).decode() : undefined;
-}
-
-class Decoder {
-  private readonly exchanges: Exchange[] = [];
+export class PostgresDecoder implements Decoder {
+  private client = '';
+  private server = '';
+  private exchanges: Exchange[] = [];
+  private login: SqlCommand['login'] = new Map();
   private readonly statements = new Map<string, Prepared>();
   private readonly portals = new Map<string, Portal>();
   private serverAt = 0;
@@ -58,15 +75,17 @@ class Decoder {
   /** After an error, the server ignores messages up to the next Sync. */
   private isSkipping = false;
 
-  constructor(
-    private readonly client: string,
-    private readonly server: string,
-  ) {}
+  static isStart(client: string): boolean {
+    return FIRST_MESSAGE.test(client);
+  }
 
-  decode(): readonly Exchange[] {
+  decode(client: string, server: string): readonly Exchange[] {
+    [this.client, this.server, this.exchanges, this.serverAt] = [client, server, [], 0];
+    this.isInTransaction = this.isSkipping = false;
+    const first = PostgresDecoder.isStart(client) ? this.negotiate() : frameAt(client, 0);
     let request: Frame[] = [];
     let isComplete = false;
-    for (let frame = this.negotiate(); frame !== undefined; frame = frameAt(this.client, frame.end)) {
+    for (let frame = first; frame !== undefined; frame = frameAt(this.client, frame.end)) {
       if (isComplete && !TRAILING.includes(frame.type)) {
         this.addExchange(request);
         [request, isComplete] = [[], false];
@@ -76,7 +95,7 @@ class Decoder {
     }
     if (request.length > 0) this.addExchange(request);
     for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply())
-      if (frame.type === 'E') this.addUnrequested(frame, errorText(frame));
+      if (frame.type === 'E') this.addUnrequested(frame, errorOf(frame));
     return this.exchanges;
   }
 
@@ -88,10 +107,11 @@ class Decoder {
       if (code !== CANCEL_REQUEST && code !== SSL_REQUEST && code !== GSS_REQUEST) break;
       const text = code === CANCEL_REQUEST ? '(cancel a statement)' : '(request encryption)';
       const start = this.serverAt++;
-      const reply = { start, end: start + 1, text: this.server[start] === 'N' ? 'refused' : 'OK', isError: false };
+      const reply = { start, end: start + 1, text: this.server[start] === 'N' ? 'refused' : 'OK' };
       this.exchanges.push({
         request: { start: frame.start, end: frame.end, text },
         ...(start < this.server.length && { reply }),
+        isRoutine: true,
         isInTransaction: false,
       });
     }
@@ -107,23 +127,34 @@ class Decoder {
       const ends = REPLY_ENDS[frame.type];
       if (ends !== undefined && !this.isSkipping) this.readReplies(ends, draft);
     }
-    const { portal, replySpan, error, isCutOff, isExecuted } = draft;
-    const [{ sql }, isError] = [portal.prepared, error !== undefined];
+    const { portal, replySpan, error, isCutOff, isExecuted, tag = '', returned } = draft;
+    const [{ sql }, { login, isInTransaction }, last] = [portal.prepared, this, frames.at(-1)!];
     const text = isExecuted ? statementText(sql, portal.parameters) : displayed(draft.text);
-    const result = displayed(error ?? (draft.results.join('; ') || 'OK'));
+    const result = {
+      text: displayed(error?.text ?? (draft.results.join('; ') || 'OK')),
+      errorCode: error?.errorCode,
+      isEmpty: !error && tag.endsWith(' 0'),
+      checksum: hashText(`${error?.errorCode} ${draft.checksum}`),
+      isAborted: tag === 'ROLLBACK',
+    };
+    const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;
+    const isIdle = !isCutOff && !isInTransaction && REPLY_ENDS[last.type] === 'Z';
     this.exchanges.push({
-      request: { start: frames[0]!.start, end: frames.at(-1)!.end, text },
-      ...(replySpan && (isError || !isCutOff) && { reply: { ...replySpan, text: result, isError } }),
+      request: { start: frames[0]!.start, end: last.end, text },
+      ...(replySpan && (error || !isCutOff) && { reply: { ...replySpan, ...result } }),
+      ...((isExecuted || sql !== '') && { command: { shape, sql, parameters: portal.values, login, returned } }),
       // A statement can already fail or wait for a lock while it is prepared.
-      ...((isExecuted || (sql !== '' && (isError || isCutOff))) && { access: accessOf(sql, portal.parameters) }),
-      isInTransaction: this.isInTransaction,
+      isRoutine: !isExecuted && (sql === '' || !(error || isCutOff)),
+      isInTransaction,
+      ...(isIdle && { idleAt: this.serverAt }),
     });
   }
 
   private readRequest(frame: Frame, draft: Draft): void {
     switch (frame.type) {
       case '':
-        draft.text = `(log in as ${frame.fields(() => frame.string()).get('user')})`;
+        this.login = frame.fields(() => frame.string());
+        draft.text = `(log in as ${this.login.get('user')})`;
         draft.results.push('logged in');
         break;
       case 'Q':
@@ -142,8 +173,9 @@ class Decoder {
       case 'B': {
         const [name, prepared] = [frame.string(), this.statementNamed(frame.string())];
         const formats = frame.list(() => frame.integer(2));
-        const parameters = valueTexts(frame.values(), prepared.parameterTypes, formats);
-        this.portals.set(name, { prepared, parameters, resultFormats: frame.list(() => frame.integer(2)) });
+        const encoded = [frame.values(), prepared.parameterTypes, formats] as const;
+        const [parameters, values] = [valueTexts(...encoded), sqlValues(...encoded)];
+        this.portals.set(name, { prepared, parameters, values, resultFormats: frame.list(() => frame.integer(2)) });
         break;
       }
       case 'D':
@@ -169,6 +201,8 @@ class Decoder {
       if (draft.error === undefined) draft.replySpan = { start: draft.replySpan?.start ?? frame.start, end: frame.end };
       if (frame.type === 'Z') this.isInTransaction = frame.bytes(1) !== 'I';
       else readResult(frame, draft);
+      if ('DdC'.includes(frame.type))
+        draft.checksum = hashText(`${draft.checksum}${this.server.slice(frame.start, frame.end)}`);
       this.isSkipping = frame.type === 'E';
       if (ends.includes(frame.type)) return;
     }
@@ -182,12 +216,12 @@ class Decoder {
       this.serverAt = frame?.end ?? this.serverAt;
       if (frame?.type !== 'A') return frame;
       frame.integer(4);
-      this.addUnrequested(frame, `notification on ${frame.string()}: '${frame.string()}'`);
+      this.addUnrequested(frame, { text: `notification on ${frame.string()}: '${frame.string()}'` });
     }
   }
 
-  private addUnrequested({ type, start, end }: Frame, text: string): void {
-    const reply = { start, end, text: displayed(text), isError: type === 'E' };
+  private addUnrequested({ start, end }: Frame, { text, errorCode }: { text: string; errorCode?: string }): void {
+    const reply = { start, end, text: displayed(text), errorCode };
     this.exchanges.push({ reply, isInTransaction: this.isInTransaction });
   }
 }
@@ -200,8 +234,14 @@ function readResult(frame: Frame, draft: Draft): void {
       break;
     case 'T':
       prepared.columns = frame.list(() => {
-        const [name, , type] = [frame.string(), frame.bytes(6), frame.integer(4), frame.bytes(8)];
-        return { name, type };
+        const [name, , number, type] = [
+          frame.string(),
+          frame.bytes(4),
+          frame.integer(2),
+          frame.integer(4),
+          frame.bytes(8),
+        ];
+        return { name, type, number };
       });
       break;
     case 'D':
@@ -209,31 +249,39 @@ function readResult(frame: Frame, draft: Draft): void {
       break;
     case 'C':
     case 's':
-      draft.results.push(resultText(frame.string(), draft));
-      draft.rows = [];
+      completeResult(frame.string(), draft);
       break;
     case 'E':
-      draft.error = errorText(frame);
+      draft.error = errorOf(frame);
   }
 }
 
-function resultText(tag: string, { rows, portal: { prepared, resultFormats } }: Draft): string {
+function completeResult(tag: string, draft: Draft): void {
+  const { prepared, resultFormats } = draft.portal;
+  const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => row.values());
   const { columns } = prepared;
   const types = columns.map(({ type }) => type);
   const shown = rows.slice(0, ROWS_MAX).map((row) => {
-    const values = valueTexts(row.values(), types, resultFormats);
+    const values = valueTexts(row, types, resultFormats);
     return `(${values.map((value, index) => `${columns[index]?.name ?? index + 1} = ${value}`).join(', ')})`;
   });
-  const count = Number(/\d+$/.exec(tag)?.[0] ?? rows.length);
+  const count = Number(/\d+$/.exec(tag)?.[0] ?? draft.rows.length);
   const isQuery = tag === '' || tag.startsWith('SELECT');
   const summary = isQuery ? `${count} ${count === 1 ? 'row' : 'rows'}` : tag.replace(/^INSERT 0/, 'INSERT');
-  return shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_MAX ? ', …' : ''}`;
+  draft.results.push(
+    shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_MAX ? ', …' : ''}`,
+  );
+  const values = rows.map((row) => sqlValues(row, types, resultFormats));
+  if (tag !== '' && count === rows.length)
+    draft.returned = new Map(columns.map(({ number }, index) => [number, values.map((row) => row[index])]));
+  [draft.tag, draft.rows] = [tag, []];
 }
 
-function errorText(frame: Frame): string {
+function errorOf(frame: Frame): { readonly text: string; readonly errorCode: string } {
   const fields = frame.fields(() => frame.bytes(1));
   const detail = fields.has('D') ? `. ${fields.get('D')!.replaceAll('\n', ' ')}` : '';
-  return `${fields.get('S')} ${fields.get('C')}: ${fields.get('M')}${detail}`;
+  const errorCode = fields.get('C') ?? '';
+  return { text: `${fields.get('S')} ${errorCode}: ${fields.get('M')}${detail}`, errorCode };
 }
 
 function unprepared(sql: string): Prepared {
@@ -241,5 +289,33 @@ function unprepared(sql: string): Prepared {
 }
 
 function portalOf(prepared: Prepared): Portal {
-  return { prepared, parameters: [], resultFormats: [] };
+  return { prepared, parameters: [], values: [], resultFormats: [] };
+}
+
+/** Formats a statement and its parameters as one line. */
+function statementText(sql: string, parameters: readonly string[]): string {
+  const shown = shortened(compact(sql));
+  const values = parameters.map((value, index) => `$${index + 1} = ${value}`).join(', ');
+  return values === '' ? shown : `${shown}  [${displayed(values)}]`;
+}
+
+function shapeOf(sql: string): string {
+  return shortened(
+    compact(sql)
+      .replaceAll(VARYING, '?')
+      .replaceAll(/\?(, ?\?)+/g, '?'),
+  );
+}
+
+/** A long statement loses its middle, which is usually a list of columns. */
+function shortened(text: string): string {
+  const half = TEXT_LENGTH_MAX / 2;
+  return text.length > TEXT_LENGTH_MAX ? `${displayed(text, half)} ${displayed(text.slice(-half))}` : displayed(text);
+}
+
+function compact(sql: string): string {
+  return sql
+    .slice(0, SQL_LENGTH_MAX)
+    .replaceAll(STRING_OR_SPACE, (_all, quoted: string | undefined) => quoted ?? ' ')
+    .trim();
 }

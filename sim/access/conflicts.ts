@@ -1,0 +1,49 @@
+import type { Access, Rows, Touch } from './access.js';
+
+type Footprint = Pick<Access, 'database' | 'touches'>;
+
+/** Whether the order of two accesses may matter. It does not ask whose they are, or whether they could swap. */
+export function conflicts(a: Footprint, b: Footprint): boolean {
+  return a.database === b.database && a.touches.some((one) => b.touches.some((other) => touchesConflict(one, other)));
+}
+
+/** The names of the tables, keys, channels and locks on which two accesses conflict. */
+export function sharedNames(a: Footprint, b: Footprint): readonly string[] {
+  if (a.database !== b.database) return [];
+  const names = a.touches.flatMap((one) =>
+    b.touches
+      .filter((other) => touchesConflict(one, other))
+      .map((other) => (one.name.length < other.name.length ? other.name : one.name)),
+  );
+  const known = [...new Set(names)].filter((name) => name !== '');
+  return known.length === 0 && names.length > 0 ? [a.database] : known;
+}
+
+/** Whether an access may change data or notify a channel. */
+export function isWrite({ touches }: Pick<Access, 'touches'>): boolean {
+  return touches.some(changesData);
+}
+
+export function changesData({ mode }: Touch): boolean {
+  return mode === 'write' || mode === 'insert' || mode === 'increment';
+}
+
+export function touchesConflict(a: Touch, b: Touch): boolean {
+  if (a.mode === b.mode && a.mode !== 'write' && a.mode !== 'lock') return false;
+  if ((a.mode === 'read' && !changesData(b)) || (b.mode === 'read' && !changesData(a))) return false;
+  if (a.kind === 'anything' || b.kind === 'anything') return true;
+  if (a.kind !== b.kind || !(covers(a, b) || covers(b, a)) || areDisjoint(a.rows, b.rows)) return false;
+  // Two writers of a row wait for each other, whichever columns they change.
+  if (![a.mode, b.mode].some((mode) => mode === 'read' || mode === 'share')) return true;
+  return !a.columns || !b.columns || a.columns.some((column) => b.columns!.includes(column));
+}
+
+function covers(a: Touch, b: Touch): boolean {
+  return a.isPrefix ? b.name.startsWith(a.name) : a.name === b.name;
+}
+
+function areDisjoint(a: Rows = {}, b: Rows = {}): boolean {
+  return Object.entries(a).some(
+    ([column, values]) => Object.hasOwn(b, column) && !values.some((value) => b[column]!.includes(value)),
+  );
+}

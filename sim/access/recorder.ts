@@ -1,0 +1,169 @@
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import { withoutIds } from '../faults/aiming/activity.js';
+import type { Access, AccessLog, Moment, Work } from './access.js';
+import { callerOf, findWrappers } from './callers.js';
+import { Connection, type Call } from './connection.js';
+import type { AccessRecord, Origin, RequestRecord, SocketEvent } from './records.js';
+import { addTransactions, type Footprint, type Mutable } from './transactions.js';
+import { displayed, hostsOf } from './wire/exchange.js';
+import { Numbering, Works, type Owned } from './works.js';
+
+interface Request {
+  readonly work: Mutable<Work>;
+  readonly isHttp: boolean;
+  /** The order in which the client issued it. Unlike the order of arrival, the network does not change it. */
+  readonly issued: number;
+}
+
+/** A connection between two processes. */
+interface Inbound {
+  issued?: number | undefined;
+  request?: Request;
+}
+
+/** Builds the accesses of a run from its narration records. */
+export class AccessRecorder {
+  private order = 0;
+  private connections: Connection[] = [];
+  /** A restarted node can reuse a name, so each side finds the connection that it opened last. */
+  private readonly open = { client: new Map<string, Connection>(), server: new Map<string, Connection>() };
+  private readonly sessionCounts = new Map<string, number>();
+  private readonly inbound = new Map<string, Inbound>();
+  // These three are keyed by a node and the id of its record.
+  private readonly requests = new Map<string, Request>();
+  private readonly settled = new Map<string, Origin>();
+  private readonly poolWaits = new Map<string, { node: string; origin: Origin; since: Moment }>();
+
+  /** @param databases The ids of the database nodes. */
+  constructor(private readonly databases: ReadonlySet<string>) {}
+
+  /** Takes the records since the last call, and returns their accesses. Ids start afresh with each call. */
+  take(records: readonly ObservedRecord[], footprintOf: (call: Call) => Footprint): AccessLog {
+    for (const record of records) this.add(record);
+    const requests = this.numberRequests();
+    const works = new Works(requests, this.settled);
+    const calls = this.connections.flatMap((connection) => connection.take());
+    const statements: { owned: Owned; footprint: Footprint }[] = [];
+    for (const call of calls.sort((a, b) => a.sent.order - b.sent.order)) {
+      const { command, isRoutine } = call.exchange;
+      if (command === undefined || (isRoutine && !call.wait)) works.addRoutine(call);
+      else {
+        const footprint = footprintOf(call);
+        statements.push({ owned: works.add(call, command.shape, footprint.queue), footprint });
+      }
+    }
+    const wrappers = findWrappers(statements.map(({ owned }) => owned));
+    const numbering = new Numbering();
+    const entries = statements.map(({ owned, footprint }) => {
+      const id = numbering.next(`${owned.work.id}: ${owned.shape}`);
+      return { access: accessOf(id, owned, footprint, wrappers), call: owned.call, footprint };
+    });
+    addTransactions(entries);
+    const accesses = entries.map(({ access }) => access);
+    const waiting = [...this.poolWaits.values()].map(({ node, origin, since }) =>
+      Object.assign(works.waiting(node, origin, since), {
+        waitsForPool: { since, ...callerOf(node, origin.stack, '', wrappers) },
+      }),
+    );
+    const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => requests.get(key)!);
+    const all = new Set([...served, ...accesses.map(({ work }) => work), ...waiting]);
+    const sessions = this.connections.map(({ session: id, database, opened, ended }) => ({
+      id,
+      database,
+      opened,
+      ...(ended && { ended }),
+    }));
+    this.forgetFinished();
+    return { accesses, works: [...all].sort((a, b) => a.started.order - b.started.order), sessions };
+  }
+
+  private add({ node, step, atUs, observation }: ObservedRecord): void {
+    const record = observation as AccessRecord;
+    const now = (): Moment => ({ step: `${node}:${step}`, atUs, order: ++this.order });
+    const { client, server } = this.open;
+    switch (record.type) {
+      case 'process-socket':
+        if (this.databases.has(hostsOf(record.connection).server)) return this.addTraffic(node, record, now());
+        return this.addInbound(record, now());
+      case 'process-request':
+        return this.addRequest(node, record, now());
+      case 'process-settled':
+        this.settled.set(`${node} ${record.id}`, record.origin);
+        return client.get(record.connection)?.settle(record);
+      case 'process-pool':
+        if (record.origin === undefined) return void this.poolWaits.delete(`${node} ${record.id}`);
+        return void this.poolWaits.set(`${node} ${record.id}`, { node, origin: record.origin, since: now() });
+      case 'database-wait':
+        return server.get(record.connection)?.startWait();
+      case 'database-wait-end':
+        return server.get(record.connection)?.endWait(server.get(record.holder ?? '')?.session);
+    }
+  }
+
+  private addTraffic(node: string, record: SocketEvent, moment: Moment): void {
+    const { event, side, connection: name } = record;
+    const { open, sessionCounts } = this;
+    if (event === 'connect') {
+      sessionCounts.set(node, (sessionCounts.get(node) ?? 0) + 1);
+      open.client.set(name, new Connection(name, `${node}#${sessionCounts.get(node)}`, moment));
+      this.connections.push(open.client.get(name)!);
+    } else if (event !== 'open') open[side].get(name)?.add(record, moment);
+    else if (open.client.has(name)) open[side].set(name, open.client.get(name)!);
+  }
+
+  private addInbound({ event, side, connection, id }: SocketEvent, moment: Moment): void {
+    if (event === 'connect') this.inbound.set(connection, { issued: id });
+    if (event === 'close' && side === 'server') this.inbound.delete(connection);
+    const inbound = this.inbound.get(connection);
+    if (event !== 'write' || inbound === undefined) return;
+    if (side === 'client') inbound.issued ??= id;
+    else if (inbound.request !== undefined) [inbound.request.work.ended, inbound.issued] = [moment, undefined];
+  }
+
+  private addRequest(node: string, { id, connection, label }: RequestRecord, started: Moment): void {
+    const inbound = this.inbound.get(connection) ?? {};
+    const shown = displayed(label ?? `message from ${hostsOf(connection).client}`);
+    const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
+    inbound.request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.request?.issued ?? 0 };
+    this.requests.set(`${node} ${id}`, inbound.request);
+  }
+
+  private numberRequests(): ReadonlyMap<string, Work> {
+    const numbering = new Numbering();
+    for (const { work } of [...this.requests.values()].sort((a, b) => a.issued - b.issued))
+      work.id = numbering.next(`${hostsOf(work.connection!).client} ${withoutIds(work.label.split('?')[0]!)}`);
+    return new Map([...this.requests].map(([key, { work }]) => [key, { ...work }]));
+  }
+
+  private forgetFinished(): void {
+    this.settled.clear();
+    this.poolWaits.clear();
+    this.connections = this.connections.filter(({ ended }) => ended === undefined);
+    for (const open of Object.values(this.open)) for (const [name, { ended }] of open) if (ended) open.delete(name);
+    for (const [key, request] of this.requests)
+      if (request.work.ended || this.inbound.get(request.work.connection!)?.request !== request)
+        this.requests.delete(key);
+  }
+}
+
+function accessOf(
+  id: string,
+  { call, shape, work }: Owned,
+  { touches, expiry }: Footprint,
+  wrappers: ReadonlySet<string>,
+): Access {
+  const { connection, exchange, offset, sent, started, wait, reply } = call;
+  const { node, database, session, name } = connection;
+  const { text } = exchange.request!;
+  const { text: result = '', isEmpty = false, checksum = 0, errorCode } = exchange.reply ?? {};
+  return {
+    ...{ id, work, database, session, connection: name, offset, text, shape, sent, touches },
+    ...callerOf(node, call.origin.stack, text, wrappers),
+    ...(started && { started }),
+    ...(wait && { wait: wait.holder === undefined ? {} : { holder: wait.holder } }),
+    ...(reply && {
+      reply: { ...reply, text: result, isEmpty, checksum, ...(errorCode !== undefined && { errorCode }) },
+    }),
+    ...(expiry && { expiry }),
+  };
+}

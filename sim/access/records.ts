@@ -1,0 +1,62 @@
+// The narration records from which accesses are built. All ids of a node come from one counter, so they also give an order.
+
+/** On whose behalf some code runs. */
+export type Origin = {
+  /** The id of a `RequestRecord`. */
+  readonly request?: number;
+  /** The latest reply that the code has awaited, as the id of a read or of a `SettledRecord`. */
+  readonly after?: number;
+  /** A later reply that other code awaited before it woke this code, as through a pool or a queue. */
+  readonly wokenBy?: number;
+  /** Only in a narrated run. */
+  readonly stack?: Stack;
+};
+
+/** The application's lines that led to a call, innermost first. */
+export type Stack = {
+  readonly step: number;
+  readonly frames: readonly { readonly place: string; readonly source: string }[];
+};
+
+/** What a process adds to the record of a read or write on a connection to a database. */
+export type Attribution = {
+  readonly id?: number;
+  readonly origin?: Origin;
+  /** Set if the write is known to be for this origin, and not for a caller that the driver had queued. */
+  readonly isExact?: true;
+};
+
+/** A server has started to receive a request. Only HTTP requests have a label. */
+export type RequestRecord = {
+  readonly type: 'process-request';
+  readonly id: number;
+  readonly connection: string;
+  readonly label?: string;
+};
+
+/** A driver settled a promise while it handled a read. `origin` created that promise. */
+export type SettledRecord = {
+  readonly type: 'process-settled';
+  readonly id: number;
+  readonly connection: string;
+  readonly promise: number;
+  readonly origin: Origin;
+};
+
+/** A wait for a connection of a pool has started, or has succeeded if there is no `origin`. */
+export type PoolRecord = { readonly type: 'process-pool'; readonly id: number; readonly origin?: Origin };
+
+export type AccessRecord =
+  | RequestRecord
+  | SettledRecord
+  | PoolRecord
+  | { readonly type: 'database-wait' | 'database-wait-end'; readonly connection: string; readonly holder?: string }
+  | SocketEvent;
+
+export type SocketEvent = Attribution & {
+  readonly type: 'process-socket';
+  readonly event: string;
+  readonly connection: string;
+  readonly side: 'client' | 'server';
+  readonly bytes?: Uint8Array;
+};

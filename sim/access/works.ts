@@ -1,0 +1,113 @@
+import type { Moment, Work } from './access.js';
+import type { Call } from './connection.js';
+import type { Origin } from './records.js';
+
+/** A statement, while its owner is being decided. */
+export interface Owned {
+  readonly call: Call;
+  readonly shape: string;
+  /** The queue from which it tried to take a job. */
+  readonly queue: string | undefined;
+  work: Work;
+}
+
+/** Appends to a name how often it has occurred. */
+export class Numbering {
+  private readonly counts = new Map<string, number>();
+
+  next(name: string): string {
+    this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
+    return `${name} #${this.counts.get(name)}`;
+  }
+}
+
+/** Assigns statements to requests, jobs and background work. Maps are keyed by a node and the id of one of its records. */
+export class Works {
+  private readonly numbering = new Numbering();
+  private readonly replies = new Map<string, Owned>();
+  /** The replies to a driver's routine requests, with the origin that they stand for. */
+  private readonly routine = new Map<string, Origin>();
+  private readonly latest = new Map<Work, Owned>();
+  /** The loop that took each job. */
+  private readonly workers = new Map<Work, Work>();
+  private readonly transactions = new Map<string, Work | undefined>();
+
+  constructor(
+    private readonly requests: ReadonlyMap<string, Work>,
+    private readonly settled: ReadonlyMap<string, Origin>,
+  ) {}
+
+  addRoutine({ connection: { node }, origin, replyIds }: Call): void {
+    for (const id of replyIds) this.routine.set(`${node} ${id}`, this.resolved(node, origin));
+  }
+
+  /** Call this in the order of sending. A later call can move a statement into the job that it took. */
+  add(call: Call, shape: string, queue: string | undefined): Owned {
+    const { node, session } = call.connection;
+    call.origin = this.resolved(node, call.origin);
+    const owned = { call, shape, queue, work: this.ownerOf(call, shape, queue) };
+    for (const id of call.replyIds) this.replies.set(`${node} ${id}`, owned);
+    this.latest.set(owned.work, owned);
+    this.transactions.set(session, call.exchange.isInTransaction ? owned.work : undefined);
+    return owned;
+  }
+
+  /** The work of code that has not sent its statement yet. */
+  waiting(node: string, origin: Origin, since: Moment): Work {
+    const resolved = this.resolved(node, origin);
+    const known = this.requests.get(`${node} ${resolved.request}`) ?? this.previous(node, resolved)?.work;
+    return known ?? this.start('background', 'background work', node, 'pool', since);
+  }
+
+  private resolved(node: string, origin: Origin): Origin {
+    for (;;) {
+      const key = `${node} ${origin.after}`;
+      const earlier = this.replies.has(key) ? undefined : (this.routine.get(key) ?? this.settled.get(key));
+      if (earlier === undefined) return origin;
+      origin = { ...earlier, ...origin, after: earlier.after ?? 0 };
+    }
+  }
+
+  private previous(node: string, { after = 0, wokenBy = 0 }: Origin): Owned | undefined {
+    const [awaited, waker] = [this.replies.get(`${node} ${after}`), this.replies.get(`${node} ${wokenBy}`)];
+    // A worker may pass a job to its handler through a queue in memory.
+    const isIdle = awaited?.work.kind !== 'job' || awaited.queue !== undefined;
+    return isIdle && wokenBy > after && waker?.queue !== undefined ? waker : awaited;
+  }
+
+  private ownerOf({ connection, origin, sent }: Call, shape: string, queue: string | undefined): Work {
+    const { node, session } = connection;
+    const previous = this.previous(node, origin);
+    const inherited = previous?.work.kind === 'request' ? previous.work : undefined;
+    const request = this.requests.get(`${node} ${origin.request}`) ?? inherited;
+    const transaction = this.transactions.get(session);
+    const background = (): Work => this.start('background', 'background work', node, shape, sent);
+    if (request !== undefined) {
+      // A request can start a worker that outlives it.
+      if (transaction === request || (request.ended?.order ?? Infinity) > sent.order) return request;
+      if (inherited ?? !previous) return queue === undefined ? request : background();
+    }
+    if (transaction !== undefined) return transaction;
+    if (previous === undefined) return background();
+    const worker = this.workers.get(previous.work);
+    if (queue !== undefined && worker !== undefined) return worker;
+    if (queue === undefined && hasTakenJob(previous)) {
+      const job = this.start('job', `job from ${previous.queue}`, node, previous.shape, previous.call.sent);
+      this.workers.set(job, worker ?? previous.work);
+      // The other jobs of a batch start without the statement that took them.
+      if (worker === undefined) previous.work = job;
+      return job;
+    }
+    return worker !== undefined || this.latest.get(previous.work) === previous ? previous.work : background();
+  }
+
+  private start(kind: Work['kind'], label: string, node: string, shape: string, started: Moment): Work {
+    return { id: this.numbering.next(`${node} ${kind} ${shape}`), kind, label, node, started };
+  }
+}
+
+function hasTakenJob({ queue, call: { exchange } }: Owned): boolean {
+  return (
+    queue !== undefined && !exchange.isInTransaction && exchange.reply?.isEmpty === false && !exchange.reply.errorCode
+  );
+}

@@ -1,0 +1,152 @@
+// What a PostgreSQL server says about the application's schema.
+
+export interface Catalog {
+  readonly database: string;
+  /** The default isolation level. */
+  readonly isolation: string;
+  readonly relations: readonly Relation[];
+  readonly routines: readonly Routine[];
+}
+
+export interface Relation {
+  readonly id: string;
+  readonly schema: string;
+  readonly name: string;
+  /** The ids of the tables that it is a partition of, or inherits from. */
+  readonly parents: readonly string[];
+  /** The query of a view. */
+  readonly query: string | null;
+  /** Whether rules, or a foreign server, decide what a write does. */
+  readonly isOpaque: boolean;
+  readonly columns: readonly Column[];
+  /** For each unique or exclusion constraint: the columns that must be equal for a clash, and all else that it depends on. */
+  readonly keys: readonly {
+    readonly equal: readonly number[];
+    readonly others: string;
+    readonly isDeferrable: boolean;
+  }[];
+  readonly foreignKeys: readonly ForeignKey[];
+  /** `type` has the bits of `pg_trigger.tgtype`. */
+  readonly triggers: readonly { readonly routine: string; readonly type: number; readonly isDeferrable: boolean }[];
+  readonly checks: readonly string[];
+  /** The conditions of row-level security. */
+  readonly policies: readonly string[];
+}
+
+export interface Column {
+  readonly name: string;
+  readonly number: number;
+  /** Null if equal values can be written in ways that `canonical` does not know. */
+  readonly type: 'integer' | 'boolean' | 'string' | null;
+  readonly default: string | null;
+  readonly isGenerated: boolean;
+}
+
+export interface ForeignKey {
+  readonly columns: readonly number[];
+  readonly target: string;
+  readonly targetColumns: readonly number[];
+  /** As in `pg_constraint.confdeltype`. */
+  readonly onDelete: string;
+  readonly onUpdate: string;
+  readonly isDeferrable: boolean;
+}
+
+export interface Routine {
+  readonly id: string;
+  readonly schema: string;
+  readonly name: string;
+  readonly language: string;
+  readonly isVolatile: boolean;
+  readonly definition: string;
+}
+
+/** Objects from this id on were created after `initdb`. */
+const FIRST_OWN_ID = 16_384;
+
+/** The schema `orrery` holds the simulator's own triggers. Compiled functions of extensions count as built in. */
+export const CATALOG_QUERY = `set local lock_timeout = 1;
+  select current_database() as database, current_setting('default_transaction_isolation') as isolation,
+  to_json(array(select json_build_object(
+    'id', c.oid, 'schema', nspname, 'name', relname,
+    'parents', array(select inhparent from pg_inherits where inhrelid = c.oid),
+    'query', case when relkind = 'v' then pg_get_viewdef(c.oid) end,
+    'isOpaque', relhasrules or relkind = 'f',
+    'columns', array(select json_build_object('name', attname, 'number', attnum, 'isGenerated', attgenerated <> '',
+      'type', case when typname in ('int2', 'int4', 'int8') then 'integer' when typname = 'bool' then 'boolean'
+        when attcollation < ${FIRST_OWN_ID} and (typtype = 'e' or typname in ('text', 'varchar', 'bpchar', 'citext', 'uuid')) then 'string' end,
+      'default', case when attidentity <> '' then 'nextval()'
+        when atthasdef then (select pg_get_expr(adbin, adrelid) from pg_attrdef where adrelid = c.oid and adnum = attnum) end)
+      from pg_attribute join pg_type t on t.oid = atttypid where attrelid = c.oid and attnum > 0 order by attnum),
+    'keys', array(select json_build_object('isDeferrable', not indimmediate,
+      'equal', case when indisunique then (indkey::int2[])[0:indnkeyatts - 1] else '{}' end,
+      'others', case when indisunique then concat_ws(',', pg_get_expr(indexprs, c.oid), pg_get_expr(indpred, c.oid)) else '*' end)
+      from pg_index where indrelid = c.oid and (indisunique or indisexclusion)),
+    'foreignKeys', array(select json_build_object('columns', conkey, 'target', confrelid, 'targetColumns', confkey,
+      'onDelete', confdeltype, 'onUpdate', confupdtype, 'isDeferrable', condeferrable)
+      from pg_constraint where conrelid = c.oid and contype = 'f'),
+    'triggers', array(select json_build_object('routine', tgfoid, 'type', tgtype, 'isDeferrable', tgdeferrable)
+      from pg_trigger where tgrelid = c.oid and not tgisinternal and tgfoid::regproc::text not like 'orrery.%'),
+    'checks', array(select pg_get_expr(conbin, c.oid) from pg_constraint where conrelid = c.oid and contype = 'c'),
+    'policies', array(select concat_ws(',', pg_get_expr(polqual, c.oid), pg_get_expr(polwithcheck, c.oid))
+      from pg_policy where polrelid = c.oid))
+    from pg_class c join pg_namespace n on n.oid = relnamespace
+    where c.oid >= ${FIRST_OWN_ID} and relkind in ('r', 'p', 'v', 'm', 'f') and nspname <> 'orrery' order by c.oid)) as relations,
+  to_json(array(select json_build_object('id', p.oid, 'schema', nspname, 'name', proname, 'language', lanname,
+    'isVolatile', provolatile = 'v', 'definition', pg_get_functiondef(p.oid))
+    from pg_proc p join pg_namespace n on n.oid = pronamespace join pg_language l on l.oid = prolang
+    where p.oid >= ${FIRST_OWN_ID} and lanname not in ('c', 'internal') and nspname <> 'orrery' order by p.oid)) as routines`;
+
+/** A table together with its partitions, parents and children, because a statement on one can reach the others. */
+export interface Table {
+  /** As in `Touch.name`. */
+  readonly name: string;
+  readonly relation: Relation;
+  readonly family: readonly Relation[];
+}
+
+/** Looks up names. One without a schema stands for that name in all schemas, because a session can change its search path. */
+export class Schema {
+  readonly tables = new Map<string, Table>();
+  private readonly byName = new Map<string, Table[]>();
+
+  constructor(readonly catalog: Catalog) {
+    const families = new Map(catalog.relations.map((relation) => [relation.id, [relation]]));
+    for (const { id, parents } of catalog.relations) {
+      for (const family of parents.map((parent) => families.get(parent))) {
+        const joining = family === undefined || family === families.get(id) ? [] : families.get(id)!;
+        for (const member of joining) families.set(member.id, family!);
+        family?.push(...joining);
+      }
+    }
+    for (const relation of catalog.relations) {
+      const family = families.get(relation.id)!;
+      const { schema, name } = family[0]!;
+      const table = { name: schema === 'public' ? name : `${schema}.${name}`, relation, family };
+      this.tables.set(relation.id, table);
+      this.byName.set(relation.name, [...(this.byName.get(relation.name) ?? []), table]);
+    }
+  }
+
+  tablesNamed(name: string, schema: string | undefined): readonly Table[] {
+    return (this.byName.get(name) ?? []).filter(({ relation }) => relation.schema === (schema ?? relation.schema));
+  }
+
+  routinesNamed(name: string, schema: string | undefined): readonly Routine[] {
+    return this.catalog.routines.filter((each) => each.name === name && each.schema === (schema ?? each.schema));
+  }
+
+  /** The foreign keys that point to a table. */
+  referencesTo({ relation }: Table): readonly { readonly child: Table; readonly key: ForeignKey }[] {
+    const { family } = this.tables.get(relation.id)!;
+    return [...this.tables.values()].flatMap((child) =>
+      child.relation.foreignKeys
+        .filter(({ target }) => this.tables.get(target)?.family === family)
+        .map((key) => ({ child, key })),
+    );
+  }
+}
+
+export function columnNames({ columns }: Relation, numbers: readonly number[]): string[] {
+  return numbers.flatMap((wanted) => columns.find(({ number }) => number === wanted)?.name ?? []);
+}

@@ -1,0 +1,91 @@
+// PostgreSQL's own parser. The package's entry point starts it asynchronously, and a run is synchronous, so this module
+// calls its WebAssembly build directly.
+import { Buffer } from 'node:buffer';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { Node, ParseResult } from 'libpg-query';
+
+interface Wasm {
+  readonly HEAPU8: Uint8Array;
+  getValue(pointer: number, type: 'i32'): number;
+  UTF8ToString(pointer: number): string;
+  _malloc(bytes: number): number;
+  _free(pointer: number): void;
+  _wasm_parse_query_raw(text: number): number;
+  _wasm_free_parse_result(result: number): void;
+  _wasm_parse_plpgsql(text: number): number;
+  _wasm_free_string(result: number): void;
+}
+
+declare const WebAssembly: { Module: new (bytes: Uint8Array) => object };
+
+const SQL_LENGTH_MAX = 1_000_000;
+/** The total length of the texts whose trees are kept. */
+const CACHED_LENGTH_MAX = 2_000_000;
+/** Of the field `error` in a `PgQueryParseResult`. */
+const ERROR_OFFSET = 8;
+
+const trees = new Map<string, unknown>();
+let cachedLength = 0;
+let instance: Wasm | undefined;
+
+/** Returns the statements of a text, or undefined if it is invalid or too large. */
+export function parseSql(sql: string): readonly Node[] | undefined {
+  return parsed(`sql ${sql}`, sql, (wasm, text) => {
+    const result = wasm._wasm_parse_query_raw(text);
+    const json = wasm.getValue(result + ERROR_OFFSET, 'i32') ? '{}' : wasm.UTF8ToString(wasm.getValue(result, 'i32'));
+    wasm._wasm_free_parse_result(result);
+    return (JSON.parse(json) as ParseResult).stmts?.map(({ stmt }) => stmt!);
+  });
+}
+
+/** Takes a `CREATE FUNCTION` or `DO` statement. */
+export function parsePlpgsql(definition: string): object | undefined {
+  return parsed(`plpgsql ${definition}`, definition, (wasm, text) => {
+    const result = wasm._wasm_parse_plpgsql(text);
+    const json = wasm.UTF8ToString(result);
+    wasm._wasm_free_string(result);
+    return json.startsWith('{') ? (JSON.parse(json) as object) : undefined;
+  });
+}
+
+/** Calls `visit` for each field of a tree, and descends into it unless that returns true. */
+export function walk(tree: unknown, visit: (name: string, value: unknown) => boolean | void): void {
+  if (typeof tree !== 'object' || tree === null) return;
+  for (const [name, value] of Object.entries(tree)) if (visit(name, value) !== true) walk(value, visit);
+}
+
+/** The parts of a qualified name. */
+export function namesOf(nodes: readonly Node[] = []): string[] {
+  return nodes.map((node) => ('String' in node ? node.String.sval! : '*'));
+}
+
+function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: number) => Tree): Tree | undefined {
+  if (trees.has(key) || text.length > SQL_LENGTH_MAX) return trees.get(key) as Tree | undefined;
+  if ((cachedLength += text.length) > CACHED_LENGTH_MAX) {
+    trees.clear();
+    cachedLength = text.length;
+  }
+  const wasm = (instance ??= instantiate());
+  const { exitCode } = process;
+  try {
+    const bytes = Buffer.from(`${text}\0`);
+    const pointer = wasm._malloc(bytes.length);
+    wasm.HEAPU8.set(bytes, pointer);
+    trees.set(key, parse(wasm, pointer));
+    wasm._free(pointer);
+  } catch {
+    // A deeply nested statement overflows the stack, which leaves the instance unusable.
+    [instance, process.exitCode] = [undefined, exitCode];
+    trees.set(key, undefined);
+  }
+  return trees.get(key) as Tree | undefined;
+}
+
+function instantiate(): Wasm {
+  const load = createRequire(import.meta.url);
+  const compiledWasm = new WebAssembly.Module(readFileSync(load.resolve('libpg-query/wasm/libpg-query.wasm')));
+  const wasm = { compiledWasm, print() {}, printErr() {} };
+  (load('libpg-query/wasm/libpg-query.js') as (options: object) => unknown)(wasm);
+  return wasm as unknown as Wasm;
+}

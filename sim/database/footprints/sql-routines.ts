@@ -1,0 +1,88 @@
+// Finds the statements inside functions, procedures and `DO` blocks. All branches count.
+import type { CreateFunctionStmt, DefElem, FunctionParameter, Node } from 'libpg-query';
+import type { Routine } from './catalog.js';
+import { parsePlpgsql, parseSql, walk } from './sql-parser.js';
+
+export interface Body {
+  readonly statements: readonly Node[];
+  readonly parameters: readonly FunctionParameter[];
+  /** The local variables, and the parameters and fields that do not keep their value. */
+  readonly assigned: ReadonlySet<string>;
+  /** Whether a trigger may return another row in the place of `NEW`. */
+  readonly returnsOther?: boolean;
+}
+
+interface Datum {
+  readonly refname?: string;
+  readonly fieldname?: string;
+  readonly recparentno?: number;
+  readonly lineno?: number;
+}
+
+/** PostgreSQL's `RawParseMode`. The modes after these are assignments. */
+const [STATEMENT, EXPRESSION] = [0, 2];
+const DYNAMIC = /^(PLpgSQL_stmt_dyn|dynquery$)/;
+
+/** Returns undefined if the statements cannot be known. */
+export function bodyOf({ language, definition }: Pick<Routine, 'language' | 'definition'>): Body | undefined {
+  const [node] = parseSql(definition) ?? [];
+  const header: CreateFunctionStmt = node && 'CreateFunctionStmt' in node ? node.CreateFunctionStmt : {};
+  const parameters = (header.parameters ?? []).flatMap((each) =>
+    'FunctionParameter' in each ? each.FunctionParameter : [],
+  );
+  if (language === 'plpgsql') return plpgsqlBody(definition, parameters);
+  if (language !== 'sql' || node === undefined) return undefined;
+  const statements = header.sql_body ? [header.sql_body] : parseSql(optionOf(header.options, 'as')!);
+  return statements && { statements, parameters, assigned: new Set() };
+}
+
+/** The string that an option of a statement is set to. */
+export function optionOf(options: readonly Node[] | undefined, wanted: string): string | undefined {
+  let found: string | undefined;
+  walk(options, (name, value) => {
+    if (name === 'sval' && typeof value === 'string') found = value;
+    return name === 'DefElem' && (value as DefElem).defname !== wanted;
+  });
+  return found;
+}
+
+function plpgsqlBody(definition: string, parameters: Body['parameters']): Body | undefined {
+  const tree = parsePlpgsql(definition);
+  const parts: (readonly Node[] | undefined)[] = tree ? [] : [undefined];
+  const assigned = new Set<string>();
+  let returnsOther = false;
+  let datums: readonly Datum[] = [];
+  const nameOf = (number = 0): string => {
+    const { refname = '', fieldname, recparentno } = datums[number] ?? {};
+    return fieldname === undefined ? refname : `${nameOf(recparentno)}.${fieldname}`;
+  };
+  walk(tree, (name, value) => {
+    const fields = value as {
+      varno?: number;
+      query: string;
+      parseMode?: number;
+      expr?: { PLpgSQL_expr: { query: string } };
+    };
+    if (name === 'datums') datums = (value as Record<string, Datum>[]).flatMap(Object.values);
+    if (DYNAMIC.test(name)) parts.push(undefined);
+    if (name === 'PLpgSQL_expr') parts.push(parseSql(asStatement(fields.query, fields.parseMode)));
+    if (name === 'PLpgSQL_stmt_assign' || name === 'PLpgSQL_stmt_foreach_a') assigned.add(nameOf(fields.varno));
+    if (name === 'fields') for (const { varno } of value as (typeof fields)[]) assigned.add(nameOf(varno));
+    if (name === 'target' && typeof value === 'number') assigned.add(nameOf(value));
+    else if (name === 'target' || name === 'var')
+      for (const { refname = '' } of Object.values(value as Datum[])) assigned.add(refname);
+    // A procedure can assign its arguments.
+    if (name === 'PLpgSQL_stmt_call') for (const number of datums.keys()) assigned.add(nameOf(number));
+    if (name === 'PLpgSQL_stmt_return' && !/^(new|null)$/i.test(fields.expr?.PLpgSQL_expr.query ?? 'new'))
+      returnsOther = true;
+  });
+  for (const { refname, lineno } of datums) if (refname !== undefined && lineno !== undefined) assigned.add(refname);
+  return parts.includes(undefined)
+    ? undefined
+    : { statements: parts.flat() as Node[], parameters, assigned, returnsOther };
+}
+
+function asStatement(query: string, mode = STATEMENT): string {
+  if (mode === STATEMENT) return query;
+  return `SELECT ${mode === EXPRESSION ? query : query.replace(/:?=/, ',')}`;
+}

@@ -1,0 +1,247 @@
+import { executionAsyncId, executionAsyncResource } from 'node:async_hooks';
+import { types } from 'node:util';
+import { promiseHooks } from 'node:v8';
+import type { Attribution, Origin, PoolRecord, RequestRecord, SettledRecord } from '../../access/records.js';
+import { runningProcess } from '../globals.js';
+import { StackTraces } from '../isolation/stack-traces.js';
+import type { Device, OriginTracker, Process } from '../process.js';
+import { applicationFrames } from './application-frames.js';
+
+/** A promise, a timer or another asynchronous resource, or the handling of one read. */
+interface Context {
+  readonly id: number;
+  origin: Origin;
+  readonly creator?: Context | undefined;
+  /** The promise whose callback this is, until that callback runs. */
+  awaited?: Context | undefined;
+  settler?: Context;
+  /** The id of the `SettledRecord`, if a driver settled this promise. */
+  reply?: number;
+  /** Set while a driver handles a read, including the ticks that it schedules. */
+  readonly read?: { readonly id: number; readonly connection: string; readonly step: number } | undefined;
+  readonly isExact?: boolean;
+}
+
+/** Reading the stack is slow, so a step does it only this often. */
+const STACKS_MAX = 500;
+const ANCESTORS_MAX = 10_000;
+
+/** The queues of `pg`, whose entries run from the callback of another caller, and the method that runs an entry. */
+const QUEUES = [
+  { file: /[\\/]pg-pool[\\/]index\.js$/, fields: ['_pendingQueue'], method: 'callback' },
+  { file: /[\\/]pg[\\/]lib[\\/]client\.js$/, fields: ['_queryQueue', 'queryQueue'], method: 'submit' },
+] as const;
+
+type Entry = Record<(typeof QUEUES)[number]['method'], (...args: unknown[]) => unknown>;
+
+// A process sees a wrapper of this function, which would take these changes for the program's.
+const { defineProperty } = Object;
+
+/** Outlives the restarts of a node's process. */
+class Ids implements Device {
+  last = 0;
+  crash(): void {}
+}
+
+/**
+ * Knows on whose behalf the code of a process runs. Like `AsyncLocalStorage`, it passes an origin on to new promises and
+ * timers. That is not enough for a driver, which sends queued statements from other callers' callbacks. So it also reports
+ * which promises each reply settles.
+ */
+export class Origins implements OriginTracker {
+  private readonly contexts = new WeakMap<object, Context>();
+  private readonly root: Context = { id: 0, origin: {} };
+  private readonly ids: Ids;
+  /** Takes precedence over the current resource during a synchronous call. */
+  private scope: Context | undefined;
+  /** The request that each incoming connection, or stream of one, is receiving. */
+  private readonly requests = new WeakMap<object, Origin>();
+  /** The incoming connection that was read last. */
+  private connection = '';
+  private ownCode = { asyncId: -1, step: -1, stacks: 0 };
+
+  constructor(private readonly process: Process) {
+    this.ids = process.system.device(Ids);
+    const stop = promiseHooks.createHook({
+      init: (promise, parent) => runningProcess() === process && this.add(promise, this.contexts.get(parent)),
+      settled: (promise) => runningProcess() === process && this.settle(promise),
+    });
+    process.onDispose(stop as () => void);
+  }
+
+  /** Called when the application's own code runs in a narrated run. */
+  noteOwnCode(): void {
+    const step = this.process.system.host.step();
+    this.ownCode = { asyncId: executionAsyncId(), step, stacks: step === this.ownCode.step ? this.ownCode.stacks : 0 };
+  }
+
+  created(resource: object): void {
+    if (!types.isPromise(resource)) this.add(resource, undefined, this.current().read);
+  }
+
+  /** Orders the creation of a resource, or else the present, among the node's events. */
+  idOf(resource?: object): number {
+    return (resource && this.contexts.get(resource)?.id) ?? ++this.ids.last;
+  }
+
+  ofWrite(): Attribution {
+    const { origin, isExact } = this.current();
+    return { id: ++this.ids.last, ...(isExact ? { origin, isExact } : { origin: this.withStack(origin) }) };
+  }
+
+  /** Call this before a driver gets bytes from its database, and `leave` afterwards. */
+  enterReply(connection: string): Attribution {
+    const id = ++this.ids.last;
+    this.scope = { id, origin: { after: id }, read: { id, connection, step: this.process.system.host.step() } };
+    return { id };
+  }
+
+  /** Call this before a server gets bytes. Unless they are HTTP, each read counts as a request. */
+  enterRequest(handle: object, connection: string): void {
+    this.connection = connection;
+    this.scope = { id: ++this.ids.last, origin: this.requests.get(handle) ?? this.newRequest(connection) };
+  }
+
+  /** Makes the rest of the current callback part of the HTTP request on a connection or stream. A label starts a new one. */
+  enterHttp(channel: object, label?: string, connection = this.connection): void {
+    if (label !== undefined) this.requests.set(channel, this.newRequest(connection, label));
+    const origin = this.requests.get(channel);
+    if (origin === undefined) return;
+    const context = { id: ++this.ids.last, origin };
+    if (this.scope === undefined) this.contexts.set(executionAsyncResource(), context);
+    else this.scope = context;
+  }
+
+  /** After an upgrade, such as to WebSocket, each message is a request of its own. */
+  endHttp(handle: object): void {
+    this.requests.delete(handle);
+  }
+
+  leave(): void {
+    this.scope = undefined;
+  }
+
+  /** Called for each CommonJS module. */
+  loaded(file: string, module: { readonly exports: unknown }): void {
+    const queue = QUEUES.find((each) => each.file.test(file));
+    const exports = queue && module.exports;
+    if (queue === undefined || typeof exports !== 'function') return;
+    const watch = (entries: Entry[]): Entry[] => this.watchQueue(entries, queue.method);
+    for (const field of queue.fields.filter((name) => !(name in exports.prototype)))
+      defineProperty(exports.prototype, field, {
+        configurable: true,
+        set(this: object, entries: Entry[]) {
+          defineProperty(this, field, { value: watch(entries), writable: true, enumerable: true, configurable: true });
+        },
+      });
+  }
+
+  private watchQueue(entries: Entry[], method: keyof Entry): Entry[] {
+    const waits = new WeakMap<Entry, number>();
+    const report = (id: number | undefined, origin?: Origin): void => {
+      if (method === 'callback' && id !== undefined)
+        this.process.system.narrate({ type: 'process-pool', id, ...(origin && { origin }) } satisfies PoolRecord);
+    };
+    const push = (entry: Entry): number => {
+      const creator = this.current();
+      const [id, origin] = [++this.ids.last, this.withStack(creator.origin)];
+      this.bind(entry, method, { id, origin, creator, isExact: method === 'submit' });
+      waits.set(entry, id);
+      report(id, origin);
+      return Array.prototype.push.call(entries, entry);
+    };
+    const shift = (): Entry => {
+      report(waits.get(entries[0]!));
+      return Array.prototype.shift.call(entries) as Entry;
+    };
+    for (const [name, value] of Object.entries({ push, shift })) defineProperty(entries, name, { value });
+    return entries;
+  }
+
+  private bind(entry: Entry, method: keyof Entry, context: Context): void {
+    const original = entry[method];
+    const traces = this.process.local(StackTraces);
+    const value = (...args: unknown[]): unknown => {
+      const [outer, ownCode] = [this.scope, this.ownCode];
+      // The application's lines on the stack are those of the other caller.
+      [this.scope, this.ownCode] = [context, { ...ownCode, asyncId: -1 }];
+      // A stack trace names a function after the property that holds it.
+      entry[method] = original;
+      traces.addHiddenFrames(1);
+      try {
+        return Reflect.apply(original, entry, args);
+      } finally {
+        traces.addHiddenFrames(-1);
+        [this.scope, this.ownCode] = [outer, ownCode];
+      }
+    };
+    defineProperty(entry, method, { value, writable: true, configurable: true });
+  }
+
+  private newRequest(connection: string, label?: string): Origin {
+    const id = ++this.ids.last;
+    const record: RequestRecord = { type: 'process-request', id, connection, ...(label !== undefined && { label }) };
+    this.process.system.narrate(record);
+    return { request: id };
+  }
+
+  private add(resource: object, awaited: Context | undefined, read?: Context['read']): void {
+    const creator = this.current();
+    this.contexts.set(resource, {
+      id: ++this.ids.last,
+      origin: this.withStack(creator.origin),
+      creator,
+      awaited,
+      read,
+    });
+  }
+
+  private settle(promise: object): void {
+    const context = this.contexts.get(promise);
+    if (context === undefined) return;
+    const { system } = this.process;
+    const { read } = (context.settler = this.current());
+    if (read?.step !== system.host.step() || context.id > read.id) {
+      // If an async function returns a query builder, the query starts in the context of the function's promise.
+      if (context !== context.settler) context.origin = this.returned(context);
+      return;
+    }
+    const id = (context.reply = ++this.ids.last);
+    const record = { id, connection: read.connection, promise: context.id, origin: context.origin };
+    system.narrate({ type: 'process-settled', ...record } satisfies SettledRecord);
+  }
+
+  private returned({ origin, settler }: Context): Origin {
+    return settler!.origin.request === origin.request ? this.withStack(settler!.origin) : origin;
+  }
+
+  private current(): Context {
+    const context = this.scope ?? this.contexts.get(executionAsyncResource()) ?? this.root;
+    const { awaited, origin } = context;
+    if (awaited?.settler === undefined) return context;
+    context.awaited = undefined;
+    const { after = 0, wokenBy = 0 } = awaited.reply === undefined ? awaited.settler.origin : { after: awaited.reply };
+    if (Math.max(after, wokenBy) <= (origin.after ?? 0)) return context;
+    context.origin =
+      awaited.reply !== undefined || isStartedBetween(awaited.settler, awaited.id, context.id)
+        ? { ...origin, after: Math.max(after, origin.after ?? 0), wokenBy }
+        : { ...origin, wokenBy: Math.max(after, wokenBy) };
+    return context;
+  }
+
+  private withStack(origin: Origin): Origin {
+    const { ownCode, process } = this;
+    const { asyncId, step } = ownCode;
+    if (asyncId !== executionAsyncId() || step !== process.system.host.step()) return origin;
+    const frames = ownCode.stacks++ < STACKS_MAX ? applicationFrames(process) : undefined;
+    return frames?.length === 0 ? origin : { ...origin, stack: { step, frames: frames ?? [] } };
+  }
+}
+
+/** The work behind a promise starts after its creation and before it is awaited. Any other settler merely wakes the waiter. */
+function isStartedBetween(settler: Context, firstId: number, lastId: number): boolean {
+  let context: Context | undefined = settler;
+  for (let count = 0; context !== undefined && context.id > lastId; context = context.creator)
+    if (++count > ANCESTORS_MAX) return true;
+  return context !== undefined && context.id >= firstId;
+}
