@@ -32,7 +32,7 @@ function retry(context, id) {
 }
 
 /** Runs the commands on three members under faults. Returns the results in log order, and the members' final states. */
-function replicate({ seed, commands, programs, parameters, scripted = () => [] }) {
+function replicate({ seed, commands, programs, parameters, scripted = () => [], healMs = 5000 }) {
   const results = [];
   const replicas = [];
   const restores = new Set();
@@ -50,7 +50,7 @@ function replicate({ seed, commands, programs, parameters, scripted = () => [] }
       workload: [...calls(500), ...calls(4000)],
     }),
     faultMs: 4000,
-    healMs: 5000,
+    healMs,
     faults: { faults: ['crash', 'partition', 'pause'], scripted },
     properties: {
       eventually: {
@@ -196,6 +196,22 @@ it('members whose commands are not deterministic end with one state that has eve
     const { results, replicas } = replicate({ seed, commands, programs: { first }, parameters });
     expect(replicas[0].data.map(([id]) => id)).toEqual([...new Set(results.map(({ id }) => id))]);
     for (const { data } of replicas) expect(data, `seed ${seed}`).toEqual(replicas[0].data);
+  }
+});
+
+it('members that differ only at the end of a large Map are repaired, under faults', () => {
+  const commands = Array.from({ length: 36 }, (_, id) => ({ name: 'add', value: id }));
+  for (let seed = 1; seed <= sized(1, 10); seed++) {
+    let calls = 0;
+    const add = (state, id) => {
+      while (state.size < 250_000) state.set(state.size, 0);
+      state.set(`added ${id}`, calls++);
+    };
+    const first = stateMachine({ init: () => new Map(), commands: { add } });
+    const { replicas } = replicate({ seed, commands, programs: { first }, healMs: 100_000 });
+    const ends = replicas.map(({ data }) => [...data].slice(250_000));
+    expect(ends[0]).toHaveLength(commands.length);
+    for (const end of ends) expect(end, `seed ${seed}`).toEqual(ends[0]);
   }
 });
 
