@@ -1,7 +1,7 @@
 /*
  * Selects the type declarations that the package's exports can reach, which are a minority. It copies them to
  * dist/commonjs, because TypeScript takes their module format from the nearest package.json. The others are listed in
- * .npmignore files, because an incremental build needs them.
+ * .npmignore files, because an incremental build needs them. So are the empty modules of files that have only types.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -11,6 +11,21 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 const dist = join(root, 'dist');
 const RELATIVE_IMPORT = /(?:from |import[ (])['"](\.[^'"]*)\.js['"]/g;
 const DOC_COMMENT = /^\s*\/\*\*[^]*?\*\//gm;
+const COMMENT = /\/\*[^]*?\*\/|\/\/.*/g;
+
+/** An empty module is still loaded by `import { type Name }` and `export *`. */
+function unusedEmptyModules(): ReadonlySet<string> {
+  const empty: string[] = [];
+  const imported = new Set<string>();
+  for (const name of readdirSync(dist, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith('.js')) continue;
+    const file = join(dist, name);
+    const code = readFileSync(file, 'utf8');
+    if (code.replace(COMMENT, '').trim() === 'export {};') empty.push(file);
+    for (const [, module] of code.matchAll(RELATIVE_IMPORT)) imported.add(join(dirname(file), `${module}.js`));
+  }
+  return new Set(empty.filter((file) => !imported.has(file)));
+}
 
 function reachableDeclarations(): ReadonlySet<string> {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
@@ -27,13 +42,13 @@ function reachableDeclarations(): ReadonlySet<string> {
 }
 
 /** Writes one list for each folder, because npm compares every file with every pattern above it. */
-function ignoreOthers(folder: string, shipped: ReadonlySet<string>): void {
+function ignore(folder: string, isUnused: (path: string) => boolean): void {
   let ignored = '';
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
     if (entry.isDirectory()) {
-      if (!['commonjs', 'reference'].includes(relative(dist, path))) ignoreOthers(path, shipped);
-    } else if (path.endsWith('.d.ts') && !shipped.has(path)) ignored += `/${entry.name}\n`;
+      if (!['commonjs', 'reference'].includes(relative(dist, path))) ignore(path, isUnused);
+    } else if (isUnused(path)) ignored += `/${entry.name}\n`;
   }
   writeFileSync(join(folder, '.npmignore'), ignored);
 }
@@ -48,4 +63,5 @@ for (const file of reachable) {
     readFileSync(file, 'utf8').replace(/^( {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
   );
 }
-ignoreOthers(dist, reachable);
+const empty = unusedEmptyModules();
+ignore(dist, (path) => (path.endsWith('.d.ts') ? !reachable.has(path) : empty.has(path)));
