@@ -29,6 +29,7 @@ import { ServersTest } from '../sim/hunt/servers-test.js';
 import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
 import type { ServersDefinition, TestPlace } from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';
+import { describeCoverage } from '../sim/usage/coverage.js';
 import { describeRuledOut } from '../sim/usage/findings.js';
 import { fromEventLoop } from '../sim/process/microtasks.js';
 import { validateOptionNames } from '../runtime/parsing/did-you-mean.js';
@@ -153,7 +154,7 @@ async function runTest(
   const chosen = onlySeeds === undefined ? options : { ...options, seeds: parseSeedRange(onlySeeds) };
   const exploration = await (servers?.explore(chosen) ?? explore(given, chosen));
   const scenario = await scenarioOf(given);
-  const { failure, ruledOut = [], warnings = [] } = exploration;
+  const { failure, ruledOut = [], warnings = [], races } = exploration;
   if (failure !== undefined) {
     const reference = 'module' in given ? given : undefined;
     const onRun = (runs: number): void =>
@@ -164,6 +165,7 @@ async function runTest(
     const description = await fromEventLoop(() => describe(scenario, failure, shrunk));
     throw new SimulationFailure([...description, ...commands].join('\n'));
   }
+  if (races) console.log(describeCoverage(races).map((line) => `${scenario.name}: ${line}`).join('\n'));
   if (warnings.length > 0) console.warn(warnings.map((warning) => `${scenario.name}: warning: ${warning}`).join('\n'));
   const missing = onlySeeds === undefined ? neverReached(scenario, exploration) : [];
   const reasons = [

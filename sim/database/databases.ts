@@ -2,6 +2,7 @@ import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 import { PROCESS_ACTOR, ProcessMessages } from '../process/messages.js';
 import type { DatabaseKind, MachineActorDefinition, MachineHost } from '../world/host/machine.js';
+import type { Searcher } from '../world/inputs/searched-run.js';
 import { initStep, isRecord, type InitCommand } from './init-steps.js';
 import type { DatabaseParams } from './params.js';
 
@@ -88,7 +89,8 @@ function databaseSpec(kind: DatabaseKind, options: PostgresOptions, names: strin
   return { name: PROCESS_ACTOR, definition: definitionOf(params), params: null };
 }
 
-function definitionOf(params: DatabaseParams): MachineActorDefinition {
+function definitionOf(params: DatabaseParams): MachineActorDefinition & Searcher {
+  const load = (file: string): unknown => process.getBuiltinModule('node:module').createRequire(import.meta.url)(file);
   return {
     database: params.kind,
     messages: ProcessMessages,
@@ -97,8 +99,8 @@ function definitionOf(params: DatabaseParams): MachineActorDefinition {
     start() {
       throw new Error(`${params.kind}() runs only in the simulator`);
     },
+    search: (...args) => (load('./search-cache.js') as Searcher).search(...args),
     bindTo(host) {
-      const load = process.getBuiltinModule('node:module').createRequire(import.meta.url);
       type Entry = { bindDatabase(host: MachineHost, params: DatabaseParams): ActorSpec['definition'] };
       return (load('./machine.js') as Entry).bindDatabase(host, params);
     },

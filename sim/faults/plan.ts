@@ -84,6 +84,8 @@ export interface FaultPlan {
     readonly slow?: readonly ('thread-pool' | 'imports' | 'files' | 'sockets' | 'callbacks')[];
     /** Generates more faults during the run, at what the processes do. The result's plan lists those faults instead. */
     readonly aimsFaults?: boolean;
+    /** Lets the search for races replace the whole plan when the run starts. The result has the plan that was used. */
+    readonly searches?: boolean;
     /**
      * Makes the HTTP requests of `client` nodes take turns. Requests that are sent together run in the order of their calls
      * with 0, and in reverse with 1. Each further 2 moves the first one to the end. Default: they run concurrently.

@@ -42,6 +42,7 @@ const planType = t.object({
     t.object({
       slow: t.optional(t.array(t.oneOf(...SLOW_KINDS))),
       aimsFaults: t.optional(t.bool),
+      searches: t.optional(t.bool),
       order: t.optional(wholeNumber('an integer from 0 to 1000000', 0, 1_000_000)),
       seedOffset: t.optional(t.int),
       version: t.optional(t.int),

@@ -37,7 +37,7 @@ export interface ExploreOptions {
 }
 
 /** The result of `explore`. */
-export interface Exploration extends Pick<ScenarioReport, 'faults' | 'ruledOut' | 'warnings'> {
+export interface Exploration extends Pick<ScenarioReport, 'faults' | 'ruledOut' | 'warnings' | 'races'> {
   readonly seedsRun: number;
   /** The first seed that did not pass, because of a violation or a nondeterministic call. */
   readonly failure: GuardedResult | undefined;
@@ -118,8 +118,8 @@ async function exploreWatched(
     limits: { timeoutMs: runTimeoutMs },
     onOutcome: (_scenario, outcome) => (failure ??= failureOf(outcome)),
   });
-  const { totals, reached, faults = {}, ruledOut = [], warnings = [] } = report!;
-  return { seedsRun: totals.seeds, failure, reached, faults, ruledOut, warnings };
+  const { totals, reached, faults = {}, ruledOut = [], warnings = [], races } = report!;
+  return { seedsRun: totals.seeds, failure, reached, faults, ruledOut, warnings, ...(races && { races }) };
 }
 
 function failureOf({ run, details }: SeedOutcome): GuardedResult | undefined {

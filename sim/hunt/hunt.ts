@@ -5,6 +5,7 @@ import type { Placement } from '../run.js';
 import type { ScenarioReference } from '../scenario.js';
 import { loadScenario } from '../loading/load-scenario.js';
 import type { Expectations, RuledOutFault } from '../usage/expectations.js';
+import type { RaceCoverage } from '../usage/coverage.js';
 import type { InjectedFaults } from '../usage/findings.js';
 import type { Job } from './job.js';
 import { HuntPool } from './pool.js';
@@ -87,6 +88,8 @@ export interface ScenarioReport {
    * nothing, and misspelt names.
    */
   readonly warnings?: readonly string[];
+  /** What the search for races tried, if the scenario has a database and the hunt found no failure. */
+  readonly races?: RaceCoverage;
   /**
    * Only set for a shard in which every seed passed. A shard cannot tell whether a fault or property went unused in the
    * whole hunt, so it reports this raw data instead of `warnings`.

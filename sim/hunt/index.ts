@@ -15,6 +15,7 @@ export {
 } from './hunt.js';
 export { PlacedRun, type GuardedResult, type PlacedOptions } from '../placement/placed-run.js';
 export type { Expectations, RuledOutFault } from '../usage/expectations.js';
+export type { RaceCoverage } from '../usage/coverage.js';
 export type { InjectedFaults } from '../usage/findings.js';
 export type { RunLimits } from './job.js';
 export type { Ending, Sometimes } from './outcomes/ending.js';

@@ -139,7 +139,9 @@ async function verify(
   }
   if (!run.isAlone) return {};
   try {
-    const alone = await runAlone(spec, run, starts);
+    // A fresh thread would otherwise repeat the search's observation runs.
+    const planned = result.plan.processes?.order === undefined ? spec : { ...spec, plan: result.plan };
+    const alone = await runAlone(planned, run, starts);
     if (isEqual(result, alone)) return {};
     return { unrepeatable: await explain(spec, run, result, alone, 'when run here and in a fresh thread') };
   } catch (error) {

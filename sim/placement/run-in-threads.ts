@@ -1,7 +1,10 @@
 import { performance } from 'node:perf_hooks';
 import type { RunResult, RunSettings } from '../run.js';
 import type { RunSpec, ScenarioReference } from '../scenario.js';
-import { InvalidRun, prepareRun, type PreparedRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun, type PreparedRun } from '../world/inputs/prepared-run.js';
+import { prepareHere } from '../world/run-in-progress.js';
+import { fromEventLoop } from '../process/microtasks.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Arrival, WindowPlan, WindowReport } from '../world/report.js';
 import { splitOptions } from '../world/run-hooks.js';
 import { World, type FinalState } from '../world/world.js';
@@ -54,7 +57,7 @@ export async function runInThreads(
   const startMs = performance.now();
   const { settings, others } = splitOptions(options);
   const scenario = await loadScenario(reference);
-  const prepared = prepareRun(scenario, { params: reference.params, ...spec });
+  const prepared = await fromEventLoop(() => prepareHere(scenario, { params: reference.params, ...spec }, { calendar: createCalendar() }));
   const count = threadCount(options.threads, prepared.setup.nodes.length);
   const pool = options.pool ?? new ThreadPool();
   const threads = pool.acquire(count);

@@ -1,4 +1,5 @@
 import { nearest } from '../../runtime/parsing/did-you-mean.js';
+import { coverageOf, type RaceCoverage } from './coverage.js';
 import type { Expectations, RuledOutFault } from './expectations.js';
 import type { NameKind, PropertyFact, Usage } from './usage.js';
 
@@ -18,6 +19,7 @@ export interface Findings {
   readonly ruledOut: readonly RuledOutFault[];
   /** Faults that were never injected, properties that checked nothing, and names that matched nothing. */
   readonly warnings: readonly string[];
+  readonly races?: RaceCoverage;
 }
 
 export const NO_FINDINGS: Findings = Object.freeze({ ruledOut: [], warnings: [] });
@@ -53,7 +55,8 @@ export function findingsOf(
     ...unmatched('message', expected.messages, 'faults wait for messages that no run sent between nodes'),
     ...warningsOfProcesses(expected, usage),
   ];
-  return { ruledOut, warnings };
+  const races = coverageOf(usage);
+  return { ruledOut, warnings, ...(races && { races }) };
 }
 
 function warningsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): readonly string[] {

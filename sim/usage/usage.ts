@@ -12,7 +12,13 @@ export type NameKind =
   | 'probe'
   | 'unfired-timer'
   | 'periodic-timer'
-  | 'abandoned-await';
+  | 'abandoned-await'
+  // See `recordSearch`.
+  | 'search'
+  | 'concurrent-request'
+  | 'trial'
+  | 'impossible-trial'
+  | 'tried';
 
 /**
  * Kinds of facts about one property:

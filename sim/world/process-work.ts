@@ -7,6 +7,7 @@ import { settleMsOf } from '../faults/ordering/messages.js';
 import { TrafficControl } from '../faults/ordering/traffic-control.js';
 import { paletteOf } from '../faults/palette.js';
 import type { FaultPlan } from '../faults/plan.js';
+import { recordSearch } from '../usage/coverage.js';
 import type { Usage } from '../usage/usage.js';
 import type { Command } from './command.js';
 import type { PendingTimer, PendingWork } from './host/machine.js';
@@ -114,6 +115,10 @@ export class ProcessWork {
   /** @param isWhole Whether the run went on to its end. */
   recordUsage(usage: Usage, isWhole: boolean): void {
     if (this.aimer !== undefined || this.prepared.plan.processes?.order !== undefined) this.hits.recordUsage(usage);
+    const { searchFacts, plan } = this.prepared;
+    const injected = Object.values(this.ledger.counts).reduce((sum, count) => sum + count, 0);
+    // A second hold is not reached if the first one blocks the other request. That order then cannot happen.
+    if (searchFacts !== undefined) recordSearch(usage, searchFacts, injected > 0 || plan.faults.length === 0);
     if (!isWhole) return;
     for (const timer of this.timers) {
       const isPeriodic = timer.hasFired || this.idleTimers.has(timer);

@@ -4,7 +4,8 @@ import type { RunResult, RunSettings } from '../run.js';
 import type { RunSpec, Scenario } from '../scenario.js';
 import { Group, type GroupOptions } from './group.js';
 import type { NodeHost } from './host/node-host.js';
-import { prepareRun, type PreparedRun } from './inputs/prepared-run.js';
+import type { PreparedRun } from './inputs/prepared-run.js';
+import { prepareSearchedRun } from './inputs/searched-run.js';
 import type { WindowPlan } from './report.js';
 import type { RunHooks } from './run-hooks.js';
 import { readStepAddress, type StepOf } from './inputs/step-address.js';
@@ -47,7 +48,7 @@ export class RunInProgress {
     private readonly hooks: RunHooks,
   ) {
     this.startMs = hooks.stopwatchMs?.() ?? 0;
-    const prepared = prepareRun(scenario, spec);
+    const prepared = prepareHere(scenario, spec, hooks);
     this.prepared = prepared;
     this.world = new World(prepared, settings);
     this.group = new Group({
@@ -150,6 +151,13 @@ export function resultOf(prepared: PreparedRun, world: World, group: Group, wall
 
 function copyOf(group: Group, index: number, actorPath: string): unknown {
   return copyState(group.hostOf(index)?.actorNode?.stateOf(actorPath), group.nodes[index]!.id, actorPath);
+}
+
+/** Prepares a run. The search's observation runs happen in this thread, unseen by all hooks except the watchdog's. */
+export function prepareHere(scenario: Scenario, spec: RunSpec, { calendar, beforeNode }: RunHooks): PreparedRun {
+  return prepareSearchedRun(scenario, spec, (observed, hooks) =>
+    RunInProgress.begin(scenario, observed, { keepAccesses: true }, { ...hooks, calendar, beforeNode }).result(),
+  );
 }
 
 function breaksAt(

@@ -58,8 +58,8 @@ function report(
   for (const run of failures.slice(0, FAILURES_SHOWN)) reportFailure(output, { name: scenario }, run);
   if (failures.length > FAILURES_SHOWN) output.print(`and ${failures.length - FAILURES_SHOWN} more failed seeds`);
   if (failures.length > 0) output.note('the artifacts are on the machines that ran the shards, in their --out folders');
-  const { faults = {}, ruledOut = [], warnings = [] } = rest;
+  const { faults = {}, ruledOut = [], warnings = [], races } = rest;
   const summary = { name: scenario, workers, totals, groups, reached, missing, faults, ruledOut, warnings, ending };
   const estimate = confidence === undefined ? {} : { confidence };
-  reportScenario(output, { ...summary, ...estimate }, rest.failuresWanted ?? Infinity);
+  reportScenario(output, { ...summary, ...estimate, ...(races && { races }) }, rest.failuresWanted ?? Infinity);
 }

@@ -4,6 +4,7 @@ import type { ScenarioReport } from '../../../sim/hunt/hunt.js';
 import type { FailureGroup } from '../../../sim/hunt/outcomes/reduction.js';
 import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
+import { describeCoverage } from '../../../sim/usage/coverage.js';
 import { describeRuledOut } from '../../../sim/usage/findings.js';
 import { reportDeadLetters } from '../../runs/dead-letter-report.js';
 import type { OpenedScenario } from '../../../testing/simulate/open-scenario.js';
@@ -78,6 +79,7 @@ export function reportScenario(output: Output, report: HuntSummary, failuresWant
     const rows = names.map((name) => [name, formatNumber(reached[name] ?? 0), share(reached[name] ?? 0, totals.seeds)]);
     output.print(renderTable(output, ['sometimes property', 'seeds that reached it', 'share'], rows, [1, 2]));
   }
+  if (report.races) for (const line of describeCoverage(report.races)) output.print(`  ${line}`);
   reportFaults(output, report);
   if (totals.notOwed > 0) {
     output.print(

@@ -15,7 +15,7 @@ const SCHEMA_VERSION = 1;
  * The `--json` output for one scenario. A run's `steps` is a count, while a violation's `step` is an address,
  * `node:step`.
  */
-export interface HuntDocument extends Pick<ScenarioReport, 'faults' | 'ruledOut' | 'warnings' | 'usage'> {
+export interface HuntDocument extends Pick<ScenarioReport, 'faults' | 'ruledOut' | 'warnings' | 'races' | 'usage'> {
   readonly schemaVersion: number;
   readonly scenario: string;
   /** `inline`, `threads` or `threads:K`. */
@@ -70,7 +70,7 @@ export interface HuntFrame extends Pick<HuntDocument, 'placement' | 'seeds' | 'b
 
 export function huntDocument(report: ScenarioReport, frame: HuntFrame, runs: readonly RunSummary[]): HuntDocument {
   const { scenario, workers, groups, sometimes, missing, ending, confidence, census, search } = report;
-  const { faults = {}, ruledOut = [], warnings = [], usage } = report;
+  const { faults = {}, ruledOut = [], warnings = [], races, usage } = report;
   const { placement, seeds, shard, failuresWanted, build } = frame;
   return {
     schemaVersion: SCHEMA_VERSION,
@@ -88,6 +88,7 @@ export function huntDocument(report: ScenarioReport, frame: HuntFrame, runs: rea
     faults,
     ruledOut,
     warnings,
+    ...(races && { races }),
     ...(usage === undefined ? {} : { usage }),
     ending,
     explore: frame.explore ?? 'swarm',

@@ -18,6 +18,7 @@ const expectations = z.object({
   ruledOut: z.array(z.object({ fault: z.string(), name: z.string().optional(), reason: z.string() })),
   warnings: names,
 });
+const tried = z.object({ tried: wholeNumber, total: wholeNumber });
 const document = z.object({
   schemaVersion: z.literal(1),
   scenario: z.string(),
@@ -49,6 +50,7 @@ const document = z.object({
   missing: z.array(z.string()),
   ruledOut: expectations.shape.ruledOut.optional(),
   warnings: names.optional(),
+  races: z.object({ orders: tried, lostConnections: tried, requests: wholeNumber, ruledOut: wholeNumber, left: names }).optional(),
   usage: z.object({ expected: expectations, facts: names }).optional(),
   census: z.object({ runs: wholeNumber, sightings: wholeNumber, once: z.string(), more: z.string() }).optional(),
   ending: z.enum(['finished', 'stopped-at-failure', 'interrupted', 'time-budget']),

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import { copyPlain } from '../../../runtime/schema/data.js';
 import type { Scenario } from '../../scenario.js';
 import type { NodePlan, Setup } from '../../setup.js';
-import { needsMachine, type DatabaseKind } from './machine.js';
+import { needsMachine, type DatabaseKind, type MachineActorDefinition } from './machine.js';
 
 /** The nodes of a cluster whose program is a Node.js process. */
 export function processNodes({ programs }: Scenario, { nodes }: Setup): ReadonlySet<NodeId> {
@@ -13,14 +13,18 @@ export function processNodes({ programs }: Scenario, { nodes }: Setup): Readonly
 }
 
 /** The kind of database that a node runs, if any. */
-export function databaseOf(
+export function databaseOf(scenario: Pick<Scenario, 'programs'>, node: Omit<NodePlan, 'role'>): DatabaseKind | undefined {
+  return databaseDefinitionOf(scenario, node)?.database;
+}
+
+export function databaseDefinitionOf(
   { programs }: Pick<Scenario, 'programs'>,
   { id, program, params }: Omit<NodePlan, 'role'>,
-): DatabaseKind | undefined {
+): MachineActorDefinition | undefined {
   try {
     return programs[program]!(id, copyPlain(params))
       .map(({ definition }) => definition)
-      .find(needsMachine)?.database;
+      .filter(needsMachine).find(({ database }) => database !== undefined);
   } catch {
     // The run reports the error when it starts the node.
     return undefined;

@@ -2,6 +2,7 @@ import { isNodeId, nodeOf, type NodeId } from '../../../runtime/actor/address.js
 import { findNotPlain } from '../../../runtime/schema/data.js';
 import { randomStream } from '../../../runtime/random.js';
 import { validateLogOptions } from '../../../runtime/storage/index.js';
+import { DELAY_FAULTS } from '../../define-scenario.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
 import { drawPlan } from '../../faults/swarm.js';
@@ -9,6 +10,8 @@ import { InvalidPlan, readPlan } from '../../faults/validate-plan.js';
 import { validateArrivalPlan, type ArrivalPlan } from '../../network/arrival-plan.js';
 import type { RunSpec, Scenario } from '../../scenario.js';
 import type { NodePlan, Setup } from '../../setup.js';
+import type { SearchFacts } from '../../usage/coverage.js';
+import { databaseOf } from '../host/process-nodes.js';
 import { timingOf, type Timing } from './timing.js';
 import { validateWorkload } from './validate-workload.js';
 
@@ -20,6 +23,8 @@ export interface PreparedRun {
   readonly randomSeed: number;
   readonly setup: Setup;
   readonly plan: FaultPlan;
+  /** Set if the seed takes part in the search for races. */
+  readonly searchFacts?: SearchFacts | undefined;
   readonly arrivalPlan: ArrivalPlan | undefined;
   readonly recordings?: RunSpec['recordings'];
   readonly timing: Timing;
@@ -68,7 +73,7 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
   if (fault !== undefined) throw new InvalidRun(`scenario ${scenario.name}: ${fault}`);
   const plan =
     spec.plan === undefined
-      ? drawPlan(scenario, setup, seed)
+      ? generatePlan(scenario, setup, spec)
       : readPlan(spec.plan, setup, { programs: Object.keys(scenario.programs) });
   const arrivalPlan = spec.arrivals;
   const oddArrivals =
@@ -91,6 +96,16 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
     recordings: spec.recordings,
     ...healed,
   };
+}
+
+/** The search for races is for plain seeds of scenarios that have a database and leave the faults to the simulator. */
+function generatePlan(scenario: Scenario, setup: Setup, spec: RunSpec): FaultPlan {
+  const plan = drawPlan(scenario, setup, spec.seed);
+  if (plan.processes?.aimsFaults !== true || scenario.faults === 'none') return plan;
+  const { faults: kinds = DELAY_FAULTS, scripted } = scenario.faults;
+  if (kinds.join() !== DELAY_FAULTS.join() || (scripted ?? spec.setup ?? spec.arrivals ?? spec.phases)) return plan;
+  if (!setup.nodes.some((node) => databaseOf(scenario, node))) return plan;
+  return { ...plan, processes: { ...plan.processes, searches: true } };
 }
 
 /** Whether the run uses the scenario's own setup and no fault changes a node's program. */

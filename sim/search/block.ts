@@ -1,0 +1,155 @@
+// Gives each seed of a block its trial. See decision 0098.
+import type { Plain } from '../../runtime/schema/data.js';
+import { omitsDuration } from '../define-scenario.js';
+import { drawSetup } from '../draw-setup.js';
+import type { PlacedActivity } from '../faults/aiming/activity.js';
+import { logActivities, settleMsOf } from '../faults/ordering/messages.js';
+import { paletteOf } from '../faults/palette.js';
+import type { FaultPlan } from '../faults/plan.js';
+import type { Scenario } from '../scenario.js';
+import type { Setup } from '../setup.js';
+import { trialName, type SearchFacts } from '../usage/coverage.js';
+import { databaseOf } from '../world/host/process-nodes.js';
+import type { Observe, SearchedSeed } from '../world/inputs/searched-run.js';
+import type { RunHooks } from '../world/run-hooks.js';
+import { TIER } from './candidate.js';
+import { groupBy, requestsOf, type ObservedRun } from './timeline.js';
+import { trialsOf, type Trial } from './trials.js';
+import { Workload, type SearchOptions } from './workload.js';
+
+/** Seeds 1 to 40 are block 0. The best trials have the same places in every block, so any 40 consecutive seeds run them. */
+const BLOCK_SEEDS = 40;
+/** All orders of three requests. */
+const ORDERS_MAX = 6;
+const WORKLOADS_MAX = 3;
+/** A longer wait would make the clients of correct programs time out. With failures, a pause can last 40 s anyway. */
+const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
+const NO_ACCESSES = Object.freeze({ accesses: [], works: [], sessions: [] });
+
+interface SeededTrial extends Trial {
+  readonly seed: number;
+  /** Absent for a spare trial, which the coverage does not count. */
+  readonly name: string | undefined;
+}
+
+export function blockOf(seed: number): number {
+  return Math.floor((seed - 1) / BLOCK_SEEDS);
+}
+
+export class Block {
+  private readonly firstSeed: number;
+  /** One seed in five stays random. With failures two do, because the search injects no crashes or partitions. */
+  private readonly seeds: readonly number[];
+  private found: { readonly trials: readonly (SeededTrial | undefined)[]; readonly facts: SearchFacts } | undefined;
+
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly params: Plain | undefined,
+    private readonly index: number,
+  ) {
+    this.firstSeed = index * BLOCK_SEEDS + 1;
+    const random = this.optionsFor(this.setupOf(this.firstSeed)).losesConnections ? [0, 2] : [0];
+    const all = Array.from({ length: BLOCK_SEEDS }, (_, place) => this.firstSeed + place);
+    this.seeds = all.filter((_, place) => !random.includes(place % 5));
+  }
+
+  search(seed: number, observe: Observe): SearchedSeed {
+    if (!this.seeds.includes(seed)) return {};
+    const { trials, facts } = (this.found ??= this.derive(observe));
+    const trial = trials[this.seeds.indexOf(seed)];
+    if (trial === undefined) return { facts };
+    return { plan: planOf(trial.faults!, trial.order, trial.seed - seed), facts: { ...facts, trial: trial.name } };
+  }
+
+  /** If seeds draw different workloads, the block observes further ones while it has seeds left. */
+  private derive(observe: Observe): NonNullable<Block['found']> {
+    const { scenario, firstSeed, seeds } = this;
+    const trials: SeededTrial[] = [];
+    const requests: string[] = [];
+    for (let seed = firstSeed; seed < firstSeed + WORKLOADS_MAX; seed++) {
+      const { workload, isRandom } = this.observeWorkload(seed, observe);
+      requests.push(...workload.concurrentRequests);
+      for (const trial of named(trialsOf(workload), seed)) trials.push(trial);
+      if (!isRandom || trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2) break;
+    }
+    const { maxFaults } = paletteOf(scenario, this.setupOf(firstSeed))!;
+    const untilUs = omitsDuration(scenario, 'faultMs') ? Infinity : scenario.faultMs * 1000;
+    const isPossible = ({ faults, atUs }: Trial): boolean => !!faults && faults.length <= maxFaults && atUs < untilUs;
+    const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
+    return {
+      trials: this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank)),
+      facts: { requests, trials: namesOf(trials), impossible: namesOf(trials.filter((one) => !isPossible(one))) },
+    };
+  }
+
+  /** Trials that do not fit take turns from block to block. Seeds that are left over alternate between spare and random. */
+  private assign(trials: readonly SeededTrial[]): readonly (SeededTrial | undefined)[] {
+    const { length } = this.seeds;
+    const counted = trials.filter(({ name }) => name !== undefined);
+    const portion = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
+      list.slice(0, size).map((_, n) => list[(Math.abs(this.index) * size + n) % list.length]!);
+    if (counted.length <= length) {
+      const spares = portion(trials.slice(counted.length), Math.floor((length - counted.length) / 2));
+      return [...counted, ...spares.flatMap((spare) => [undefined, spare])];
+    }
+    const kept = Math.min(0.75 * length, counted.filter(({ rank }) => rank < TIER.third + 1).length);
+    return [...counted.slice(0, kept), ...portion(counted.slice(kept), length - kept)];
+  }
+
+  private observeWorkload(seed: number, observe: Observe): { workload: Workload; isRandom: boolean } {
+    const setup = this.setupOf(seed);
+    const options = this.optionsFor(setup);
+    const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
+    let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== textOf(setup));
+    const machineRandom: RunHooks['machineRandom'] = (name, own) => {
+      if (![...options.clients].some((id) => name === `${id}/machine/Math.random`)) return own;
+      const uint32 = (): number => {
+        isRandom = true;
+        return own.uint32();
+      };
+      return Object.assign(Object.create(own) as typeof own, { uint32 });
+    };
+    const run = (order: number): ObservedRun => {
+      const activities: PlacedActivity[] = [];
+      const hooks = { machineRandom, onActivity: (activity: PlacedActivity) => void activities.push(activity) };
+      const { accessLog: log = NO_ACCESSES, verdict } = observe(planOf([], order, seed), hooks);
+      return { order, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
+    };
+    const runs = [run(0)];
+    const batches = groupBy(requestsOf(runs[0]!.activities, options.clients), ({ batch }) => batch);
+    const size = [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1);
+    // With more than three requests, each block starts with other ones.
+    const skipped = size > 3 ? (Math.abs(this.index) % size) * (ORDERS_MAX - 2) : 0;
+    while (runs.length < (size > 2 ? ORDERS_MAX : size)) runs.push(run(runs.length + (runs.length > 1 ? skipped : 0)));
+    return { workload: new Workload(runs, options), isRandom };
+  }
+
+  private setupOf(seed: number): Setup {
+    return drawSetup(this.scenario, seed, this.params);
+  }
+
+  private optionsFor(setup: Setup): SearchOptions {
+    const { scenario } = this;
+    const { nodes } = setup;
+    const losesConnections = paletteOf(scenario, setup)!.entries.some(({ name }) => name === 'reset');
+    const usualMs = omitsDuration(scenario, 'faultMs') ? EXPIRY_MAX_MS[losesConnections ? 'failures' : 'delays'] : 0;
+    return {
+      clients: new Set(nodes.filter(({ role }) => role === 'client').map(({ id }) => id)),
+      pipelined: new Set(nodes.filter((node) => databaseOf(scenario, node) === 'redis').map(({ id }) => id)),
+      settleMs: settleMsOf(scenario, setup),
+      holdMaxMs: scenario.faultMs,
+      expiryMaxMs: Math.max(scenario.faultMs, usualMs),
+      losesConnections,
+    };
+  }
+}
+
+function planOf(faults: FaultPlan['faults'], order: number, seedOffset: number): FaultPlan {
+  return { faults, processes: { version: 2, order, seedOffset } };
+}
+
+function named(trials: readonly Trial[], seed: number): readonly SeededTrial[] {
+  return [...groupBy(trials, ({ description }) => description).values()].flatMap((namesakes) =>
+    namesakes.map((trial, n) => ({ ...trial, seed, name: trial.rank < TIER.spare ? trialName(trial, n) : undefined })),
+  );
+}

@@ -1,0 +1,78 @@
+import type { PlannedFault } from '../faults/plan.js';
+import { TIER, type Candidate } from './candidate.js';
+import { expiriesOf, interruptionsAt, Place } from './interruptions.js';
+import { lossesOf } from './losses.js';
+import { meetingsAt } from './meetings.js';
+import { groupBy, type Timeline } from './timeline.js';
+import type { Workload } from './workload.js';
+
+/** One run of the search. It repeats an observed run up to its first fault. */
+export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'> {
+  /** The observed run's `processes.order`. */
+  readonly order: number;
+  /** Lower ranks are tried first. See `TIER`. */
+  readonly rank: number;
+  /** When its first fault starts, at the latest. */
+  readonly atUs: number;
+}
+
+/** Further repetitions of the same work count as the same order. A poller repeats itself for as long as the run lasts. */
+const REPEATS_MAX = Object.freeze({ request: 12, job: 4, background: 2 });
+/** After this many trials of one family, the next ones drop by a tier, so that a busy start-up cannot crowd out the requests. */
+const FAMILY_SHARE = 12;
+
+/** Derives the trials of a workload, most promising first. */
+export function trialsOf(workload: Workload): readonly Trial[] {
+  const all = workload.timelines.flatMap((timeline) =>
+    candidatesOf(timeline, workload).map((candidate) => ({ ...candidate, timeline })),
+  );
+  const distinct = groupBy(
+    all.sort((a, b) => a.tier - b.tier),
+    ({ timeline, faults, statement, description }) => keyOf(timeline, statement.endUs, faults ?? description),
+  );
+  const groups = groupBy(
+    [...distinct.values()].map(([first]) => first!),
+    ({ group }) => group,
+  );
+  const ranked = [...groups.values()].flatMap((group) =>
+    group
+      .slice(0, REPEATS_MAX[group[0]!.statement.work.kind])
+      .map((candidate, repeat) => ({ ...candidate, rank: candidate.tier + 0.75 * repeat })),
+  );
+  const families = groupBy(ranked.sort(byRank), ({ kind, statement: { work, endUs }, timeline }) =>
+    endUs < (timeline.requests[0]?.startUs ?? 0) ? 'start-up' : `${kind} ${work.kind === 'request'}`,
+  );
+  const trials = [...families.values()].flatMap((family) =>
+    family.map(({ kind, description, faults, rank, timeline, statement }, index) => ({
+      ...{ kind, description, faults, order: timeline.order, atUs: statement.endUs },
+      rank: rank + Math.min(TIER.spare / 2, index / FAMILY_SHARE),
+    })),
+  );
+  const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
+  const serial = { kind: 'order', description: 'one request at a time', faults: [], rank: -1, atUs: 0 } as const;
+  return [...failed.map(({ order }) => ({ ...serial, order })), ...trials.sort(byRank)];
+}
+
+function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
+  return a.rank - b.rank;
+}
+
+/** Observed runs are identical until their orders first differ, so they suggest the same faults for that part. */
+function keyOf({ order, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
+  const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
+  return JSON.stringify([atUs, atUs >= (firstChoice?.startUs ?? Infinity) && order, faults]);
+}
+
+function candidatesOf(timeline: Timeline, workload: Workload): readonly Candidate[] {
+  const orders = timeline.statements
+    .filter((statement) => !workload.isIdleWait(statement))
+    .flatMap((statement) =>
+      workload.rivalsOf(statement, timeline).flatMap((rivals) => {
+        const place = new Place(workload, timeline, statement, rivals);
+        return [...interruptionsAt(place), ...meetingsAt(place)];
+      }),
+    );
+  if (timeline !== workload.timelines[0]) return orders;
+  const losses = workload.options.losesConnections ? lossesOf(timeline, workload) : [];
+  return [...orders, ...expiriesOf(timeline, workload), ...losses];
+}

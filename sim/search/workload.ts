@@ -1,0 +1,214 @@
+import type { NodeId } from '../../runtime/actor/address.js';
+import { conflicts, isWrite } from '../access/conflicts.js';
+import {
+  countUpTo,
+  groupBy,
+  timelineOf,
+  type ClientRequest,
+  type ObservedRun,
+  type Statement,
+  type Timeline,
+} from './timeline.js';
+
+export interface SearchOptions {
+  readonly clients: ReadonlySet<NodeId>;
+  /** The Redis nodes. An application usually sends the commands of all its requests on one connection. */
+  readonly pipelined: ReadonlySet<NodeId>;
+  /** See `settleMsOf`. */
+  readonly settleMs: number;
+  /** The longest that a message is held for other work, and for a key to expire. */
+  readonly holdMaxMs: number;
+  readonly expiryMaxMs: number;
+  readonly losesConnections: boolean;
+}
+
+/** Other work that can run while a statement is held. */
+export interface Rivals {
+  readonly names: string;
+  /** The requests among them, in the order of their turns. */
+  readonly requests: readonly ClientRequest[];
+  /** What they did in any observed run. */
+  readonly statements: readonly Statement[];
+  /** The same, for the last rival alone. */
+  readonly added: readonly Statement[];
+  /** The last rival's statements in this run. */
+  readonly last: readonly Statement[];
+  /** A hold with these values lasts until they have ended or blocked. */
+  readonly forMs: number;
+  readonly params: { readonly quietMs: number; readonly requests?: number; readonly aloneMs?: number };
+}
+
+/** At most this many requests run during one interruption. */
+const REQUESTS_MAX = 4;
+/** How far the search looks from a statement, so that its cost stays linear. */
+export const NEARBY_STATEMENTS = 100;
+/** A client that sleeps for longer after a response is waiting for the background work to finish. */
+const SLEEP_MAX_US = 1_000_000;
+
+export function nameOf({ work, request }: Statement): string {
+  return work.kind === 'request' ? (request?.route ?? 'a request') : work.label;
+}
+
+/** What the observed runs of one workload show together. A request often takes another path when it runs second. */
+export class Workload {
+  readonly timelines: readonly Timeline[];
+  /** The ids of the requests that can run at the same time as another. */
+  readonly concurrentRequests: ReadonlySet<string>;
+  /** Pairs of request ids. Neither request needs the other's response. */
+  private readonly overlaps = new Set<string>();
+  private readonly footprints = new Map<string, readonly Statement[]>();
+  private readonly paces = new Map<string, { readonly durationMs: number; readonly silenceMs: number }>();
+  private readonly routineShapes = new Set<string>();
+
+  constructor(
+    runs: readonly ObservedRun[],
+    readonly options: SearchOptions,
+  ) {
+    this.timelines = runs.map((run) => timelineOf(run, options.clients));
+    const requests = this.timelines.flatMap((timeline) => timeline.requests);
+    for (const [id, copies] of groupBy(requests, (request) => request.id)) {
+      const alike = groupBy(
+        copies.flatMap(({ statements }) => statements),
+        ({ shape, touches }) => JSON.stringify([shape, touches]),
+      );
+      this.footprints.set(id, [...alike.values()].map(([first]) => first!).slice(0, 4 * NEARBY_STATEMENTS));
+    }
+    for (const request of requests) this.notePace(request);
+    const byShape = groupBy(
+      requests.flatMap(({ statements }) => statements.filter(({ work }) => work.kind === 'request')),
+      ({ shape }) => shape,
+    );
+    for (const [shape, statements] of byShape)
+      if (new Set(statements.map(nameOf)).size >= Math.max(2, 0.6 * this.paces.size)) this.routineShapes.add(shape);
+    for (const timeline of this.timelines) this.noteOverlaps(timeline.requests);
+    this.concurrentRequests = new Set([...this.overlaps].flatMap((pair) => pair.split('\n')));
+  }
+
+  /** Whether most routes send it, as they do for sessions and audit logs. Such conflicts are tried later. */
+  isRoutine({ shape, work, accesses }: Statement): boolean {
+    const { id, transaction } = accesses[0]!;
+    return work.kind === 'request' && transaction?.last !== id && this.routineShapes.has(shape);
+  }
+
+  /** Whether it waits for data, as a blocking pop does. It then takes effect at its reply. */
+  isIdleWait({ database, reply, message }: Statement): boolean {
+    const { pipelined, settleMs } = this.options;
+    return pipelined.has(database) && (reply?.atUs ?? Infinity) - message.atUs > settleMs * 1000;
+  }
+
+  rivalsOf(statement: Statement, timeline: Timeline): readonly Rivals[] {
+    const requests = this.requestRivals(statement, timeline);
+    const longest = requests.filter((rivals) => rivals.requests.every((one) => this.overlap(statement.request, one)));
+    return [
+      ...requests,
+      ...this.backgroundRivals(statement, timeline, undefined),
+      // A poller may have to see the other requests' work while the held one is unfinished.
+      ...longest.slice(-1).flatMap((rivals) => this.backgroundRivals(statement, timeline, rivals)),
+    ];
+  }
+
+  /** The next request, the next two, and so on, as far as they can start while the statement is held. */
+  private requestRivals(statement: Statement, { requests }: Timeline): readonly Rivals[] {
+    const { work, request, message } = statement;
+    const started = countUpTo(requests, ({ startUs }) => startUs, message.atUs);
+    const next = requests.slice(started, started + REQUESTS_MAX);
+    const prefixes = (list: readonly ClientRequest[], running: number): Rivals[] =>
+      list.map((_, index) => this.turnsOf(statement, list.slice(0, index + 1), running));
+    const isInRequest = work.kind === 'request' && request !== undefined;
+    const concurrent = isInRequest ? next.filter((other) => this.overlap(request, other)) : [];
+    if (isInRequest && !isUnawaited(statement)) return prefixes(concurrent, 0);
+    const end = next.findIndex((other) => this.waitsForBackground(other));
+    const running = Number((requests[started - 1]?.endUs ?? 0) > message.atUs);
+    return [...prefixes(concurrent, 0), ...prefixes(end < 0 ? next : next.slice(0, end), running)];
+  }
+
+  private waitsForBackground({ message, statements }: ClientRequest): boolean {
+    const { sleptUs } = message.call!;
+    return sleptUs > SLEEP_MAX_US || (sleptUs > 0 && statements.every((one) => !isWrite(one) || this.isRoutine(one)));
+  }
+
+  private turnsOf({ message }: Statement, requests: readonly ClientRequest[], running: number): Rivals {
+    const { settleMs } = this.options;
+    const paces = requests.map(({ route }) => this.paces.get(route)!);
+    const untilSentMs = Math.max(0, requests.at(-1)!.message.atUs - message.atUs) / 1000;
+    return {
+      names: requests.map(({ route }) => route).join(' and '),
+      requests,
+      statements: requests.flatMap(({ id }) => this.footprints.get(id)!),
+      added: this.footprints.get(requests.at(-1)!.id)!,
+      last: requests.at(-1)!.statements,
+      forMs: paces.reduce((sum, { durationMs }) => sum + 1.5 * durationMs + 6 * settleMs, untilSentMs),
+      params: {
+        requests: requests.length + running,
+        quietMs: Math.ceil(Math.max(...paces.map(({ silenceMs }) => silenceMs)) + 2 * settleMs),
+      },
+    };
+  }
+
+  /** The next round of each job, poller or other work that needs no turn, and that conflicts with the statement. */
+  private backgroundRivals(statement: Statement, { statements }: Timeline, after: Rivals | undefined): Rivals[] {
+    const { settleMs, holdMaxMs } = this.options;
+    const { atUs } = statement.message;
+    const fromUs = atUs + (after?.forMs ?? 0) * 1000;
+    const first = countUpTo(statements, ({ message }) => message.atUs, fromUs - 1);
+    const needsNoTurn = ({ work, request }: Statement): boolean =>
+      work.id === statement.work.id
+        ? isUnawaited(statement)
+        : request === undefined || (after === undefined && request.startUs <= atUs);
+    const others = statements
+      .slice(first, first + 4 * NEARBY_STATEMENTS)
+      .filter((other) => other !== statement && other.message.atUs < atUs + holdMaxMs * 1000)
+      .filter((other) => needsNoTurn(other) && !this.isIdleWait(other) && conflicts(statement, other));
+    const firstOfWorks = [...groupBy(others, ({ work }) => work.id).values()].map(([other]) => other!);
+    return [...groupBy(firstOfWorks, ({ work, shape }) => `${work.node} ${shape}`).values()].map(([other]) => {
+      const round = roundOf(other!);
+      const forMs = Math.ceil((round.at(-1)!.endUs - atUs) / 1000 + 4 * settleMs);
+      return {
+        names: after === undefined ? nameOf(other!) : `${after.names} and ${nameOf(other!)}`,
+        requests: after?.requests ?? [],
+        statements: round,
+        added: round,
+        last: round,
+        forMs,
+        params: after === undefined ? { quietMs: forMs, aloneMs: forMs } : { quietMs: after.params.quietMs },
+      };
+    });
+  }
+
+  private overlap(a: ClientRequest | undefined, b: ClientRequest): boolean {
+    return a !== undefined && (this.overlaps.has(`${a.id}\n${b.id}`) || this.overlaps.has(`${b.id}\n${a.id}`));
+  }
+
+  private noteOverlaps(requests: readonly ClientRequest[]): void {
+    for (const [index, { id, endUs, message }] of requests.entries())
+      for (const later of requests.slice(index + 1, index + 1 + REQUESTS_MAX)) {
+        const { atUs, sleptUs } = later.message.call!;
+        const isIndependent = atUs - sleptUs < endUs || later.message.nodeIndex !== message.nodeIndex;
+        if (isIndependent && atUs < endUs + this.options.holdMaxMs * 1000) this.overlaps.add(`${id}\n${later.id}`);
+      }
+  }
+
+  private notePace({ route, startUs, endUs, statements }: ClientRequest): void {
+    const { durationMs = 0, silenceMs = 0 } = this.paces.get(route) ?? {};
+    const timesUs = [...statements.map(({ message }) => message.atUs).filter((atUs) => atUs < endUs), endUs];
+    this.paces.set(route, {
+      durationMs: Math.max(durationMs, (endUs - startUs) / 1000),
+      silenceMs: timesUs.reduce((ms, atUs, n) => Math.max(ms, (atUs - (timesUs[n - 1] ?? startUs)) / 1000), silenceMs),
+    });
+  }
+}
+
+/** Whether its work did something else before the reply came. */
+function isUnawaited({ work, chain, index, endUs, message }: Statement): boolean {
+  const nextUs = Math.min(work.ended?.atUs ?? Infinity, chain[index + 1]?.message.atUs ?? Infinity);
+  return nextUs < endUs || (chain[index - 1]?.endUs ?? 0) > message.atUs;
+}
+
+/** A statement and those after it, until its work repeats it. */
+export function roundOf({ chain, index, shape }: Statement): readonly Statement[] {
+  const rest = chain.slice(index, index + NEARBY_STATEMENTS);
+  const end = rest.findIndex(
+    (one, n) => n > 0 && (one.shape === shape || one.endUs > rest[n - 1]!.endUs + SLEEP_MAX_US),
+  );
+  return end < 0 ? rest : rest.slice(0, end);
+}

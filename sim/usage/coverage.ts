@@ -1,0 +1,73 @@
+import type { Usage } from './usage.js';
+
+/** What the search for races between database accesses tried in a hunt that passed. */
+export interface RaceCoverage {
+  /** The orders in which one request, job or background task is interrupted at a conflict. */
+  readonly orders: { readonly tried: number; readonly total: number };
+  /** The writes and notifications at which a connection can be lost. There are none without the fault `reset`. */
+  readonly lostConnections: { readonly tried: number; readonly total: number };
+  /** How many HTTP requests of the clients can overlap with another. */
+  readonly requests: number;
+  /** How many of the untried cases `faultMs` or `maxFaults` rules out. */
+  readonly ruledOut: number;
+  /** Describes up to 100 of the cases that were not tried. */
+  readonly left: readonly string[];
+}
+
+/** What the search knew when it planned a seed. Trials are given by `trialName`. */
+export interface SearchFacts {
+  readonly requests: readonly string[];
+  readonly trials: readonly string[];
+  readonly impossible: readonly string[];
+  /** The seed's own. */
+  readonly trial?: string | undefined;
+}
+
+const LEFT_MAX = 100;
+
+/** Blocks of seeds give the same trial the same name, so that it counts once. */
+export function trialName(trial: { readonly kind: string; readonly description: string }, repeat: number): string {
+  return `${trial.kind}\n${trial.description}\n${repeat}`;
+}
+
+export function recordSearch(usage: Usage, facts: SearchFacts, wasInjected: boolean): void {
+  usage.addNames('search', ['observed']);
+  usage.addNames('concurrent-request', facts.requests);
+  usage.addNames('trial', facts.trials);
+  usage.addNames('impossible-trial', facts.impossible);
+  if (wasInjected && facts.trial !== undefined) usage.addNames('tried', [facts.trial]);
+}
+
+/** Returns undefined if no seed took part in the search. */
+export function coverageOf(usage: Usage): RaceCoverage | undefined {
+  if (usage.names('search').length === 0) return undefined;
+  const [trials, tried] = [usage.names('trial'), new Set(usage.names('tried'))];
+  const count = (kind: string): RaceCoverage['orders'] => {
+    const all = trials.filter((name) => name.startsWith(kind));
+    return { tried: all.filter((name) => tried.has(name)).length, total: all.length };
+  };
+  const impossible = usage.names('impossible-trial').filter((name) => !tried.has(name));
+  const left = [...impossible, ...trials.filter((name) => !tried.has(name))].map((name) => name.split('\n')[1] ?? '');
+  return {
+    orders: count('order'),
+    lostConnections: count('loss'),
+    requests: usage.names('concurrent-request').length,
+    ruledOut: impossible.length,
+    left: [...new Set(left)].slice(0, LEFT_MAX),
+  };
+}
+
+export function describeCoverage({ orders, lostConnections, requests, ruledOut, left }: RaceCoverage): string[] {
+  const share = ({ tried, total }: typeof orders, noun: string): string =>
+    `tried ${tried} of ${total} ${noun}${total === 1 ? '' : 's'}`;
+  const between = requests === 0 ? '' : `, between ${requests} requests`;
+  const lines: string[] = [];
+  if (orders.total > 0) lines.push(`${share(orders, 'order')} with one interruption${between}`);
+  else if (requests > 0) lines.push(`found no conflicting statements${between.slice(1)} that overlap`);
+  if (requests === 0) lines.push('no two HTTP requests overlapped; to test races between them, send them with Promise.all');
+  if (lostConnections.total > 0) lines.push(share(lostConnections, 'lost connection'));
+  const open = orders.total - orders.tried + lostConnections.total - lostConnections.tried - ruledOut;
+  if (ruledOut > 0) lines.push(`left out ${ruledOut} that faultMs or maxFaults rules out, such as ${left[0]}`);
+  if (open > 0) lines.push(`left ${open} for further seeds, such as ${left.at(-1)}`);
+  return lines;
+}

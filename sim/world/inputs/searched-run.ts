@@ -1,0 +1,40 @@
+import type { FaultPlan } from '../../faults/plan.js';
+import type { RunResult } from '../../run.js';
+import type { RunSpec, Scenario } from '../../scenario.js';
+import type { SearchFacts } from '../../usage/coverage.js';
+import { databaseDefinitionOf } from '../host/process-nodes.js';
+import type { RunHooks } from '../run-hooks.js';
+import { prepareRun, type PreparedRun } from './prepared-run.js';
+
+type ObserverHooks = Pick<RunHooks, 'onActivity' | 'machineRandom'>;
+
+/** Runs seed 0 with a plan, and keeps its accesses. */
+export type Observe = (plan: FaultPlan, hooks: ObserverHooks) => RunResult;
+
+/** Without a plan, the seed keeps its random faults. */
+export interface SearchedSeed {
+  readonly plan?: FaultPlan;
+  readonly facts?: SearchFacts;
+}
+
+/** The definition of a database has this method, so that only scenarios with a database load the search. */
+export interface Searcher {
+  search(scenario: Scenario, spec: RunSpec, observe: Observe): SearchedSeed;
+}
+
+/** Like `prepareRun`, but also lets the search choose the plan, for which it may call `run`. */
+export function prepareSearchedRun(
+  scenario: Scenario,
+  spec: RunSpec,
+  run: (spec: RunSpec, hooks: ObserverHooks) => RunResult,
+): PreparedRun {
+  const prepared = prepareRun(scenario, spec);
+  const { searches, ...processes } = prepared.plan.processes ?? {};
+  if (searches !== true || scenario.faults === 'none') return prepared;
+  const database = prepared.setup.nodes.map((node) => databaseDefinitionOf(scenario, node)).find(Boolean);
+  const observe: Observe = (plan, hooks) => run({ seed: 0, params: spec.params ?? {}, plan }, hooks);
+  const { plan, facts } = (database as Partial<Searcher> | undefined)?.search?.(scenario, spec, observe) ?? {};
+  if (plan === undefined) return { ...prepared, plan: { ...prepared.plan, processes }, searchFacts: facts };
+  const { setup: _own, ...rest } = spec;
+  return { ...prepareRun(scenario, { ...rest, plan }), searchFacts: facts };
+}
