@@ -9,7 +9,7 @@ const NAME_MAX = 100;
  * Writes an artifact into a folder as `SCENARIO-SEED.json` and returns its path. An existing artifact of the same run
  * is overwritten. If any other file has that name, the new file's name gets a suffix.
  */
-export function keepArtifact(folder: string, seed: number, artifact: Artifact): string {
+export function keepArtifact(folder: string, seed: number | string, artifact: Artifact): string {
   mkdirSync(folder, { recursive: true });
   const { file, isClaimed } = claimFile(folder, `${fileNameOf(artifact.scenario.name)}-${seed}`, artifact);
   try {

@@ -9,13 +9,14 @@ const PROGRESS_INTERVAL_MS = 5_000;
 /** Runs the seeds of one `simulateServers` test, and shows its progress. */
 export class ServersTest {
   readonly scenario: Scenario;
-  private shownAtMs = performance.now();
+  readonly showProgress: (status: string) => void;
 
   constructor(
     private readonly place: TestPlace,
     private readonly definition: ServersDefinition,
   ) {
     this.scenario = serversScenario(place, definition);
+    this.showProgress = progressPrinter(this.scenario.name);
   }
 
   async explore(options: ExploreOptions): Promise<Exploration> {
@@ -33,12 +34,15 @@ export class ServersTest {
       await threads.close();
     }
   }
+}
 
-  /** Prints a line, unless the test has just started or has just printed one. */
-  showProgress(status: string): void {
-    if (performance.now() - this.shownAtMs < PROGRESS_INTERVAL_MS) return;
-    this.shownAtMs = performance.now();
+/** Returns a function that prints a line, unless the test has just started or has just printed one. */
+export function progressPrinter(name: string): (status: string) => void {
+  let shownAtMs = performance.now();
+  return (status) => {
+    if (performance.now() - shownAtMs < PROGRESS_INTERVAL_MS) return;
+    shownAtMs = performance.now();
     // Vitest holds back the console's output while this thread is busy.
-    process.stderr.write(`${this.scenario.name}: ${status}\n`);
-  }
+    process.stderr.write(`${name}: ${status}\n`);
+  };
 }

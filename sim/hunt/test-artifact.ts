@@ -20,6 +20,8 @@ export interface FailedTest extends Omit<TestScenario, 'scenario'> {
   /** Undefined if the run was not minimised. */
   readonly shrunk: Minimiser | undefined;
   readonly isGuarded: boolean;
+  /** Set for a finding of `operations`. It names the file, and the run is cut at the end of its trial. */
+  readonly finding?: string;
 }
 
 /**
@@ -31,7 +33,13 @@ export async function keepFailedTest(folder: string, failed: FailedTest): Promis
   const frame = { scenario: await sourceOf(folder, failed), madeBy: madeByThis() };
   const [nondeterminism] = failure.escapes;
   const how = { ...(isGuarded ? {} : { isGuarded }), ...(nondeterminism === undefined ? {} : { nondeterminism }) };
-  const { seed } = failure.result;
+  const { seed, simulatedMs } = failure.result;
+  if (failed.finding !== undefined)
+    return keepArtifact(
+      folder,
+      failed.finding.replace(/\W+/g, '-').slice(0, 80),
+      artifactOfRun(frame, failure.result, simulatedMs),
+    );
   if (shrunk === undefined) return keepArtifact(folder, seed, { ...artifactOfRun(frame, failure.result), ...how });
   const { best, violation, runs, isExhausted } = shrunk;
   const params = frame.scenario.params;

@@ -24,7 +24,7 @@ export function isTestExport(exportName: string | undefined): exportName is stri
 }
 
 const STAND_IN = fileURLToPath(new URL(`./declared-tests${extname(import.meta.url)}`, import.meta.url));
-const SERVERS_SCENARIO = new URL('../process/inline-client/servers-scenario.js', import.meta.url).href;
+const SERVERS_SCENARIO = new URL('../operations/scenario.js', import.meta.url).href;
 const NAMESPACE = 'orrery-test';
 
 /** @param name An input name from esbuild's metafile. */
@@ -48,7 +48,7 @@ export function testFilePlugin(file: string, exportName: string): Plugin {
   const ofOrrery = `import { simulate } from ${standIn};
     export { simulate, simulateSeeds, SimulationFailure } from ${standIn};
     export const simulateServers = (name, definition) => simulate(name, async (url = ${JSON.stringify(SERVERS_SCENARIO)}) =>
-      (await import(url)).serversScenario(${place}, definition));`;
+      (await import(url)).testScenario(${place}, definition));`;
   const modules: Readonly<Record<string, string>> = {
     [TEST_ENTRY]: `import { findScenario } from ${standIn}; import ${testFile};
       const found = await findScenario(...${key}); export { found as ${name} };

@@ -1,11 +1,9 @@
 // Runs inside a simulated process. Loads a test file, and calls the client of one of its tests.
-import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import { findDeclared } from '../../loading/declared-tests.js';
 import type { LeftoverWork } from '../tracing/leftover-work.js';
 import { withDiff } from './assertion-diff.js';
 import type { ServersDefinition } from './servers-scenario.js';
-import { loadedAssertions, place, startClient } from './test-api.js';
+import { loadDefinition, loadedAssertions } from './test-api.js';
 
 const exit = process.exit.bind(process);
 const leftover = Reflect.get(globalThis, Symbol.for('orrery.leftover')) as LeftoverWork;
@@ -58,14 +56,7 @@ function pass(): void {
 }
 
 try {
-  await import(pathToFileURL(place.file).href);
-  const definition = (await findDeclared(place.test, place.index)) as ServersDefinition | undefined;
-  if (definition === undefined) {
-    throw new Error(
-      `the test "${place.test}" was not declared when its file was loaded again; it must not depend on environment variables, time or chance`,
-    );
-  }
-  startClient();
+  const definition = await loadDefinition<ServersDefinition>();
   await definition.client();
   const unawaited = loadedAssertions()?.promises ?? [];
   while (unawaited.length > 0) await Promise.all(unawaited.splice(0));

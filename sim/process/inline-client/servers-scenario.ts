@@ -37,7 +37,7 @@ export interface TestPlace {
   readonly index: number;
 }
 
-const CLIENT = 'client';
+export const CLIENT = 'client';
 const REPLICAS_MAX = 100;
 const NAME_LENGTH_MAX = 60;
 /** A client does not need these, and would load them again for every seed. */
@@ -47,9 +47,28 @@ const TEST_MODULES = ['vitest', 'orrery/vitest', 'orrery/sim', 'orrery/props', '
 export function serversScenario(place: TestPlace, definition: ServersDefinition): Scenario {
   const { servers, client, properties, faults, faultMs, healMs, latencyMs } = definition;
   if (typeof client !== 'function') throw new TypeError('client: expected a function, such as async () => { … }');
+  const { name, programs, nodes } = serversCluster(place, servers, {
+    client: new URL('./run-client.js', import.meta.url),
+  });
+  const given = Object.entries({ faults, faultMs, healMs, latencyMs }).filter(([, value]) => value !== undefined);
+  return scenario({
+    name,
+    programs,
+    setup: () => ({ nodes }),
+    properties: { ...properties, eventually: { clientsFinish, ...properties?.eventually } },
+    ...Object.fromEntries(given),
+  });
+}
+
+/** @param preloads The modules that run before the test file in the client, and before the main module in each sink. */
+export function serversCluster(
+  place: TestPlace,
+  servers: ServersDefinition['servers'],
+  preloads: { readonly client: URL; readonly sink?: URL },
+): Pick<Scenario, 'name' | 'programs'> & { readonly nodes: readonly NodeDefinition[] } {
   if (typeof servers !== 'object' || servers === null || Array.isArray(servers))
     throw new TypeError("servers: expected modules by host name, such as { api: './server.js' }");
-  const programs: Record<string, () => ActorSpec[]> = { [CLIENT]: () => [clientProcess(place)] };
+  const programs: Record<string, () => ActorSpec[]> = {};
   const nodes = Object.entries(servers).flatMap(([name, given]): NodeDefinition[] => {
     if (name === CLIENT) throw new TypeError(`servers.${CLIENT}: the client has this host name; choose another`);
     if (isDatabase(given)) {
@@ -60,6 +79,11 @@ export function serversScenario(place: TestPlace, definition: ServersDefinition)
     const { module, replicas = 1, role = 'server', ...options } = server;
     if (!Number.isInteger(replicas) || replicas < 1 || replicas > REPLICAS_MAX)
       throw new TypeError(`servers.${name}.replicas: expected an integer from 1 to ${REPLICAS_MAX}, got ${replicas}`);
+    if (role === 'sink' && preloads.sink !== undefined)
+      options.env = {
+        ...options.env,
+        NODE_OPTIONS: `--import ${preloads.sink.href} ${options.env?.['NODE_OPTIONS'] ?? ''}`,
+      };
     const spec = nodeProcess(mainFileOf(name, module, place.file), options);
     programs[name] = () => [spec];
     if (replicas === 1) return [{ id: name, role }];
@@ -70,14 +94,10 @@ export function serversScenario(place: TestPlace, definition: ServersDefinition)
       hostName: name,
     }));
   });
-  const given = Object.entries({ faults, faultMs, healMs, latencyMs }).filter(([, value]) => value !== undefined);
-  return scenario({
-    name: (place.test.toLowerCase().match(/[a-z\d]+/g) ?? ['test']).join('-').slice(0, NAME_LENGTH_MAX),
-    programs,
-    setup: () => ({ nodes: [...nodes, { id: CLIENT, role: 'client' }] }),
-    properties: { ...properties, eventually: { clientsFinish, ...properties?.eventually } },
-    ...Object.fromEntries(given),
-  });
+  const replicated = [...new Set(nodes.flatMap(({ hostName }) => hostName ?? []))];
+  programs[CLIENT] = () => [clientProcess(place, preloads.client, replicated)];
+  const name = (place.test.toLowerCase().match(/[a-z\d]+/g) ?? ['test']).join('-').slice(0, NAME_LENGTH_MAX);
+  return { name, programs, nodes: [...nodes, { id: CLIENT, role: 'client' }] };
 }
 
 function mainFileOf(name: string, module: unknown, testFile: string): string {
@@ -91,14 +111,14 @@ function mainFileOf(name: string, module: unknown, testFile: string): string {
 }
 
 /** The client's process loads the test file again, so the function finds its imports and variables, fresh for every seed. */
-function clientProcess({ file, test, index }: TestPlace): ActorSpec {
+function clientProcess({ file, test, index }: TestPlace, preload: URL, replicated: readonly string[]): ActorSpec {
   const standIn = new URL('./test-modules.cjs', import.meta.url);
   const vitest = createRequire(file).resolve('vitest/package.json');
   return nodeProcess(file, {
     env: {
-      NODE_OPTIONS: `--import ${new URL('./run-client.js', import.meta.url).href}`,
+      NODE_OPTIONS: `--import ${preload.href}`,
       NO_COLOR: '1',
-      ORRERY_TEST: JSON.stringify({ file, test, index, vitest }),
+      ORRERY_TEST: JSON.stringify({ file, test, index, vitest, replicated }),
     },
     replaceModules: Object.fromEntries(TEST_MODULES.map((name) => [name, standIn])),
   });

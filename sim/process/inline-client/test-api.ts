@@ -1,14 +1,28 @@
 // Runs inside a simulated process. Stands in for vitest and Orrery while an inline client's test file is loaded again.
-import { simulate, vitest } from '../../loading/declared-tests.js';
+import { pathToFileURL } from 'node:url';
+import { findDeclared, simulate, vitest } from '../../loading/declared-tests.js';
 import { Assertions } from './assertions.js';
 import type { TestPlace } from './servers-scenario.js';
 
-export const place = JSON.parse(process.env['ORRERY_TEST']!) as TestPlace & { readonly vitest: string };
+export const place = JSON.parse(process.env['ORRERY_TEST']!) as TestPlace & {
+  readonly vitest: string;
+  /** The host names that have replicas. */
+  readonly replicated: readonly string[];
+};
 let hasClientStarted = false;
 let assertions: Assertions | undefined;
 
-export function startClient(): void {
+/** Loads the test file, and returns the options of the test. */
+export async function loadDefinition<Definition>(): Promise<Definition> {
+  await import(pathToFileURL(place.file).href);
+  const definition = await findDeclared(place.test, place.index);
+  if (definition === undefined) {
+    throw new Error(
+      `the test "${place.test}" was not declared when its file was loaded again; it must not depend on environment variables, time or chance`,
+    );
+  }
   hasClientStarted = true;
+  return definition as Definition;
 }
 
 /** Undefined until the client has used `expect` or `assert`. */

@@ -1,0 +1,56 @@
+import type { OperationsDefinition } from '../operations/definition.js';
+import { reportLines } from '../operations/report/report.js';
+import { operationsScenario } from '../operations/scenario.js';
+import { OperationSearch } from '../operations/search.js';
+import type { TestPlace } from '../process/inline-client/servers-scenario.js';
+import { progressPrinter } from './servers-test.js';
+import type { FailedTest } from './test-artifact.js';
+
+/** The search stops before the test's timeout, which would discard the report. */
+const SHARE_OF_TIMEOUT = 0.95;
+
+/**
+ * Runs a `simulateServers` test that has operations.
+ * @param keep Saves an artifact, and returns the lines that say how to open it.
+ */
+export async function testOperations(
+  place: TestPlace,
+  definition: OperationsDefinition,
+  timeoutMs: number,
+  keep: (failed: FailedTest) => Promise<readonly string[]>,
+): Promise<{ readonly hasPassed: boolean; readonly report: string }> {
+  const scenario = operationsScenario(place, definition);
+  const showProgress = progressPrinter(scenario.name);
+  const deadlineMs = performance.now() + (timeoutMs || Infinity) * SHARE_OF_TIMEOUT;
+  let timeout: Error | undefined;
+  const search = new OperationSearch(scenario, definition, {
+    onProgress(status) {
+      if (performance.now() > deadlineMs)
+        throw (timeout = new Error(`The test ran out of time at ${status}. Raise timeoutMs, which is ${timeoutMs}.`));
+      showProgress(status);
+    },
+    async keep(finding, result) {
+      const failure = { result, escapes: [] };
+      const lines = await keep({
+        ...place,
+        scenario,
+        failure,
+        finding,
+        reference: undefined,
+        shrunk: undefined,
+        isGuarded: true,
+      });
+      return lines.map((line) => line.trim());
+    },
+  });
+  await search.run().catch((error: unknown) => {
+    if (error !== timeout) throw error;
+  });
+  const hasFailures = search.findings.some(({ isFailure }) => isFailure);
+  const problem =
+    timeout?.message ?? (hasFailures || search.hasTestedAnything ? undefined : 'No operation tested anything.');
+  return {
+    hasPassed: !hasFailures && problem === undefined,
+    report: [problem ?? [], reportLines(search)].flat().join('\n'),
+  };
+}

@@ -1,0 +1,128 @@
+import { AcceptList } from './outcome/accept-list.js';
+import { allRows } from './outcome/collector.js';
+import { Comparison } from './outcome/comparison.js';
+import { Noise } from './outcome/noise.js';
+import { byName, changedColumns } from './outcome/problems.js';
+import type { BootKind, Lab } from './trials/lab.js';
+import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
+
+/** The runs of one serial order. */
+export interface Repetition {
+  readonly runs: readonly TrialRun[];
+  /** Whether the order gives another outcome when the servers remember an earlier trial. */
+  readonly needsFreshBoots: boolean;
+  /** The tables and keys that differ even between fresh boots. */
+  readonly unstable: readonly string[];
+}
+
+/** Learns what the servers do without concurrency, and which parts of that are noise. */
+export class Baseline {
+  readonly accepted: AcceptList;
+  readonly comparison: Comparison;
+  /** The shapes of the statements that idle servers send. */
+  readonly polls = new Set<string>();
+  /** The tables and columns that idle servers change. */
+  readonly restless: string[] = [];
+  readonly alone = new Map<string, Repetition>();
+  /** The operations that have succeeded in some trial. */
+  readonly succeeded = new Set<string>();
+  private readonly freshRuns = new Map<string, TrialRun>();
+
+  constructor(
+    private readonly lab: Lab,
+    accept: readonly string[],
+    private readonly beforeTrial: () => void,
+  ) {
+    this.accepted = new AcceptList(accept);
+    this.comparison = new Comparison(new Noise(), this.accepted);
+  }
+
+  async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
+    const { lab, comparison, freshRuns } = this;
+    const { operations, isAcross = false, isVaried = false } = trial;
+    const key = kind === 'fresh' && isSerial(trial) ? JSON.stringify([operations, isAcross, isVaried]) : undefined;
+    if (key !== undefined && freshRuns.has(key)) return freshRuns.get(key)!;
+    this.beforeTrial();
+    const run = await lab.run(trial, kind);
+    if (key !== undefined) freshRuns.set(key, run);
+    comparison.noise.notice(run.rows);
+    for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
+    if (isSerial(trial) && run.results.length > 0 && run.failure === undefined)
+      lab.noteWrites(
+        run,
+        comparison.differences(run.rows, []).map(({ row }) => row),
+      );
+    return run;
+  }
+
+  /** Fresh boots are deterministic, so their serial runs are kept until this is called. */
+  forgetFreshRuns(): void {
+    this.freshRuns.clear();
+  }
+
+  async watchIdleServers(): Promise<TrialRun> {
+    const trial = { operations: [], waitsFully: true };
+    const first = await this.run(trial, 'used');
+    for (const { shape } of first.accesses) this.polls.add(shape);
+    if (first.rows.length === 0) return first;
+    const second = await this.run(trial, 'used');
+    this.comparison.noise.learn(first.rows, second.rows, true);
+    for (const [name, rows] of byName(this.comparison.differences(second.rows, []))) {
+      const pattern = name.replace(/<\w+>/g, '*');
+      const columns = changedColumns(rows)?.map((label) => `${pattern}.${label.replace(/[.[].*/s, '')}`);
+      this.restless.push(...new Set(columns ?? [pattern]));
+    }
+    for (const entry of this.restless) this.accepted.add(entry);
+    return second;
+  }
+
+  async watchAlone(name: string): Promise<Repetition> {
+    const trial = { operations: [name], waitsFully: true };
+    let first = await this.run(trial, 'used');
+    // An earlier operation may have used up a rate limit.
+    if (first.results[0]?.isRefused && this.lab.trialsOfBoot > 1) {
+      this.lab.retire();
+      first = await this.run(trial, 'used');
+    }
+    const repetition = await this.repeat(first, 'used');
+    this.alone.set(name, repetition);
+    return repetition;
+  }
+
+  /** Runs a serial order again, and learns from the differences. */
+  async repeat(first: TrialRun, kind: BootKind): Promise<Repetition> {
+    if (first.failure !== undefined) return { runs: [first], needsFreshBoots: false, unstable: [] };
+    const { noise } = this.comparison;
+    const varied = { ...first.trial, isVaried: true, waitsFully: true };
+    const used = [first];
+    if (kind === 'used') {
+      const second = await this.run(varied, kind);
+      // A new boot repeats the random values of the previous one, which would then look like constants.
+      used.push(second, ...(this.lab.trialsOfBoot === 1 ? [await this.run(varied, kind)] : []));
+      noise.learn(allRows(used.at(-2)!), allRows(used.at(-1)!), true);
+      if (used.every((run) => this.areSame(first, run))) return { runs: used, needsFreshBoots: false, unstable: [] };
+    }
+    const runs = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')] as const;
+    noise.learn(allRows(runs[0]), allRows(runs[1]), false);
+    const unstable = [...byName(this.comparison.differences(runs[0].rows, runs[1].rows)).keys()];
+    return { runs, needsFreshBoots: used.some((run) => !this.areSame(runs[0], run)), unstable };
+  }
+
+  /** Whether these operations still do on the current boot what they did at first. */
+  async stillRepeat(names: readonly string[]): Promise<boolean> {
+    for (const name of new Set(names)) {
+      const repeats = async (waitsFully: boolean): Promise<boolean> =>
+        this.areSame(this.alone.get(name)!.runs[0]!, await this.run({ operations: [name], waitsFully }, 'used'));
+      if (!(await repeats(false)) && !(await repeats(true))) return false;
+    }
+    return true;
+  }
+
+  private areSame(a: TrialRun, b: TrialRun): boolean {
+    const statuses = ({ results }: TrialRun): string =>
+      results.map(({ status, isRefused }) => status ?? isRefused).join();
+    return (
+      a.failure === b.failure && statuses(a) === statuses(b) && this.comparison.differences(a.rows, b.rows).length === 0
+    );
+  }
+}

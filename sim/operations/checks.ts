@@ -1,0 +1,85 @@
+import type { Baseline } from './baseline.js';
+import type { Operation } from './definition.js';
+import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';
+import { cutsOf, holdsOf, stepsOf, type Rival } from './trials/interruptions.js';
+import type { Lab } from './trials/lab.js';
+import type { Trial, TrialRun } from './trials/trial.js';
+
+/** A group of trials, and the serial orders with which they are compared. */
+export interface Check {
+  /** Also the name of its findings. */
+  readonly name: string;
+  readonly operations: readonly string[];
+  /** Whether a half-finished write fails the test. */
+  readonly isAtomic: boolean;
+  orders(isAcross: boolean): readonly Trial[];
+  /** @param serial The runs of `orders`. */
+  trials(serial: readonly TrialRun[], isAcross: boolean): readonly Trial[];
+  problemOf(run: TrialRun, serial: readonly TrialRun[]): Problem | undefined;
+}
+
+export function pairCheck(a: string, b: string, { polls, comparison, alone }: Baseline, lab: Lab): Check {
+  const orders =
+    a === b
+      ? [[a, b]]
+      : [
+          [a, b],
+          [b, a],
+        ];
+  return {
+    name: `${a} + ${b}`,
+    operations: [a, b],
+    isAtomic: false,
+    orders: (isAcross) => orders.map((operations) => ({ operations, isAcross })),
+    trials(serial, isAcross) {
+      const held = orders.flatMap((operations, index) => {
+        const [own, reversed] = [serial[index]!, serial[orders.length - 1 - index]!];
+        // The first run of all had to open its connections.
+        const spans = [reversed.spans[0]!, own.spans[1]!, alone.get(operations[1]!)!.runs[0]!.spans[0]!];
+        const rival: Rival = {
+          steps: [stepsOf(reversed, 0, polls), stepsOf(own, 1, polls)],
+          durationMs: Math.max(...spans.map(({ startMs, endMs }) => endMs - startMs)),
+          settleMs: lab.settleMs(operations[1]!),
+        };
+        return holdsOf(stepsOf(own, 0, polls), rival, isAcross).map((interruption) => ({
+          operations,
+          isAcross,
+          interruption,
+        }));
+      });
+      // This one also reaches races on the servers' memory, which no statement shows.
+      return [...held, { operations: [a, b], isAcross, startsTogether: true }];
+    },
+    problemOf(run, serial) {
+      const each = run.trial.operations.map((name) => referenceOf(alone.get(name)!.runs[0]!));
+      return raceProblem(comparison, run, serial.map(referenceOf), each);
+    },
+  };
+}
+
+/** Interrupts an operation at each write. If `isRepeated`, the client then sends it again. */
+export function effectCheck(
+  operation: Operation,
+  isRepeated: boolean,
+  { polls, comparison }: Baseline,
+  hasReplicas: boolean,
+): Check {
+  const { name, atomic = false } = operation;
+  const operations = isRepeated ? [name, name] : [name];
+  return {
+    name: `${name} ${isRepeated ? 'repeated' : 'interrupted'}`,
+    operations: [name],
+    isAtomic: atomic,
+    orders: () => [{ operations: [name] }],
+    trials([serial], isAcross) {
+      const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
+      const cuts = isAcross === hasReplicas ? cutsOf(stepsOf(serial!, 0, polls), atomic || isRepeated) : [];
+      return [...(isRepeated ? [trial] : []), ...cuts.map((interruption) => ({ ...trial, interruption }))];
+    },
+    problemOf: (run, serial) => effectProblem(comparison, run, serial.map(referenceOf)),
+  };
+}
+
+function referenceOf({ rows, results, trial: { operations } }: TrialRun): Reference {
+  return { rows, results, label: operations.length === 1 ? `${operations[0]} alone` : operations.join(', then ') };
+}

@@ -1,0 +1,107 @@
+// Decides whether the outcome of a trial is allowed.
+import { resultRows, type Outcome } from './collector.js';
+import type { Comparison, Difference } from './comparison.js';
+
+/** An outcome that is allowed. */
+export interface Reference extends Outcome {
+  /** For example `pay, then refund`. */
+  readonly label: string;
+}
+
+export interface Problem {
+  /** `expiring` is a difference that Redis will soon forget. An `error` is a failed process or a hang. */
+  readonly kind: 'data' | 'expiring' | 'response' | 'half-finished' | 'repeated' | 'error';
+  readonly nearest?: Reference;
+  readonly differences: readonly Difference[];
+}
+
+type Match = Required<Omit<Problem, 'kind'>>;
+
+export const EXPIRING_MS_MAX = 300_000;
+const NOTHING: Reference = { label: 'no request', rows: [], results: [] };
+
+/** @param alone The outcome of each operation by itself, in the order of the trial's results. */
+export function raceProblem(
+  comparison: Comparison,
+  outcome: Outcome,
+  serial: readonly Reference[],
+  alone: readonly Reference[],
+): Problem | undefined {
+  const { results } = outcome;
+  const hasResults = (mine: Outcome['results'], theirs: Outcome['results']): boolean =>
+    comparison.differences(resultRows(mine), resultRows(theirs)).length === 0;
+  const matches = serial.map((reference) => match(comparison, outcome, reference));
+  const equal = matches.filter(({ differences }) => differences.length === 0);
+  if (equal.some(({ nearest }) => hasResults(results, nearest.results))) return undefined;
+
+  const isNew = results.map(
+    (result) => !serial.some((other) => other.results.some((one) => hasResults([result], [one]))),
+  );
+  // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
+  const mayBeRefused = results.map(({ isRefused, value }, slot) => isRefused || (isNew[slot] && isRefusal(value)));
+  const others = [
+    ...alone.filter((_, slot) => mayBeRefused[1 - slot]),
+    ...(mayBeRefused.every(Boolean) ? [NOTHING] : []),
+  ];
+  const partial = others.map((reference) => match(comparison, outcome, reference));
+  const response = { kind: 'response', nearest: (equal[0] ?? matches[0]!).nearest, differences: [] } as const;
+  if (partial.some(({ differences }) => differences.length === 0))
+    return results.some(({ status = 0 }, slot) => isNew[slot] && status >= 500) ? response : undefined;
+  if (equal.length > 0) return response;
+
+  const all = [...matches, ...partial].sort((a, b) => a.differences.length - b.differences.length);
+  const passing = all.find(({ differences }) => lasting(differences).length === 0);
+  if (passing) return passing.differences.some(({ count }) => count > 0) ? { kind: 'expiring', ...passing } : undefined;
+  const touched = partial.find(({ differences }) => areOnlyTimes(lasting(differences)));
+  return touched ? { kind: 'half-finished', ...touched } : { kind: 'data', ...all[0]! };
+}
+
+/** An interrupted or repeated operation must have its effect once, or be refused and have none. */
+export function effectProblem(
+  comparison: Comparison,
+  outcome: Outcome,
+  whole: readonly Reference[],
+): Problem | undefined {
+  const { results } = outcome;
+  const allowed = results.every(({ isRefused, value }) => isRefused || isRefusal(value)) ? [...whole, NOTHING] : whole;
+  const matches = allowed.map((reference) => match(comparison, outcome, reference));
+  if (matches.some(({ differences }) => lasting(differences).length === 0)) return undefined;
+  return { kind: results.length > 1 ? 'repeated' : 'half-finished', ...matches[0]! };
+}
+
+/** The columns that differ, if the differences are other values in the same number of rows. */
+export function changedColumns(differences: readonly Difference[]): readonly string[] | undefined {
+  if (differences.reduce((sum, { count }) => sum + count, 0) !== 0) return undefined;
+  const sums = new Map<string, readonly [label: string, count: number]>();
+  for (const { columns, count } of differences)
+    for (const [label, text] of columns)
+      sums.set(`${label}\0${text}`, [label, count + (sums.get(`${label}\0${text}`)?.[1] ?? 0)]);
+  return [...new Set([...sums.values()].flatMap(([label, count]) => (count === 0 ? [] : [label])))];
+}
+
+export function byName(differences: readonly Difference[]): ReadonlyMap<string, readonly Difference[]> {
+  const groups = new Map<string, Difference[]>();
+  for (const one of differences) (groups.get(one.name) ?? groups.set(one.name, []).get(one.name)!).push(one);
+  return groups;
+}
+
+function match(comparison: Comparison, { rows }: Outcome, nearest: Reference): Match {
+  return { nearest, differences: comparison.differences(rows, nearest.rows) };
+}
+
+function isRefusal(json: string | undefined): boolean {
+  return /^(false|[45]\d\d)$|"errors?":[^nf]|"(ok|success)":false/.test(json ?? '');
+}
+
+function lasting(differences: readonly Difference[]): readonly Difference[] {
+  return differences.filter(({ row: { ttlMs = Infinity } }) => ttlMs > EXPIRING_MS_MAX);
+}
+
+/** Middleware often sets a column such as `last_used_at` before a request is refused. */
+function areOnlyTimes(differences: readonly Difference[]): boolean {
+  return [...byName(differences).values()].every((rows) => {
+    const labels = changedColumns(rows) ?? [];
+    const texts = rows.flatMap(({ columns }) => columns.filter(([label]) => labels.includes(label)));
+    return texts.length > 0 && texts.every(([, text]) => text === '<time>' || text === 'null');
+  });
+}

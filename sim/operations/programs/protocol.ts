@@ -1,0 +1,28 @@
+// What the simulator sends to the client's process, and what that process and the sinks observe.
+
+export type Command =
+  /** `slot` numbers the operations of a trial. `replica` counts from 1. */
+  | { readonly operation: string; readonly slot: number; readonly replica: number }
+  /** Passes a record from the workload to the properties. */
+  | { readonly observe: { readonly type: string } };
+
+export type Result = {
+  readonly type: 'operation-ended';
+  readonly operation: string;
+  readonly slot: number;
+  readonly isRefused: boolean;
+  readonly status?: number;
+  /** The JSON of any other returned value. */
+  readonly value?: string;
+  /** For display: the error, or the start of a refusal's body. */
+  readonly reason?: string;
+};
+
+export type SinkRequest = {
+  readonly type: 'sink-request';
+  readonly method: string;
+  readonly url: string;
+  readonly body: string;
+  readonly isForm: boolean;
+  readonly idempotencyKey: string;
+};

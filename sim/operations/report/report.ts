@@ -1,0 +1,95 @@
+import type { Finding } from './finding.js';
+
+/** What was tried for one check. */
+export interface Coverage {
+  readonly trials: number;
+  /** The trials in which the operation never got to the place of its interruption. */
+  readonly missed: number;
+  readonly usedFreshBoots: boolean;
+}
+
+export interface SearchResult {
+  readonly operations: readonly { readonly name: string }[];
+  readonly findings: readonly Finding[];
+  readonly warnings: readonly string[];
+  /** By the name of the check. */
+  readonly coverage: ReadonlyMap<string, Coverage>;
+  readonly acceptedFindings: ReadonlySet<string>;
+  readonly hasReplicas: boolean;
+  readonly lab: { readonly trials: number; readonly boots: number };
+}
+
+const MARKS = {
+  '!': 'failed',
+  '?': 'warning',
+  a: 'accepted',
+  b: "a boot for each trial, because the servers' memory changes the outcome",
+  '/': 'not all reached the planned statement',
+};
+
+export function reportLines(result: SearchResult): readonly string[] {
+  const { findings, warnings, operations, lab } = result;
+  const failures = findings.filter(({ isFailure }) => isFailure);
+  const groups = new Map<string, string[]>();
+  for (const { isFailure, cause, summary, details } of new Set([...failures, ...findings])) {
+    const heading = isFailure ? cause : `Warning: ${cause}`;
+    groups.set(heading, [...(groups.get(heading) ?? []), `  ${summary}`, ...details.map((line) => `    ${line}`)]);
+  }
+  const warningCount = findings.length - failures.length + warnings.length;
+  const example = failures.find(({ kind }) => kind !== 'error')?.name;
+  const lines = [
+    `${counted(failures.length, 'failure')} and ${counted(warningCount, 'warning')} in ${counted(operations.length, 'operation')} ` +
+      `(${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')})`,
+    ...[...groups].flatMap(([heading, group]) => ['', heading, ...group]),
+    ...(warnings.length > 0 ? ['', ...warnings.map((warning) => `Warning: ${warning}`)] : []),
+    ...(result.coverage.size > 0 ? ['', ...tableLines(result)] : []),
+    ...(example
+      ? ['', `To allow a finding, a table or a column, list it: accept: ['${example}', 'table', 'table.column']`]
+      : []),
+  ];
+  // Rows and responses come from the application.
+  return lines.map((line) => line.replace(/\p{Cc}/gu, ' '));
+}
+
+function tableLines({
+  operations,
+  coverage,
+  findings,
+  acceptedFindings,
+  hasReplicas,
+}: SearchResult): readonly string[] {
+  const cellOf = (check: string): string => {
+    if (!coverage.has(check)) return '-';
+    const { trials, missed, usedFreshBoots } = coverage.get(check)!;
+    const own = findings.filter(({ name }) => name === check);
+    const mark = own.some(({ isFailure }) => isFailure)
+      ? '!'
+      : own.length > 0
+        ? '?'
+        : acceptedFindings.has(check)
+          ? 'a'
+          : '';
+    return `${missed > 0 ? `${trials - missed}/` : ''}${trials}${usedFreshBoots ? 'b' : ''}${mark}`;
+  };
+  const names = operations.map(({ name }) => name);
+  const extras = ['interrupted', 'repeated'].filter((extra) => names.some((name) => coverage.has(`${name} ${extra}`)));
+  const cells = names.map((name, row) => [
+    ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`))),
+    ...extras.map((extra) => cellOf(`${name} ${extra}`)),
+  ]);
+  const rows = [
+    ['', '', ...names.map((_, index) => `#${index + 1}`), ...extras],
+    ...names.map((name, index) => [`#${index + 1}`, name, ...cells[index]!]),
+  ];
+  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
+  const legend = Object.entries(MARKS).filter(([mark]) => cells.join().includes(mark));
+  return [
+    `Interleavings tried for each pair, on one replica${hasReplicas ? ' and across two' : ' (set replicas: 2 to try two)'}:`,
+    ...rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(widths[column]!)).join(' ')}`.trimEnd()),
+    ...(legend.length > 0 ? [`  ${legend.map((entry) => entry.join(' ')).join('; ')}`] : []),
+  ];
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

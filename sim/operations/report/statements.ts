@@ -1,0 +1,83 @@
+import type { Access } from '../../access/access.js';
+import { conflicts, isWrite } from '../../access/conflicts.js';
+import { cut } from '../../explanation/format/short-value.js';
+import type { TrialRun } from '../trials/trial.js';
+
+const COLUMN_WIDTH = 62;
+const STATEMENTS_MAX = 12;
+const NOTES = { hold: 'was delayed', reset: 'was lost', crash: 'was sent, and the server crashed' };
+
+/** The application's line, without most of its folders. */
+export function lineOf(access: Access | undefined): string | undefined {
+  return access?.caller?.place.split('/').slice(-2).join('/');
+}
+
+function wrapped(text: string, width: number): readonly string[] {
+  const end = text.length <= width ? width : text.lastIndexOf(' ', width) + 1 || width;
+  return [text.slice(0, end).trimEnd(), text.slice(end)];
+}
+
+export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: readonly Access[]): Access | undefined {
+  const offsetOf = (access: Access): number | undefined =>
+    (trial.interruption?.place.isReply ? access.reply : access)?.offset;
+  return accesses.find(
+    (access) => access.connection === interrupted?.connection && offsetOf(access)! >= interrupted.offset,
+  );
+}
+
+/** Shows a trial's statements in one column for each operation. `tables` are the ones whose rows are wrong. */
+export function statementLines(run: TrialRun, all: readonly Access[], tables: ReadonlySet<string>): readonly string[] {
+  const { spans, trial } = run;
+  const orderOf = ({ wait, reply, started, sent }: Access): number => ((wait && reply?.sent) ?? started ?? sent).order;
+  const accesses = all
+    .filter(({ sent }) => sent.atUs >= spans[0]!.startMs * 1000)
+    .sort((a, b) => orderOf(a) - orderOf(b));
+  const firstWork = accesses.find(({ work }) => work.kind === 'request')?.work;
+  const marked = interruptedAccess(run, accesses);
+  const columnOf = ({ work }: Access): number =>
+    Number(
+      trial.startsTogether ? work.id !== firstWork?.id : work.started.atUs >= (spans[1]?.startMs ?? Infinity) * 1000,
+    );
+  const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
+  const matters = (access: Access): boolean =>
+    trial.interruption?.kind === 'hold' || trial.startsTogether
+      ? columns[1 - columnOf(access)]!.some((other) => conflicts(access, other))
+      : isWrite(access);
+  const rankOf = (access: Access): number =>
+    access === marked
+      ? 0
+      : (access.touches.some(({ name }) => tables.has(name)) ? 1 : 2) + (access.work.kind === 'background' ? 2 : 0);
+  const candidates = accesses.filter((access) => access === marked || matters(access));
+  const shown = new Set(candidates.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, STATEMENTS_MAX));
+  if (shown.size === 0) return [];
+
+  const width = (COLUMN_WIDTH * 2) / spans.length;
+  const row = (cells: readonly string[]): string =>
+    cells
+      .map((cell) => cut(cell, width - 1).padEnd(width))
+      .join(' | ')
+      .trimEnd();
+  const titles = columns.map((own, column) => {
+    const { work } = own.find((access) => access.work.kind === 'request') ?? {};
+    const parts = [trial.startsTogether ? '' : trial.operations[column], work && `${work.label} on ${work.node}`];
+    return parts.filter(Boolean).join(': ');
+  });
+  const lines = candidates.flatMap((access) => {
+    if (!shown.has(access)) return [];
+    const { interruption } = trial;
+    const note =
+      access === marked && `${interruption!.place.isReply ? 'its reply' : 'this'} ${NOTES[interruption!.kind]}`;
+    const comment = [lineOf(access), note].filter(Boolean).join(', ');
+    const text = access.text.replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
+    const cells = [
+      comment && `-- ${comment}`,
+      ...wrapped(text, width - 1),
+      `→ ${access.reply?.text ?? 'no reply'}`,
+    ];
+    return cells
+      .filter(Boolean)
+      .map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : ''))));
+  });
+  const folded = accesses.length - shown.size;
+  return [row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])];
+}

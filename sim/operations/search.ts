@@ -1,0 +1,218 @@
+import { drawSetup } from '../draw-setup.js';
+import type { RunResult } from '../run.js';
+import type { Scenario } from '../scenario.js';
+import { Baseline } from './baseline.js';
+import { effectCheck, pairCheck, type Check } from './checks.js';
+import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
+import { describeFinding, isFailure, summaryOf, type Finding, type Suspect } from './report/finding.js';
+import { allRows } from './outcome/collector.js';
+import type { Problem } from './outcome/problems.js';
+import type { Coverage, SearchResult } from './report/report.js';
+import { stepsOf } from './trials/interruptions.js';
+import { Lab, type BootKind } from './trials/lab.js';
+import type { Trial, TrialRun } from './trials/trial.js';
+
+export interface SearchHost {
+  /** Called before each trial. The search stops if it throws. */
+  onProgress(status: string): void;
+  /** Saves the run of a finding, and returns the lines that say how to open it. */
+  keep(name: string, result: RunResult): Promise<readonly string[]>;
+}
+
+const HEAL_MS = 10_000;
+const ERROR: Problem = { kind: 'error', differences: [] };
+
+/** Runs all checks of a test. Its fields hold what is known so far. */
+export class OperationSearch implements SearchResult {
+  readonly operations: readonly Operation[];
+  readonly findings: Finding[] = [];
+  readonly warnings: string[] = [];
+  readonly coverage = new Map<string, Coverage>();
+  readonly acceptedFindings = new Set<string>();
+  readonly hasReplicas: boolean;
+  readonly lab: Lab;
+  hasTestedAnything = false;
+  private readonly baseline: Baseline;
+  private status = 'running setup';
+
+  constructor(
+    scenario: Scenario,
+    private readonly definition: OperationsDefinition,
+    private readonly host: SearchHost,
+  ) {
+    this.operations = readOperations(definition);
+    this.hasReplicas = drawSetup(scenario, 1, {}).nodes.some(({ hostName }) => hostName !== undefined);
+    this.lab = new Lab(scenario, definition.healMs ?? HEAL_MS);
+    this.baseline = new Baseline(this.lab, definition.accept ?? [], () =>
+      host.onProgress(`${this.status}, ${this.lab.trials} trials, ${this.findings.length} findings`),
+    );
+  }
+
+  async run(): Promise<void> {
+    try {
+      const idle = await this.baseline.watchIdleServers();
+      if (idle.failure !== undefined) return await this.reportError('setup', idle);
+      const usable = await this.usableOperations();
+      const checks = this.checksOf(usable);
+      for (const [index, check] of checks.entries()) {
+        this.status = `check ${index + 1} of ${checks.length} (${check.name})`;
+        await this.complete(check);
+        this.baseline.forgetFreshRuns();
+      }
+      this.addWarnings(usable);
+    } finally {
+      this.lab.close();
+    }
+  }
+
+  private async usableOperations(): Promise<readonly Operation[]> {
+    const usable: Operation[] = [];
+    for (const operation of this.operations) {
+      this.status = `running ${operation.name} alone`;
+      const { runs, unstable } = await this.baseline.watchAlone(operation.name);
+      const failed = runs.find(({ failure }) => failure !== undefined);
+      if (failed !== undefined) await this.reportError(operation.name, failed);
+      else if (unstable.length > 0) this.warnUnstable(operation.name, unstable);
+      else usable.push(operation);
+    }
+    return usable;
+  }
+
+  private checksOf(operations: readonly Operation[]): readonly Check[] {
+    const { baseline, lab, hasReplicas } = this;
+    const hasFaults = typeof this.definition.faults === 'object';
+    return [
+      ...operations.flatMap((a, index) => operations.slice(index).map((b) => pairCheck(a.name, b.name, baseline, lab))),
+      ...operations.flatMap((operation) => [
+        ...(hasFaults || operation.atomic ? [effectCheck(operation, false, baseline, hasReplicas)] : []),
+        ...(operation.idempotent ? [effectCheck(operation, true, baseline, hasReplicas)] : []),
+      ]),
+    ];
+  }
+
+  /** Tries the current boot, then a new one, and then a fresh boot for each trial. */
+  private async complete(check: Check): Promise<void> {
+    const { baseline } = this;
+    const needsFreshBoots = check.operations.some((name) => baseline.alone.get(name)!.needsFreshBoots);
+    for (let attempt = 0; attempt < 2 && !needsFreshBoots; attempt++) {
+      const suspects = await this.examine(check, 'used');
+      if (suspects !== undefined && (await baseline.stillRepeat(check.operations))) {
+        if (await this.confirm(check, suspects)) return;
+        break;
+      }
+      this.lab.retire();
+    }
+    await this.confirm(check, (await this.examine(check, 'fresh'))!);
+  }
+
+  /** Returns undefined if a serial order has stopped repeating. */
+  private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | undefined> {
+    const { baseline, hasReplicas } = this;
+    const { name, isAtomic } = check;
+    const coverage = { trials: 0, missed: 0, usedFreshBoots: kind === 'fresh' };
+    this.coverage.set(name, coverage);
+    const serial = await this.runAll(check.orders(hasReplicas), kind);
+    const failed = serial.find(({ failure }) => failure !== undefined);
+    if (failed !== undefined) return [{ name, isAtomic, run: failed, ...ERROR }];
+    const suspects: Suspect[] = [];
+    const newProblemOf = (run: TrialRun): Suspect | undefined => {
+      const suspect = suspectOf(check, run, serial);
+      return suspect && !suspects.some((other) => covers(other, suspect)) ? suspect : undefined;
+    };
+    for (const isAcross of hasReplicas ? [true, false] : [false]) {
+      let hasRepeated = false;
+      for (const trial of check.trials(serial, isAcross)) {
+        let run = await baseline.run(trial, kind);
+        coverage.trials++;
+        if (trial.interruption !== undefined && run.interrupted === undefined) coverage.missed++;
+        if (newProblemOf(run) === undefined) continue;
+        // The difference may be noise that only this pair has, or background work that had not finished.
+        for (const order of hasRepeated ? [] : check.orders(isAcross)) {
+          const first = await baseline.run({ ...order, waitsFully: true }, kind);
+          const { runs, needsFreshBoots, unstable } = await baseline.repeat(first, kind);
+          if (unstable.length > 0) return (this.warnUnstable(name, unstable), suspects);
+          if (needsFreshBoots) return undefined;
+          serial.push(...runs);
+        }
+        hasRepeated = true;
+        if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
+        suspects.push(...[newProblemOf(run) ?? []].flat());
+      }
+    }
+    return suspects.filter((suspect) => isFailure(suspect) || !suspects.some(isFailure));
+  }
+
+  /** Reports the suspects that fresh boots repeat. Returns false if one that concerns data has gone away. */
+  private async confirm(check: Check, suspects: readonly Suspect[]): Promise<boolean> {
+    if (suspects.length > 0 && this.baseline.accepted.hasFinding(check.name))
+      return Boolean(this.acceptedFindings.add(check.name));
+    let isConfirmed = true;
+    for (const {
+      run: { trial },
+      kind,
+    } of suspects) {
+      const serial = await this.runAll(check.orders(trial.isAcross ?? false), 'fresh');
+      const suspect = suspectOf(check, await this.baseline.run(trial, 'recorded'), serial);
+      if (suspect !== undefined) await this.report(suspect);
+      isConfirmed &&= suspect?.kind === kind || kind === 'response';
+    }
+    return isConfirmed;
+  }
+
+  private async reportError(name: string, { trial, failure }: TrialRun): Promise<void> {
+    const run = await this.baseline.run(trial, 'recorded');
+    await this.report({ name, isAtomic: false, run: { ...run, failure: run.failure ?? failure }, ...ERROR });
+  }
+
+  /** The suspect's run must be the latest, on a recorded boot. */
+  private async report(suspect: Suspect): Promise<void> {
+    const { comparison, accepted } = this.baseline;
+    const message = summaryOf(suspect);
+    if (this.findings.some(({ summary }) => summary === message)) return;
+    const rows = allRows(suspect.run);
+    const [digest, noise] = [comparison.digest(rows), comparison.noise.save(rows)];
+    const result = await this.lab.fail({ type: 'trial-ended', message, digest, noise, ignored: accepted.entries });
+    const commands = await this.host.keep(suspect.name, result);
+    this.findings.push(describeFinding(suspect, result.accessLog, commands));
+  }
+
+  private async runAll(trials: readonly Trial[], kind: BootKind): Promise<TrialRun[]> {
+    const runs: TrialRun[] = [];
+    for (const trial of trials) runs.push(await this.baseline.run(trial, kind));
+    return runs;
+  }
+
+  private warnUnstable(name: string, tables: readonly string[]): void {
+    this.warnings.push(
+      `${name} was not tested, because it leaves different rows in ${tables.join(', ')} even without concurrency. Add them to accept.`,
+    );
+  }
+
+  private addWarnings(usable: readonly Operation[]): void {
+    const { warnings } = this;
+    const { alone, succeeded, polls, restless, accepted } = this.baseline;
+    for (const { name } of usable) {
+      const run = alone.get(name)!.runs[0]!;
+      const { status, reason } = run.results[0]!;
+      if (!succeeded.has(name))
+        warnings.push(`${name} tested nothing, because it always failed: ${[status, reason].join(' ').trim()}`);
+      else if (stepsOf(run, 0, polls).length === 0)
+        warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
+      else this.hasTestedAnything = true;
+    }
+    if (restless.length > 0) warnings.push(`Not compared, because idle servers change them: ${restless.join(', ')}.`);
+    for (const entry of accepted.unused)
+      if (!restless.includes(entry)) warnings.push(`accept: '${entry}' no longer matches anything. Remove it.`);
+  }
+}
+
+function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun[]): Suspect | undefined {
+  const problem = run.failure === undefined ? check.problemOf(run, serial) : ERROR;
+  return problem && { name: check.name, isAtomic: check.isAtomic, run, ...problem };
+}
+
+/** Two races of one pair count as the same if they spoil a common table. */
+function covers(known: Suspect, { kind, differences }: Suspect): boolean {
+  const names = new Set(known.differences.map(({ name }) => name));
+  return known.kind === kind && (kind !== 'data' || differences.some(({ name }) => names.has(name)));
+}

@@ -1,0 +1,130 @@
+// A service with one route for each pattern, right or wrong. `/route/a/b` calls `route('a', 'b')`, which may return a status.
+import { randomBytes, randomInt, randomUUID } from 'node:crypto';
+import { createServer } from 'node:http';
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import pg from 'pg';
+
+const pool = new pg.Pool({ host: 'db', user: 'postgres' });
+pool.on('error', () => {}).on('connect', (client) => client.on('error', () => {}));
+const redis = process.env.REDIS && new (await import('ioredis')).Redis({ host: 'cache' }).on('error', () => {});
+const on =
+  (client) =>
+  async (text, ...values) =>
+    (await client.query(text, values)).rows;
+const sql = on(pool);
+
+async function transaction(level, work) {
+  const client = await pool.connect();
+  try {
+    await client.query(`BEGIN ISOLATION LEVEL ${level}`);
+    const result = await work(on(client));
+    await client.query('COMMIT');
+    client.release();
+    return result;
+  } catch (error) {
+    client.release(true);
+    throw error;
+  }
+}
+
+async function order(query, count, lock = '') {
+  const [{ stock }] = await query(`SELECT stock FROM items WHERE id = 1 ${lock}`);
+  if (stock < count) return 409;
+  await query('UPDATE items SET stock = $1, changed = now() WHERE id = 1', stock - count);
+  const [{ id }] = await query('INSERT INTO orders (token) VALUES ($1) RETURNING id', randomBytes(9).toString('hex'));
+  await query('INSERT INTO lines (parent, count) VALUES ($1, $2)', id, count);
+  return 201;
+}
+
+async function pay(headers) {
+  if ((await sql('SELECT paid FROM items WHERE id = 1'))[0].paid) return;
+  await fetch('http://bank/charges', {
+    method: 'POST',
+    headers,
+    body: JSON.stringify({ cents: 500, trace: randomUUID() }),
+  });
+  await sql('UPDATE items SET paid = true WHERE id = 1');
+}
+
+const restock = () => sql('UPDATE items SET stock = stock + 1 WHERE id = 1');
+let visits = 0;
+let queue;
+
+const routes = {
+  order: (count) => order(sql, count),
+  lockedOrder: (count) => transaction('READ COMMITTED', (query) => order(query, count, 'FOR UPDATE')),
+  serializableOrder: (count) => transaction('SERIALIZABLE', (query) => order(query, count)),
+  retriedOrder: (count) => routes.serializableOrder(count).catch(() => routes.retriedOrder(count)),
+  async versionedOrder(count) {
+    const [{ stock, version }] = await sql('SELECT stock, version FROM items WHERE id = 1');
+    const update = 'UPDATE items SET stock = $1, version = version + 1 WHERE id = 1 AND version = $2 RETURNING 1';
+    return (await sql(update, stock - count, version)).length > 0 ? 200 : 409;
+  },
+  async redisLockedOrder(count) {
+    while (!(await redis.set('lock', randomUUID(), 'PX', 1000, 'NX'))) await sleep(20);
+    return order(sql, count).finally(() => redis.del('lock'));
+  },
+  async auditedOrder(count) {
+    const start = Date.now();
+    const status = await routes.lockedOrder(count);
+    const entry = { status, host: hostname(), tookMs: Date.now() - start, code: randomInt(1e6), request: randomUUID() };
+    await sql('INSERT INTO audit (entry) VALUES ($1)', entry);
+    return status;
+  },
+  upsert: (name) =>
+    sql('INSERT INTO tags (name) VALUES ($1) ON CONFLICT (name) DO UPDATE SET uses = tags.uses + 1', name),
+  async uniqueTag(name) {
+    if ((await sql('SELECT FROM tags WHERE name = $1', name)).length > 0) return 409;
+    return sql('INSERT INTO tags (name) VALUES ($1)', name);
+  },
+  onlyOrder: () => sql("INSERT INTO orders (token) SELECT 'only' WHERE NOT EXISTS (SELECT FROM orders)"),
+  async latestParent(count) {
+    await sql("INSERT INTO orders (token) VALUES ('cart')");
+    await sql('INSERT INTO lines (parent, count) SELECT max(id), $1 FROM orders', count);
+  },
+  async cachedStock(...expiry) {
+    if (await redis.get('stock')) return;
+    await redis.set('stock', (await sql('SELECT stock FROM items WHERE id = 1'))[0].stock, ...expiry);
+  },
+  restock: () =>
+    restock()
+      .then(() => redis?.del('stock'))
+      .then(() => 200),
+  signIn: () => redis.set('session:7', 0),
+  async view() {
+    const views = await redis.get('session:7');
+    if (views !== null) await redis.set('session:7', Number(views) + 1);
+  },
+  signOut: () => redis.del('session:7').then(() => 200),
+  pay: () => pay({}),
+  payWithKey: () => pay({ 'idempotency-key': 'item-1' }),
+  enqueue: (route, count) => queue.add(route, { count }, { delay: 300 }),
+  later: (route, count) => void sleep(2000).then(() => routes[route](count)),
+  visit: () => sql('UPDATE items SET version = $1 WHERE id = 1', ++visits),
+  async createTable() {
+    await sql('CREATE TABLE IF NOT EXISTS notes (count int)');
+    await sql('INSERT INTO notes VALUES ($1)', (await sql('SELECT FROM notes')).length);
+  },
+  unhandled: (name) => void routes.uniqueTag(name),
+  hang: () => new Promise(() => {}),
+  health() {},
+};
+
+if (process.env.QUEUE) {
+  const { Queue, Worker } = await import('bullmq');
+  const options = { connection: { host: 'cache' }, concurrency: 2 };
+  queue = new Queue('orders', options);
+  new Worker('orders', ({ name, data }) => routes[name](data.count), options).on('error', () => {});
+}
+if (process.env.HEARTBEAT) setInterval(() => sql('UPDATE items SET version = version + 1'), 3000);
+
+createServer(async ({ url }, response) => {
+  const [, route, ...values] = url.split('/');
+  try {
+    const status = await routes[route](...values);
+    response.writeHead(typeof status === 'number' ? status : 200).end();
+  } catch (error) {
+    response.writeHead(500).end(error.message);
+  }
+}).listen(80);

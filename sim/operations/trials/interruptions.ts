@@ -1,0 +1,115 @@
+// Derives the places at which to interrupt an operation from its serial runs.
+import type { Access } from '../../access/access.js';
+import { conflicts, isWrite } from '../../access/conflicts.js';
+import type { Interruption, Place, TrialRun } from './trial.js';
+
+/** A message of an operation, with the statements in it. A request to another server has none. */
+export interface Step {
+  readonly place: Place;
+  readonly peer: string;
+  readonly accesses: readonly Access[];
+}
+
+/** A loop over many rows is interrupted only in its first and last rounds. */
+const ROUNDS_AT_EACH_END = 4;
+/** A longer hold would mostly test the drivers' timeouts. */
+const BACKGROUND_WAIT_MS_MAX = 1_000;
+
+/** @param polls The shapes of the statements that idle servers send. */
+export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
+  const { messages } = spans[slot]!;
+  const endUs = (spans[slot + 1]?.startMs ?? Infinity) * 1000;
+  const carried = messages.map((): Access[] => []);
+  for (const access of accesses) {
+    const isIdle = access.work.kind === 'background' && polls.has(access.shape) && access.reply?.isEmpty !== false;
+    if (isIdle || access.sent.atUs >= endUs) continue;
+    const index = messages.findLastIndex(
+      ({ connection, offset }) => connection === access.connection && offset <= access.offset,
+    );
+    carried[index]?.push(access);
+  }
+  return messages.flatMap(({ place, peer, call }, index) =>
+    call || carried[index]!.length > 0 ? [{ place, peer, accesses: carried[index]! }] : [],
+  );
+}
+
+/** What is known about the operation that runs while another is held. */
+export interface Rival {
+  /** When it runs first, and when it runs second. */
+  readonly steps: readonly [readonly Step[], readonly Step[]];
+  readonly durationMs: number;
+  readonly settleMs: number;
+}
+
+/** Holds an operation between each two of its conflicts with a rival. Before the first, the order would be serial. */
+export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): readonly Interruption[] {
+  const rivalSteps = rival.steps.flat();
+  const contested = steps.filter((step) => rivalSteps.some((other) => stepsConflict(step, other)));
+  // A lock in Redis must not expire during the hold.
+  const limitMs = steps
+    .flatMap(({ accesses }) => accesses)
+    .reduce(
+      (least, { expiry }) => Math.min(least, Math.ceil((expiry?.afterMs || Infinity) / 2)),
+      2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX),
+    );
+  return withoutMiddleRounds(contested).flatMap((step, index): Interruption[] => {
+    const hold = { kind: 'hold', place: step.place, limitMs } as const;
+    // One statement can race with another that starts before it has committed.
+    const partner =
+      commitsItself(step) && rival.steps[0].find((other) => commitsItself(other) && stepsConflict(step, other));
+    const meetings = partner && readsOtherRows(step) ? [{ ...hold, meeting: partner.place }] : [];
+    if (index === 0) return meetings;
+    if (isAcross || !usesRedis(step)) return [hold, ...meetings];
+    // The rival's commands would queue behind a held one, because a replica has one connection to Redis.
+    return [{ ...hold, place: { ...steps[steps.indexOf(step) - 1]!.place, isReply: true } }];
+  });
+}
+
+/** Loses each write, and each reply to a write that has taken effect. */
+export function cutsOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
+  const writes = steps.filter(
+    ({ accesses, place }) => accesses.some(isWrite) || /\((POST|PUT|PATCH|DELETE) \//.test(place.subject),
+  );
+  // Clients of Redis send a command again after a lost connection, so only a crash stops the operation there.
+  const crashes = alwaysCrashes || writes.some(usesRedis);
+  return withoutMiddleRounds(writes).flatMap(({ place, accesses }): Interruption[] => {
+    const lost = { kind: 'reset', place } as const;
+    const last = accesses.at(-1);
+    if (last?.transaction !== undefined && last.transaction.last !== last.id) return [lost];
+    const isFromServer = last?.work.node !== 'client';
+    return [
+      lost,
+      { ...lost, place: { ...place, isReply: true } },
+      ...(crashes && isFromServer ? [{ kind: 'crash', place } as const] : []),
+    ];
+  });
+}
+
+function stepsConflict(a: Step, b: Step): boolean {
+  if (a.accesses.length === 0) return a.peer === b.peer;
+  return a.accesses.some((one) => b.accesses.some((other) => conflicts(one, other)));
+}
+
+function usesRedis({ accesses }: Step): boolean {
+  return accesses.some(({ touches }) => touches.some(({ kind }) => kind === 'key'));
+}
+
+function commitsItself(step: Step): boolean {
+  const isWhole = ({ transaction }: Access): boolean =>
+    !transaction || step.accesses.some(({ id }) => id === transaction.first);
+  return !usesRedis(step) && step.accesses.some((access) => isWrite(access) && isWhole(access));
+}
+
+function readsOtherRows({ accesses }: Step): boolean {
+  return accesses.some(({ touches }) => touches.some(({ kind, mode }) => mode === 'read' || kind === 'anything'));
+}
+
+function withoutMiddleRounds(steps: readonly Step[]): readonly Step[] {
+  const rounds = new Map<string, Step[]>();
+  for (const step of steps) {
+    const shape = step.accesses[0]?.shape ?? step.place.subject;
+    (rounds.get(shape) ?? rounds.set(shape, []).get(shape)!).push(step);
+  }
+  const skipped = new Set([...rounds.values()].flatMap((all) => all.slice(ROUNDS_AT_EACH_END, -ROUNDS_AT_EACH_END)));
+  return steps.filter((step) => !skipped.has(step));
+}

@@ -1,0 +1,55 @@
+import type { Access } from '../../access/access.js';
+import type { Write } from '../../faults/ordering/messages.js';
+import type { Outcome } from '../outcome/collector.js';
+
+/** A message from a server, named so that it can be found again on any replica and in any trial. */
+export interface Place {
+  /** As in `db (UPDATE carts)`. */
+  readonly subject: string;
+  /** Counted from the start of the operation. */
+  readonly occurrence: number;
+  /** Stands for the reply to the message. */
+  readonly isReply?: boolean;
+}
+
+/** What happens to the first operation of a trial. */
+export type Interruption =
+  | { readonly kind: 'reset' | 'crash'; readonly place: Place }
+  /** It waits while the second one runs, for `limitMs` or until that one has reached `meeting`. */
+  | { readonly kind: 'hold'; readonly place: Place; readonly limitMs: number; readonly meeting?: Place };
+
+/** One run of some operations, from the data that `setup` left. They run one after the other, unless stated otherwise. */
+export interface Trial {
+  readonly operations: readonly string[];
+  /** Whether the second operation goes to another replica. */
+  readonly isAcross?: boolean;
+  readonly startsTogether?: boolean;
+  readonly interruption?: Interruption;
+  /** Runs later, more slowly and with other random values, which shows the noise. */
+  readonly isVaried?: boolean;
+  /** Waits for `healMs`, however long the operations' background work has taken before. */
+  readonly waitsFully?: boolean;
+}
+
+/** What the servers sent from the start of one operation to the start of the next. */
+export interface Span {
+  readonly startMs: number;
+  /** When the operation returned. */
+  endMs: number;
+  readonly messages: (Write & { readonly place: Place })[];
+}
+
+export interface TrialRun extends Outcome {
+  readonly trial: Trial;
+  readonly spans: readonly Span[];
+  /** Only for a serial trial. */
+  readonly accesses: readonly Access[];
+  /** The message that was interrupted, if the trial reached it. */
+  readonly interrupted: Write | undefined;
+  /** Set if a process failed, or an operation never returned. */
+  readonly failure: string | undefined;
+}
+
+export function isSerial({ interruption, startsTogether }: Trial): boolean {
+  return interruption === undefined && startsTogether !== true;
+}
