@@ -2,13 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { hasDatabases } from '../../sim/database/database.fixture.js';
-import { statementsOf } from '../../sim/explanation/database/sequences.js';
 import { processStepsOf } from '../../sim/explanation/process/process-steps.js';
 import { simulate } from '../../sim/process/simulate.fixture.js';
 import { sized } from '../vitest/long-run.fixture.js';
-import { clientScenario, FOLDER } from './scenarios.js';
+import { clientScenario, FOLDER, taggedScenario } from './scenarios.js';
 
 const LIBRARIES = ['pg', 'postgres', 'knex', 'kysely', 'drizzle', 'typeorm', 'ioredis', 'redis', 'bullmq', 'pg-boss'];
+const DRIVERS = ['pg', 'pg-callbacks', 'pg-client', 'postgres', 'knex', 'ioredis', 'ioredis-auto', 'redis'];
+const QUEUES = ['redis-list', 'bullmq', 'pg-boss', 'graphile-worker'];
 
 describe.skipIf(!hasDatabases)('an unmodified client library', () => {
   beforeAll(() => {
@@ -23,7 +24,9 @@ describe.skipIf(!hasDatabases)('an unmodified client library', () => {
     for (const hasTls of sized([true], [true, false])) {
       const { violation, lines, result } = await simulate(clientScenario(library, hasTls, 'none'));
       expect([violation, lines]).toEqual([undefined, []]);
-      const statements = [...processStepsOf(result.narration).values()].flatMap(statementsOf);
+      const statements = [...processStepsOf(result.narration).values()].flatMap(({ sent }) =>
+        sent.flatMap(({ statement }) => statement ?? []),
+      );
       for (const id of ['7001', '7002', '7003'])
         expect(statements.find(({ text }) => text.includes(id))).toMatchObject({
           caller: { place: expect.stringContaining(place) },
@@ -31,4 +34,32 @@ describe.skipIf(!hasDatabases)('an unmodified client library', () => {
         });
     }
   });
+
+  test.each([...DRIVERS, ...QUEUES])(
+    '%s: each statement has its request or job, and observing changes nothing',
+    async (library) => {
+      const scenario = taggedScenario(library);
+      for (let seed = 1; seed <= sized(1, 6); seed++) {
+        const run = async (narrate: boolean, keepAccesses: boolean) =>
+          (await simulate(scenario, { seed }, { narrate, keepAccesses, keepTrace: false })).result;
+        const { accessLog, violations, fingerprint } = await run(false, true);
+        expect(violations).toEqual([]);
+        const owners = (tag: RegExp) => [
+          ...new Set(
+            accessLog.accesses.flatMap(({ text, work }) => tag.exec(text)?.map((found) => `${found} ${work.id}`) ?? []),
+          ),
+        ];
+        expect(owners(/tag\d/).sort()).toEqual([1, 2, 3, 4, 5, 6, 7].map((n) => `tag${n} client POST / #${n}`));
+        if (QUEUES.includes(library)) {
+          const jobs = owners(/job\d+/).map((line) => line.replace(/^\S+ /, ''));
+          expect(jobs).toEqual(Array(21).fill(expect.stringMatching(/^api job /)));
+          expect(new Set(jobs).size).toBe(21);
+        }
+        if (!sized(/pg-callbacks|auto/.test(library), true)) continue;
+        const [plain, narrated] = [await run(false, false), await run(true, true)];
+        expect([plain.fingerprint, narrated.fingerprint]).toEqual([fingerprint, fingerprint]);
+        expect(narrated.accessLog).toMatchObject(accessLog);
+      }
+    },
+  );
 });

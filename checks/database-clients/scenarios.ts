@@ -24,4 +24,22 @@ export function clientScenario(
   });
 }
 
+/** @param library The name of a sender in `programs/tagged-server.mjs`. */
+export function taggedScenario(library: string): Scenario {
+  return scenario({
+    name: library,
+    programs: {
+      db: () => [/redis|bullmq/.test(library) ? redis() : postgres({ init })],
+      api: () => [nodeProcess(`${FOLDER}/programs/tagged-server.mjs`, { env: { LIBRARY: library } })],
+      client: () => [nodeProcess(`${FOLDER}/programs/tagged-client.mjs`)],
+    },
+    setup: () => ({ nodes: [{ id: 'db' }, { id: 'api' }, { id: 'client', role: 'client' }] }),
+    faults: 'none',
+    properties: {
+      sometimes: { exited: () => ({ observe: ({ observation }) => observation.type === 'process-exited' }) },
+    },
+    endsWhen: 'exited',
+  });
+}
+
 export const underFaults = clientScenario(process.env['LIBRARY'] ?? 'pg', false, {});

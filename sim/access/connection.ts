@@ -33,6 +33,10 @@ interface Mark extends Attribution {
 
 /** The rest of a longer stream is not decoded. V8 limits the length of a string. */
 const STREAM_BYTES_MAX = 256 * 1024 * 1024;
+/** A driver may act on a reply before it has read the final line break. */
+const EARLY_BYTES = 3;
+/** How many exchanges can come between an error and the driver's check of it. */
+const RETRY_DISTANCE = 100;
 
 /** One direction of a connection. Offsets count from the first byte that has not been dropped. */
 class Stream {
@@ -124,34 +128,63 @@ export class Connection {
   }
 
   /** A driver settles its callers' promises in the order of the replies. */
-  private findCallers(calls: readonly Call[]): void {
-    let next = 0;
-    let answered: Call[] = [];
+  private findCallers(all: readonly Call[]): void {
+    const calls = all.filter(({ reply }) => reply);
+    const matched = new Set<Call>();
+    let [first, next] = [0, 0];
+    let previousEnd = 0;
     for (const { id = 0, end, settled } of this.server.reads) {
-      const first = next;
-      while ((calls[next]?.exchange.reply?.end ?? Infinity) <= end) next++;
-      if (next > first) answered = calls.slice(first, next);
-      // The read may be the start of a reply, the rest of an error, or a notification that is nobody's.
-      const partial = (calls[next]?.exchange.reply?.start ?? Infinity) < end ? calls[next] : undefined;
-      const last = answered.at(-1);
-      (last ?? partial)?.replyIds.push(id);
-      if (last === undefined) continue;
-      this.match(answered, settled);
-      if (settled.length > 0 || last.exchange.reply?.errorCode === undefined) answered = [];
+      while ((calls[first]?.exchange.reply?.lastEnd ?? Infinity) <= previousEnd) first++;
+      while ((calls[next]?.exchange.reply?.start ?? Infinity) < end) next++;
+      previousEnd = end;
+      // A read with none of these is a notification, which continues nobody's work.
+      const read = calls.slice(first, next);
+      const answered = read.filter(({ exchange }) => exchange.reply!.end - EARLY_BYTES <= end);
+      (answered.at(-1) ?? read[0])?.replyIds.push(id);
+      if (settled.length === 0) continue;
+      const failed = calls
+        .slice(Math.max(0, next - RETRY_DISTANCE), next)
+        .filter((call) => call.exchange.reply!.errorCode && !matched.has(call));
+      const owners = answered.map((call) => checkedBy(call, failed) ?? call);
+      const waiting = [...new Set(owners)].filter((call) => !matched.has(call));
+      // With too few promises, the driver has kept some replies to itself.
+      const rankOf = (call: Call): number => {
+        const { isRoutine, reply } = call.exchange;
+        if (this.decoder instanceof RedisDecoder || !answered.includes(call)) return 0;
+        return isRoutine ? 3 : reply!.lastEnd! > end ? 2 : Number(reply!.errorCode !== undefined);
+      };
+      for (const call of this.match(waiting, settled, rankOf)) matched.add(call);
     }
   }
 
-  private match(answered: readonly Call[], settled: readonly SettledRecord[]): void {
-    const write = markAt(this.client.writes, answered.at(-1)!.exchange.request!.start)!;
-    const ids = settled.map(({ promise }) => promise).filter((id) => id < (write.id ?? 0));
-    const calls = ids.length < answered.length ? answered.filter(({ exchange }) => exchange.command) : answered;
+  private match(
+    waiting: readonly Call[],
+    settled: readonly SettledRecord[],
+    rankOf: (call: Call) => number,
+  ): readonly Call[] {
+    const writeOf = ({ exchange }: Call): Mark => markAt(this.client.writes, exchange.request!.start)!;
+    const sentId = waiting.reduce((latest, call) => Math.max(latest, writeOf(call).id ?? 0), 0);
+    const ids = [...new Set(settled.map(({ promise }) => promise))].filter((id) => id < sentId);
+    const chosen = new Set(waiting.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, ids.length));
+    const calls = waiting.filter((call) => chosen.has(call));
     // A surplus promise is that of a later caller, to which a pool has passed the connection.
     const lastId = ids.sort((a, b) => a - b)[calls.length - 1] ?? 0;
-    for (const [index, { id, origin }] of settled.filter(({ promise }) => promise <= lastId).entries()) {
-      calls[index]?.replyIds.push(id);
-      if (!write.isExact && index < calls.length) calls[index]!.origin = origin;
+    const records = settled.filter(({ promise }) => promise <= lastId);
+    for (const [index, call] of calls.entries()) {
+      call.replyIds.push(records[index]!.id);
+      if (!writeOf(call).isExact) call.origin = records[index]!.origin;
     }
+    return calls;
   }
+}
+
+/** postgres.js prepares a failed statement again before it reports the error. Removes that statement from the list. */
+function checkedBy({ exchange: { command, isRoutine }, offset }: Call, failed: Call[]): Call | undefined {
+  if (!isRoutine) return undefined;
+  const index = failed.findIndex(
+    (call) => call.offset < offset && command?.shape.endsWith(call.exchange.command?.shape ?? '\0'),
+  );
+  return index < 0 ? undefined : failed.splice(index, 1)[0];
 }
 
 /** Returns undefined if the client speaks neither protocol. */

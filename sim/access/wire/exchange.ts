@@ -29,6 +29,8 @@ export interface Exchange {
   readonly request?: Span & { readonly text: string };
   readonly reply?: Span & {
     readonly text: string;
+    /** Where the server's last message for the request ends. After an error, that is later than `end`. */
+    readonly lastEnd?: number;
     readonly errorCode?: string | undefined;
     readonly isEmpty?: boolean;
     readonly checksum?: number;

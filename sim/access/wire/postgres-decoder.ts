@@ -107,7 +107,7 @@ export class PostgresDecoder implements Decoder {
       if (code !== CANCEL_REQUEST && code !== SSL_REQUEST && code !== GSS_REQUEST) break;
       const text = code === CANCEL_REQUEST ? '(cancel a statement)' : '(request encryption)';
       const start = this.serverAt++;
-      const reply = { start, end: start + 1, text: this.server[start] === 'N' ? 'refused' : 'OK' };
+      const reply = { start, end: start + 1, lastEnd: start + 1, text: this.server[start] === 'N' ? 'refused' : 'OK' };
       this.exchanges.push({
         request: { start: frame.start, end: frame.end, text },
         ...(start < this.server.length && { reply }),
@@ -135,6 +135,7 @@ export class PostgresDecoder implements Decoder {
       errorCode: error?.errorCode,
       isEmpty: !error && tag.endsWith(' 0'),
       checksum: hashText(`${error?.errorCode} ${draft.checksum}`),
+      lastEnd: this.serverAt,
       isAborted: tag === 'ROLLBACK',
     };
     const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;

@@ -125,7 +125,14 @@ function commandText(name: string, args: readonly string[]): string {
 function replyOf(value: Value): NonNullable<Exchange['reply']> {
   const { type, start, end, bytes, items } = value;
   const errorCode = '-!'.includes(type) ? bytes.split(' ', 1)[0] : undefined;
-  return { start, end, text: displayed(replyText(value)), errorCode, isEmpty: type === '_' || items?.length === 0 };
+  return {
+    start,
+    end,
+    lastEnd: end,
+    text: displayed(replyText(value)),
+    errorCode,
+    isEmpty: type === '_' || items?.length === 0,
+  };
 }
 
 function replyText({ type, bytes, items }: Value): string {

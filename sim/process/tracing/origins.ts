@@ -15,6 +15,9 @@ interface Context {
   /** The promise whose callback this is, until that callback runs. */
   awaited?: Context | undefined;
   settler?: Context;
+  /** The next resource of the same creator. */
+  sibling?: Context;
+  lastChild?: Context;
   /** The id of the `SettledRecord`, if a driver settled this promise. */
   reply?: number;
   /** Set while a driver handles a read, including the ticks that it schedules. */
@@ -187,13 +190,9 @@ export class Origins implements OriginTracker {
 
   private add(resource: object, awaited: Context | undefined, read?: Context['read']): void {
     const creator = this.current();
-    this.contexts.set(resource, {
-      id: ++this.ids.last,
-      origin: this.withStack(creator.origin),
-      creator,
-      awaited,
-      read,
-    });
+    const context = { id: ++this.ids.last, origin: this.withStack(creator.origin), creator, awaited, read };
+    if (creator.lastChild !== undefined) creator.lastChild.sibling = context;
+    this.contexts.set(resource, (creator.lastChild = context));
   }
 
   private settle(promise: object): void {
@@ -220,10 +219,13 @@ export class Origins implements OriginTracker {
     const { awaited, origin } = context;
     if (awaited?.settler === undefined) return context;
     context.awaited = undefined;
-    const { after = 0, wokenBy = 0 } = awaited.reply === undefined ? awaited.settler.origin : { after: awaited.reply };
+    const isOwn = isStartedBetween(awaited.settler, awaited.id, context.id);
+    // An automatic pipeline wraps the promise of each command in one that it settles when all replies have come.
+    const reply = awaited.reply ?? (isOwn ? undefined : awaited.sibling?.reply);
+    const { after = 0, wokenBy = 0 } = reply === undefined ? awaited.settler.origin : { after: reply };
     if (Math.max(after, wokenBy) <= (origin.after ?? 0)) return context;
     context.origin =
-      awaited.reply !== undefined || isStartedBetween(awaited.settler, awaited.id, context.id)
+      reply !== undefined || isOwn
         ? { ...origin, after: Math.max(after, origin.after ?? 0), wokenBy }
         : { ...origin, wokenBy: Math.max(after, wokenBy) };
     return context;
