@@ -26,6 +26,7 @@ import { conflictRows, explainRun, raceRemark, storyRows } from '../sim/explanat
 import { Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
+import type { OperationsDefinition } from '../sim/operations/definition.js';
 import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
 import type { ServersDefinition, TestPlace } from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';
@@ -64,6 +65,7 @@ export function simulate(name: string, scenario: Scenario | ScenarioReference, o
 const SERVERS_OPTIONS = [
   'servers',
   'client',
+  'operations',
   'faults',
   'faultMs',
   'healMs',
@@ -76,6 +78,14 @@ const SERVERS_OPTIONS = [
   'out',
 ];
 
+/**
+ * Finds races in unmodified Node.js servers without assertions. Each pair of `operations` runs concurrently, and must leave
+ * the data that one of its serial orders leaves.
+ */
+export function simulateServers<State = undefined>(
+  name: string,
+  definition: OperationsDefinition<State> & Pick<SimulateOptions, 'timeoutMs' | 'out'>,
+): void;
 /**
  * Like `simulate`, for unmodified Node.js servers and a client that is written in the test. The client runs as a simulated
  * process, which loads the test file again without running its tests or hooks.
@@ -90,13 +100,34 @@ const SERVERS_OPTIONS = [
 export function simulateServers(
   name: string,
   definition: ServersDefinition & Pick<SimulateOptions, 'seeds' | 'plan' | 'shrinkRuns' | 'timeoutMs' | 'out'>,
+): void;
+export function simulateServers(
+  name: string,
+  given: (ServersDefinition | OperationsDefinition) & SimulateOptions,
 ): void {
+  const { operations, setup } = given as OperationsDefinition;
+  if ((operations ?? setup) !== undefined)
+    return declareTest(name, given, (place) => runOperations(place, given as OperationsDefinition, given));
+  const definition = given as ServersDefinition & SimulateOptions;
   const unknown = validateOptionNames(definition, SERVERS_OPTIONS);
   if (unknown !== undefined) throw new TypeError(`simulateServers: ${unknown}`);
   declareTest(name, definition, (place) => {
     const test = new ServersTest(place, definition);
     return runTest(place, test.scenario, definition, process.env[SEEDS_VARIABLE], test);
   });
+}
+
+async function runOperations(
+  place: TestPlace,
+  definition: OperationsDefinition,
+  options: SimulateOptions,
+): Promise<void> {
+  const { testOperations } = await import('../sim/hunt/operations-test.js');
+  const { hasPassed, report } = await testOperations(place, definition, options.timeoutMs ?? TIMEOUT_MS, (failed) =>
+    describeArtifact(failed, options.out ?? OUT),
+  );
+  if (!hasPassed) throw new SimulationFailure(report);
+  console.log(report);
 }
 
 function declareTest(name: string, options: SimulateOptions, run: (place: TestPlace) => Promise<void>): void {
@@ -165,7 +196,12 @@ async function runTest(
     const description = await fromEventLoop(() => describe(scenario, failure, shrunk));
     throw new SimulationFailure([...description, ...commands].join('\n'));
   }
-  if (races) console.log(describeCoverage(races).map((line) => `${scenario.name}: ${line}`).join('\n'));
+  if (races)
+    console.log(
+      describeCoverage(races)
+        .map((line) => `${scenario.name}: ${line}`)
+        .join('\n'),
+    );
   if (warnings.length > 0) console.warn(warnings.map((warning) => `${scenario.name}: warning: ${warning}`).join('\n'));
   const missing = onlySeeds === undefined ? neverReached(scenario, exploration) : [];
   const reasons = [
@@ -183,6 +219,7 @@ async function describeArtifact(failed: FailedTest, folder: string): Promise<rea
   if (failed.failure.result.setup.nodes.length === 0) return ['  no artifact: the setup of this seed did not finish'];
   try {
     const file = relative(process.cwd(), await keepFailedTest(folder, failed));
+    if (failed.finding !== undefined) return [`npx orrery ui ${quoted(file)}`];
     // `orrery explain` and `orrery ui` need a run that finishes and violates a property. For a run that hangs
     // (`run-ends`), suggest only `orrery replay`.
     const [violation] = failed.failure.result.violations;
