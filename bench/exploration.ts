@@ -10,7 +10,7 @@ import {
   describeStrategies,
   type ExplorationComparison,
   type Outcome,
-} from '../checks/docs/generate/exploration-table.js';
+} from './exploration-results.js';
 import { corpusFilesUnder, readCorpus, type PlantedBug } from '../testing/mutation/corpus.js';
 import { findProjectRoot } from '../testing/mutation/project-root.js';
 import { ScratchBuild } from '../testing/mutation/scratch-build.js';

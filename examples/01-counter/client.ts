@@ -1,9 +1,9 @@
-import { actor, combineMessages, messages, t, type Context } from 'orrery';
+import { actor, combineMessages, messages, t, type Context, type MessageOf } from 'orrery';
 import { Counter, counter } from './counter.js';
 
 const Requests = messages('requests', { count: { id: t.string, n: t.int } });
 const Client = combineMessages('client', Requests, Counter);
-type ClientContext = Context<NonNullable<(typeof Client)['_message']>>;
+type ClientContext = Context<MessageOf<typeof Client>>;
 
 /** Sends each request to the counter, and retries until it gets a reply. */
 export const client = actor(Client, {

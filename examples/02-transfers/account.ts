@@ -1,4 +1,4 @@
-import { actor, messages, t, type Context } from 'orrery';
+import { actor, messages, t, type Context, type MessageOf } from 'orrery';
 
 export const Account = messages('account', {
   withdraw: { id: t.string, amount: t.int },
@@ -6,7 +6,7 @@ export const Account = messages('account', {
   done: { id: t.string },
   refused: { id: t.string },
 });
-export type AccountContext = Context<NonNullable<(typeof Account)['_message']>>;
+export type AccountContext = Context<MessageOf<typeof Account>>;
 
 /** An account's parameters. A type alias, because TypeScript does not accept an interface as plain data. */
 export type Opening = { readonly balance: number };

@@ -1,9 +1,9 @@
-import { actor, combineMessages, messages, t, type Context } from 'orrery';
+import { actor, combineMessages, messages, t, type Context, type MessageOf } from 'orrery';
 import { Account, account } from './account.js';
 
 const Orders = messages('orders', { transfer: { id: t.string, from: t.string, to: t.string, amount: t.int } });
 const Teller = combineMessages('teller', Orders, Account);
-type TellerContext = Context<NonNullable<(typeof Teller)['_message']>>;
+type TellerContext = Context<MessageOf<typeof Teller>>;
 
 export interface Transfer {
   readonly id: string;

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connectivityPage } from './connectivity-document.js';
 import { definitionsSchema, SCHEMA_FILE } from './definitions-schema.js';
-import { EXPLORATION_PAGES, withMeasurements } from './exploration-table.js';
 import { faultReference } from './fault-reference.js';
 import { papersPages } from './papers-document.js';
 import { faultScenarios } from './fault-scenarios.js';
@@ -42,18 +41,6 @@ export function pictureDocuments(root: string): readonly Document[] {
 
 export function faultsDocument(): Document {
   return { path: 'docs/reference/faults.md', text: `${faultReference()}\n${faultScenarios()}` };
-}
-
-/**
- * Returns the pages that compare the search strategies of `orrery hunt`, or none if the benchmark results are missing.
- */
-export function explorationDocuments(root: string): readonly Document[] {
-  const measured = join(root, 'bench/exploration.json');
-  if (!existsSync(measured)) return [];
-  const measurements = readFileSync(measured, 'utf8');
-  return EXPLORATION_PAGES.map((path) => {
-    return { path, text: withMeasurements(path, readFileSync(join(root, path), 'utf8'), measurements) };
-  });
 }
 
 /**
@@ -96,7 +83,6 @@ function main(): void {
   for (const { path, text } of [
     faultsDocument(),
     ...SIMULATION_PAGES.flatMap((path) => simulationDocuments(root, path)),
-    ...explorationDocuments(root),
     ...papersDocuments(root),
     ...connectivityDocuments(root),
     promisesDocument(),

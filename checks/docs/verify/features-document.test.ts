@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { BUILT_IN_NAMES } from '../../../testing/built-in-scenarios.js';
 
-const [table = ''] = readFileSync('docs/reference/scheduler-tests.md', 'utf8').split('\n## ');
+const [table = '', scenarios = ''] = readFileSync('docs/reference/scheduler-tests.md', 'utf8').split('\n## ');
 const rows = table.split('\n').filter((line) => line.startsWith('|'));
 const namedIn = (column: number): string[] =>
   rows.flatMap((row) => [...row.split('|')[column]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!));
@@ -10,6 +11,11 @@ it('the index of the scheduler manual links to every page', () => {
   const index = readFileSync('docs/scheduler/README.md', 'utf8');
   const pages = readdirSync('docs/scheduler').filter((name) => name.endsWith('.md') && name !== 'README.md');
   expect(pages.filter((name) => !index.includes(`(${name})`))).toEqual([]);
+});
+
+it("the table of scenarios lists each of the scheduler's scenarios once", () => {
+  const listed = [...scenarios.matchAll(/`(scheduler-[\w-]+)`/g)].map(([, name]) => name);
+  expect(listed.sort()).toEqual(BUILT_IN_NAMES.filter((name) => name.startsWith('scheduler-')).sort());
 });
 
 it('every test in the feature table exists', () => {
