@@ -126,7 +126,7 @@ export class Session {
   }
 
   private narrate(event: SocketRecord['event'], bytes?: string): void {
-    if (!this.system.host.narratesAccesses()) return;
+    if (!this.system.isNarrated && !this.system.host.narratesAccesses()) return;
     this.system.narrate({
       ...({ type: 'process-socket', event, connection: this.label, side: 'server' } satisfies SocketRecord),
       ...(bytes !== undefined && { bytes: new Uint8Array(Buffer.from(bytes, 'latin1')) }),
