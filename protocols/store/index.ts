@@ -11,7 +11,7 @@ export {
   type LeaseClockContext,
   type LeaseTimes,
 } from './leases/deadlines.js';
-export { changeIndexFrom, compactChanges, recordChange } from './history/history.js';
+export { changeIndexFrom, compactChanges, firstKeptRevision, recordChange } from './history/history.js';
 export { freezeEntries, readFrozen, readFrozenPage, thawEntries } from './snapshots/frozen-entries.js';
 export { imageOfStore, imageWithoutEntries, stateHash, storeOfImage, type StoreImage } from './snapshots/image.js';
 export { fingerprintOf, plainEqual, plainSizeBytes } from '../../runtime/schema/plain-value.js';

@@ -35,11 +35,10 @@ describe('a client', () => {
     const txn = () => ({ type: 'txn', requestId: crypto.randomUUID(), compare: [], then, else: [] });
     await Promise.all(Array.from({ length: events / 100 }, () => node.ask('coordinator', txn())));
   }
-  const openWatches = () =>
+  const watchCount = () =>
     node.stateOf('coordinator', ({ watches }: { watches: Map<string, { filter: { prefix: string } }> }) =>
       [...watches.values()].filter(({ filter }) => filter.prefix === 'k/'),
-    );
-  const watchCount = () => openWatches().length;
+    )?.length;
 
   it('repeats a request whose reply is lost under the same id', async () => {
     const seen: Record<string, unknown[]> = {};
@@ -134,10 +133,8 @@ describe('a client', () => {
     const quiet = client.watch('k/', { signal: stop.signal });
     const next = quiet.next();
     const revision = await client.put('other/first', 0);
-    const last = await client.put('other/last', 0);
-    // The lease store moves a quiet watch forward only periodically. Until then, it counts as behind.
-    await expect.poll(() => openWatches()[0]?.nextRevision).toBeGreaterThan(last);
-    await node.ask('coordinator', { type: 'compact', requestId: 'c', revision: last });
+    await expect.poll(watchCount).toBe(1);
+    await node.ask('coordinator', { type: 'compact', requestId: 'c', revision: await client.put('other/last', 0) });
     const late = client.watch('other/', { fromRevision: revision });
     await expect(late.next()).rejects.toMatchObject({ code: 'compacted' });
     // Long enough for the quiet watch to repeat its request.

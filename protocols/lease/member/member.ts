@@ -136,6 +136,8 @@ function onClient(): Handlers {
     'lease-time-to-live': (context, member, { leaseId, keys }) => readTimeToLive(context, member, leaseId, keys),
     'lease-list': (context, member) => listLeases(context, member),
     compact(context, member, { requestId, revision }) {
+      // The store keeps a quiet watch alive only if it knows the watch.
+      if (member.watches.size > 0) sendRound(context, member);
       executeForClient(context, member, 'compact', { kind: 'compact', requestId, revision });
     },
     campaign(context, member, { election, candidate }) {

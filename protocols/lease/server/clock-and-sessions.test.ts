@@ -163,6 +163,28 @@ describe('a watch', () => {
       answer.type === 'store-watch-batch' ? answer.changes.map(({ revision }) => revision) : answer.type,
     );
 
+  it.each([
+    { before: 'b', after: 'b', expected: [[], []] },
+    { before: 'b', after: 'a', expected: [[], [4]] },
+    { before: 'a', after: 'b', expected: ['store-watch-failed'] },
+  ])('resumes from a compacted position only if it has missed nothing: %j', ({ before, after, expected }) => {
+    start();
+    const spec = { watchId: 'w', prefix: 'a' };
+    watching(spec);
+    for (const [n, key] of [before, 'b', 'b'].entries()) execute(node, put(`c#${n + 1}`, key));
+    execute(node, { kind: 'compact', requestId: 'c#4', revision: 3 });
+    execute(node, put('c#5', after));
+    expect(received(watching(spec))).toEqual(expected);
+  });
+
+  it('survives the trimming of a history that holds none of its events', () => {
+    start({ limits: { historyEvents: 16 } });
+    const spec = { watchId: 'w', prefix: 'a' };
+    watching(spec);
+    for (let n = 1; n <= 50; n++) execute(node, put(`c#${n}`, n < 50 ? 'b' : 'a'));
+    expect(received(watching(spec))).toEqual([[], [50]]);
+  });
+
   it('is rejected if its range can match no key, and accepted at the boundary', () => {
     const cases: readonly (readonly [Partial<WatchSpec>, boolean])[] = [
       [{ end: `${'k'.repeat(K)}\0` }, true],

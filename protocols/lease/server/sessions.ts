@@ -3,6 +3,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import type { WatchEvent } from '../../coordinator/index.js';
 import {
   addWatch,
+  firstKeptRevision,
   isCompacted,
   removeWatch,
   takeBatch,
@@ -23,6 +24,17 @@ export type SessionContext = Pick<
   Context<{ readonly type: 'sessions-due' }>,
   'sender' | 'nowMs' | 'send' | 'observe' | 'setTimer' | 'hasTimer' | 'faultPoint'
 >;
+
+/** A member's position lags behind, so the server remembers which compacted revisions had no event for its watch. */
+interface ServedWatch extends Watch {
+  /** No event matches from this revision up to `nextRevision`. */
+  quietFrom?: number;
+  /** The last such range that reached into compacted history when an event ended it. */
+  quietBefore?: readonly [from: number, end: number];
+}
+
+/** The history trims itself to three quarters when it is full. Quiet watches move forward in between. */
+const CATCH_UP_SHARE = 7 / 8;
 
 /** Joins a session name and a watch id. Session names contain no spaces, so the result can be split again. */
 function hubIdOf(session: string, watchId: string): string {
@@ -94,7 +106,7 @@ export function takeWatch(context: SessionContext, server: WatchServer, session:
   const hubId = hubIdOf(session.id, watchId);
   const problem = validateWatch(server, session, spec);
   if (problem !== undefined) return fail(context, session, watchId, 'invalid', problem);
-  const watch = placeWatch(context, server, session, spec);
+  const watch = skipQuietRevisions(context, server, session, spec) ?? placeWatch(context, server, session, spec);
   session.watchIds.add(watchId);
   const { nextRevision: fromRevision, nextEvent: fromEvent } = watch;
   if (isCompacted(server.store, watch)) return endCompacted(context, server, session, watchId);
@@ -103,6 +115,32 @@ export function takeWatch(context: SessionContext, server: WatchServer, session:
   if (sent > 0 || (nextRevision !== 0 && spec.report !== true)) return;
   const position = fromEvent > 0 ? { fromEvent, nextEvent: fromEvent } : {};
   sendBatch(context, server, session, hubId, { fromRevision, nextRevision: fromRevision, ...position, changes: [] });
+}
+
+/** If the member's position is compacted but has missed no event, moves the member on and returns its watch. */
+function skipQuietRevisions(
+  context: SessionContext,
+  server: WatchServer,
+  session: Session,
+  spec: WatchSpec,
+): Watch | undefined {
+  const hubId = hubIdOf(session.id, spec.watchId);
+  const watch: ServedWatch | undefined = server.hub.watches.get(hubId);
+  const [fromRevision, kept] = [spec.nextRevision, firstKeptRevision(server.store)];
+  if (fromRevision >= kept || watch?.quietFrom === undefined || !isSameInterest(watch.interest, spec)) return undefined;
+  const [from, end] =
+    watch.quietFrom <= fromRevision ? [watch.quietFrom, watch.nextRevision] : (watch.quietBefore ?? [0, 0]);
+  if (from > fromRevision || end < kept || (spec.nextEvent ?? 0) > 0) return undefined;
+  sendBatch(context, server, session, hubId, { fromRevision, nextRevision: end, changes: [] });
+  return Object.assign(watch, { quietFrom: from, nextRevision: end, nextEvent: 0 });
+}
+
+function noteQuietRevisions({ store, hub }: WatchServer, hubId: string, { fromRevision, changes }: WatchBatch): void {
+  const watch: ServedWatch = hub.watches.get(hubId)!;
+  watch.quietFrom ??= fromRevision;
+  if (changes.length === 0) return;
+  if (watch.quietFrom < firstKeptRevision(store)) watch.quietBefore = [watch.quietFrom, changes[0]!.revision];
+  watch.quietFrom = changes.at(-1)!.revision + 1;
 }
 
 /**
@@ -170,6 +208,7 @@ function sendBatches(context: SessionContext, server: WatchServer, session: Sess
     const most = context.faultPoint('lease.batch-of-one') ? 1 : maxEventsPerBatch;
     const batch = takeBatch(server.hub, server.store, hubId, most, fragmentBytes);
     if (batch === undefined) return sent;
+    noteQuietRevisions(server, hubId, batch);
     sendBatch(context, server, session, hubId, batch);
   }
   return batchesPerRequest;
@@ -188,7 +227,10 @@ function dropWatch(server: WatchServer, session: Session, watchId: string): void
 
 /** Sends the events of the newest revision to all matching watches. */
 export function publish(context: SessionContext, server: WatchServer, events: readonly WatchEvent[]): void {
-  serve(context, server, watchesOf(server.hub, events));
+  const { historyEvents, limits } = server.store;
+  const beyond = historyEvents - CATCH_UP_SHARE * limits.historyEvents;
+  if (beyond >= 0 && beyond < events.length) publishAll(context, server);
+  else serve(context, server, watchesOf(server.hub, events));
 }
 
 /** Sends every watch its missing events, for example after the history was replaced. */
