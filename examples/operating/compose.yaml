@@ -12,6 +12,8 @@ x-member: &member
   ORRERY_MEMBERS: n1,n2,n3
   # SIGHUP rereads this file. Its folder is mounted, so that the members see the file after an editor has replaced it.
   ORRERY_PEERS_FILE: /etc/orrery/peers
+  # Members run no tasks. On the queue "default", they would take and fail commands while no worker is connected.
+  ORRERY_QUEUES: members
   ORRERY_LISTEN: 0.0.0.0:7101
   ORRERY_DATA_DIRECTORY: /var/lib/orrery/data
   ORRERY_TLS_CA: /run/secrets/ca.pem

@@ -77,6 +77,8 @@ spec:
             - { name: ORRERY_CLUSTER, value: orrery }
             # The founding members. Never change this list.
             - { name: ORRERY_MEMBERS, value: 'orrery-0,orrery-1,orrery-2' }
+            # Members run no tasks. On the queue "default", they would take and fail commands while no worker is connected.
+            - { name: ORRERY_QUEUES, value: members }
             - { name: ORRERY_LISTEN, value: '0.0.0.0:7101' }
             - { name: ORRERY_DATA_DIRECTORY, value: /var/lib/orrery/data }
             - { name: ORRERY_DRAIN_SECONDS, value: '30' }

@@ -68,12 +68,12 @@ class Hosts extends Deployment {
 
   async expectWork(host: string, startWorker: () => Started): Promise<void> {
     await expect.poll(() => this.admin(host, 'status'), WAIT).toMatch(/cluster version 1[3-9]/);
-    const worker = startWorker();
-    await expect.poll(() => worker.output, WAIT).toContain('worker-connected');
     this.write('job.yaml', 'tasks: [{ id: job, schedule: now, run: { shell: echo it works } }]');
     await expect
       .poll(() => this.admin(host, 'task', 'submit', 'job.yaml', '--submission-id', 's'), WAIT)
       .toContain('job=s');
+    expect(await this.admin(host, 'task', 'show', 'job=s')).toContain('does not subscribe to queue default');
+    const worker = startWorker();
     await expect.poll(() => this.admin(host, 'task', 'logs', 'job=s'), WAIT).toContain('it works');
     expect(await this.kill(worker, 'SIGTERM')).toBe(0);
   }
@@ -225,6 +225,7 @@ it('the systemd units run a task on a worker, and take a backup', { tags: 'long'
     coordinator: 'raft',
     listen: 'n1:7101',
     dataDirectory: '/var/lib/orrery/data',
+    queues: ['members'],
     http,
   };
   hosts.write('n1/etc/orrery/orrery.yaml', hosts.local('n1', JSON.stringify(config)));
