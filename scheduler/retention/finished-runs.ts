@@ -1,7 +1,8 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { Change } from '../../protocols/recipes/client/mirror.js';
 import { addKey, emptyKeys, keysFrom, removeKey, type SortedKeys } from '../../protocols/store/index.js';
-import { endedRunsIn } from '../store/ended-runs.js';
+import { runIdOf } from '../model/execution/ids.js';
+import { endedRunsIn, type EndedRun } from '../store/ended-runs.js';
 import { LARGE_BYTES } from '../store/inputs.js';
 import { finishedMsOf, KEYS } from '../store/keys.js';
 import { isToBeRemembered } from './remembered-key.js';
@@ -24,14 +25,16 @@ export interface Totals {
 export interface IndexEntry extends Totals {
   readonly entry: KeyValue;
   readonly finishedMs: number;
-  /** Whether the entry lists only steps that an `undo` may need. */
-  readonly isForUndo: boolean;
+  /** The workflow of each listed step that an `undo` may need. */
+  readonly sagas: readonly string[];
 }
 
 /** The leader's copy of the index of finished runs, with running totals. */
 export interface FinishedRuns extends Totals {
   readonly keys: SortedKeys;
   readonly entries: Map<string, IndexEntry>;
+  /** The `sagas` whose own end is not listed yet. This only saves requests, because the store checks each removal. */
+  readonly openSagas: Set<string>;
   /** The revision at which the last run ended. */
   newestRevision: number;
   /** The size of the runs that have ended since the last pass. */
@@ -42,7 +45,15 @@ export interface FinishedRuns extends Totals {
 
 export function noFinishedRuns(): FinishedRuns {
   const totals = { count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
-  return { ...totals, keys: emptyKeys(), entries: new Map(), newestRevision: 0, addedBytes: 0, addedCount: 0 };
+  return {
+    ...totals,
+    keys: emptyKeys(),
+    entries: new Map(),
+    openSagas: new Set(),
+    newestRevision: 0,
+    addedBytes: 0,
+    addedCount: 0,
+  };
 }
 
 export function applyChange(runs: FinishedRuns, { key, after }: Change): void {
@@ -51,10 +62,14 @@ export function applyChange(runs: FinishedRuns, { key, after }: Change): void {
   if (before !== undefined) {
     addTotals(runs, before, -1);
     runs.entries.delete(key);
+    for (const id of before.sagas) runs.openSagas.delete(id);
     removeKey(runs.keys, key);
   }
   if (after === undefined) return;
-  const listed = indexEntryOf(after);
+  const ended = endedRunsIn(after);
+  const listed = indexEntryOf(after, ended);
+  for (const id of listed.sagas) runs.openSagas.add(id);
+  if (runs.openSagas.size > 0) for (const { executionId } of ended) runs.openSagas.delete(executionId);
   addTotals(runs, listed, 1);
   runs.entries.set(key, listed);
   addKey(runs.keys, key);
@@ -80,17 +95,16 @@ export function oldestOf(runs: FinishedRuns): IndexEntry | undefined {
   return oldestFirst(runs).next().value;
 }
 
-function indexEntryOf(entry: KeyValue): IndexEntry {
+function indexEntryOf(entry: KeyValue, runs: readonly EndedRun[]): IndexEntry {
   const finishedMs = finishedMsOf(entry.key);
-  const runs = endedRunsIn(entry);
-  const isForUndo = runs.every((run) => run.isForUndo);
-  const listed = { entry, finishedMs, isForUndo, count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
-  for (const { executionId, bytes, isForUndo: staysInStore } of runs) {
+  const sagas = runs.filter(({ isForUndo }) => isForUndo).map(({ executionId }) => runIdOf(executionId));
+  const listed = { entry, finishedMs, sagas, count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
+  for (const { executionId, bytes, isForUndo } of runs) {
     listed.count++;
     listed.bytes += bytes;
     if (isToBeRemembered(executionId)) listed.keyedCount++;
     if (bytes >= SHRINKABLE_BYTES) listed.shrinkableBytes += bytes;
-    if (bytes >= LARGE_BYTES && !staysInStore) listed.largeBytes += bytes;
+    if (bytes >= LARGE_BYTES && !isForUndo) listed.largeBytes += bytes;
   }
   return listed;
 }

@@ -39,7 +39,7 @@ export function hasWorkflowEnded(stepId: string): Compare {
 }
 
 /**
- * Builds the operations that carry out a removal. With `keepsSteps`, a step that an open workflow may need for its
+ * Builds the operations that carry out a removal. A step that an open workflow may need for its
  * `undo` is not removed. It moves to the end of the index, so that it does not hold up the runs behind it.
  * @param records The records of the replaced runs, by key.
  */
@@ -47,13 +47,13 @@ export function operationsOf(
   removal: Removal,
   records: ReadonlyMap<string, KeyValue>,
   options: SchedulerOptions,
-  { nowMs, keepsSteps }: { readonly nowMs: number; readonly keepsSteps: boolean },
+  nowMs: number,
 ): readonly Operation[] {
   const { entry, action } = removal;
   const isDeleted = action === 'delete' || action === 'mark';
   const [others, ofSteps]: [EndedRun[], Operation[]] = [[], []];
   for (const run of endedRunsIn(entry)) {
-    if (!keepsSteps || !run.isForUndo || !(isDeleted || isReplaced(removal, run))) {
+    if (!run.isForUndo || !(isDeleted || isReplaced(removal, run))) {
       others.push(run);
       continue;
     }

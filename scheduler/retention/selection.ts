@@ -23,25 +23,17 @@ const COUNT_SLACK = 100;
 /** A pass measures the store again once finished runs have added this share of its capacity. */
 const MEASURE_AFTER_SHARE = 1 / 32;
 
-/** A step that stayed for its `undo` is checked again after this long, if the store needs the space. */
-const UNDO_RECHECK_MS = 2_000;
-
 /**
  * Chooses the runs to remove, oldest first.
  * @param usage Null below cluster version 13. No run is then replaced with a receipt, which an older node might delete
  * too early.
  * @param expiredMs The runs that ended before this time have reached the age limit.
- * @param keepsSteps Whether the steps of open workflows stay for their `undo`.
  */
 export function selectRemovals(
   runs: FinishedRuns,
   options: SchedulerOptions,
   usage: StoreUsage | null,
-  {
-    nowMs,
-    expiredMs,
-    keepsSteps,
-  }: { readonly nowMs: number; readonly expiredMs: number; readonly keepsSteps: boolean },
+  { nowMs, expiredMs }: { readonly nowMs: number; readonly expiredMs: number },
 ): Removal[] {
   const { retentionCount, retentionLeastMs, dedupeKeyCount, isSole } = options;
   const removals: Removal[] = [];
@@ -54,14 +46,14 @@ export function selectRemovals(
       left.count - count >= retentionCount || (left.count > count && left.bytes > options.retentionBytes);
     const isForNextPass = left.count <= pacedCount && left.count > retentionCount + COUNT_SLACK;
     const isExcess = neededBytes > 0 || (isSurplus && !isForNextPass);
+    const staysForUndo = listed.sagas.length === count && listed.sagas.every((id) => runs.openSagas.has(id));
     if (finishedMs < expiredMs || (isExcess && finishedMs < nowMs - retentionLeastMs)) {
       // With enough later keys, these markers would be the first to exceed `dedupeKeyCount`.
       const needsMarkers = keyedCount > 0 && left.keyedCount - keyedCount < dedupeKeyCount + retentionCount;
       removals.push({ entry, action: needsMarkers ? 'mark' : 'delete' });
-      neededBytes -= listed.bytes;
+      if (!staysForUndo) neededBytes -= listed.bytes;
     } else if (neededBytes > 0 && left.shrinkableBytes > 0) {
-      const mustWait = keepsSteps && listed.isForUndo && finishedMs > nowMs - UNDO_RECHECK_MS;
-      if (shrinkableBytes > 0 && !mustWait) {
+      if (shrinkableBytes > 0 && !staysForUndo) {
         removals.push({ entry, action: 'shrink' });
         neededBytes -= shrinkableBytes;
       }

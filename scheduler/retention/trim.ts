@@ -85,11 +85,6 @@ function usageOf(state: RetentionState): StoreUsage | null {
   return usage !== null && areRunsWaiting(state) ? { ...usage, maxBytes: LEVELS.start * usage.maxBytes } : usage;
 }
 
-/** Results stay for their `undo` only while steps have room. Otherwise a workflow could wait for its own results' space. */
-function canKeepSteps({ store: { usage } }: RetentionState): boolean {
-  return usage === null || usage.bytes < LEVELS.step * usage.maxBytes;
-}
-
 function planPass(context: RetentionContext, state: RetentionState, pauseMs: number, triesArchive: boolean): void {
   const { options, store, trim } = state;
   if (trim.cleanup !== null || isSpaceWanted(state) || isUsageStale(trim.runs, store.usage))
@@ -142,8 +137,7 @@ function select(
   const nowMs = clusterMs(context, state);
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
   pass.makesRoom = isSpaceWanted(state);
-  const keepsSteps = canKeepSteps(state);
-  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs, keepsSteps }).reverse();
+  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
     options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
@@ -233,8 +227,8 @@ function write(
   results: readonly OperationResult[],
 ): void {
   const records = new Map(results.flatMap((result) => foundIn(result) ?? []).map((record) => [record.key, record]));
-  const moment = { nowMs: clusterMs(context, state), keepsSteps: canKeepSteps(state) };
-  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, moment));
+  const nowMs = clusterMs(context, state);
+  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, nowMs));
   for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
   commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);
 }

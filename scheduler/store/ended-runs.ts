@@ -8,6 +8,7 @@ import { storedValue } from '../model/values/value-types.js';
 import { endedKey, KEYS } from './keys.js';
 import { put } from './operations.js';
 import { detachedBytesOf } from './inputs.js';
+import { withKeptBytes } from './workflow-events.js';
 
 /*
  * From cluster version 12, the transaction that ends a run also lists it in an index that is ordered by end time. Runs
@@ -46,9 +47,11 @@ export function withEndListed(transaction: Transaction, after: Execution, marksS
   if (!isTerminal(after.state)) return transaction;
   const { executionId, finishedMs } = after;
   const run = endedRunOf(after);
-  const line = lineOf(marksSteps && isNeededForUndo(after) ? { ...run, isForUndo: true } : run);
+  const isForUndo = marksSteps && isNeededForUndo(after);
+  const line = lineOf(isForUndo ? { ...run, isForUndo } : run);
+  const then = isForUndo ? withKeptBytes(transaction.then, after) : transaction.then;
   const entry = put(endedKey(finishedMs, executionId), line);
-  return { compare: transaction.compare, then: [...transaction.then, entry], else: transaction.else };
+  return { compare: transaction.compare, then: [...then, entry], else: transaction.else };
 }
 
 export function endedRunOf(run: Execution): EndedRun {

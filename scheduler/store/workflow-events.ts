@@ -1,4 +1,5 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
+import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
 import { mayHaveHappened } from '../model/execution/attempt-effect.js';
@@ -12,8 +13,8 @@ import { expandedResult } from '../model/values/opaque.js';
 
 /** An event stays in the store until the conductor has processed it, so a crash cannot lose it. */
 export const workflowEventType = t.variants({
-  /** Written in the transaction that ends a step. */
-  'step-ended': { end: stepEndType, endedMs: t.int },
+  /** Written in the transaction that ends a step. `keptBytes` stay in the store for its `undo` (cluster version 14). */
+  'step-ended': { end: stepEndType, endedMs: t.int, keptBytes: t.optional(t.int) },
   /** Written when a workflow run ends while some steps are still open. The conductor then cancels those steps. */
   'run-ended': { open: t.array(t.string) },
 });
@@ -29,6 +30,15 @@ export function eventsOnEnd(after: Execution): readonly Operation[] {
 
 export function stepEndedEvent(executionId: string, end: StepEnd, endedMs: number): Operation {
   return putEvent(executionId, { kind: 'step-ended', end, endedMs });
+}
+
+/** Adds the size of a step's result to the event among the `operations` that end the step. */
+export function withKeptBytes(operations: readonly Operation[], { executionId, result }: Execution): Operation[] {
+  const key = workflowEventKey(executionId);
+  const keptBytes = estimatedBytes(result);
+  return operations.map((one) =>
+    one.kind === 'put' && one.key === key ? put(key, { ...(one.value as WorkflowEvent), keptBytes }) : one,
+  );
 }
 
 function putEvent(executionId: string, value: WorkflowEvent): Operation {

@@ -1,7 +1,7 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Random } from '../../runtime/ports.js';
 import { stepsIn } from '../model/workflow/sub-workflows.js';
-import { attemptFailed, claimed, succeeded, startCompensation } from '../model/execution/execution.js';
+import { attemptFailed, claimed, isTerminal, succeeded, startCompensation } from '../model/execution/execution.js';
 import type { Execution } from '../model/execution/records.js';
 import { moveSteps } from './step-transitions.js';
 import { Room, withinRecord } from './record-space.js';
@@ -24,6 +24,8 @@ import { typedResult } from '../model/values/value-types.js';
 export interface EndedStep {
   readonly end: StepEnd;
   readonly endedMs: number;
+  /** The size of a result that stays in the store until the workflow ends. */
+  readonly keptBytes?: number;
 }
 
 /** Nested `forEach` lists run at most this many steps concurrently, so that all can be cancelled together. */
@@ -112,6 +114,28 @@ export function succeededInTime(
   const steps = moveSteps(turn, scopeOfRun(before), stepsIn(before.task), withEnds(before, ends, room));
   if (!steps.every(succeededOrSkipped)) return undefined;
   return { run: withinRecord(succeeded({ ...before, steps }, nowMs, null)), started: [] };
+}
+
+/** Counts the results that are kept for compensations. Once they alone fill the store, the run starts no other step. */
+export function withinCapacity(
+  before: Execution,
+  ends: ReadonlyMap<string, EndedStep>,
+  progress: Progress,
+  capacity: number,
+  nowMs: number,
+  random: Random,
+): Progress {
+  let bytes = before.room?.bytes ?? 0;
+  for (const { keptBytes = 0 } of ends.values()) bytes += keptBytes;
+  if (bytes === 0) return progress;
+  const { started } = progress;
+  const { room: _counted, ...run } = progress.run;
+  if (isTerminal(run.state)) return { run, started };
+  if (bytes < capacity || started.length === 0 || run.undo !== undefined)
+    return { run: { ...run, room: { bytes } }, started };
+  const detail = `the run can never fit in the store: its compensations need ${bytes} bytes of results, and the capacity is ${capacity}; return references to large data, or raise the heap limit or maxStateBytes`;
+  const steps = withEnds(before, ends, new Room(before));
+  return { run: withinRecord(notSucceeded({ ...before, steps }, 'failed', nowMs, detail, random)), started: [] };
 }
 
 /** Applies the results of finished steps and compensations, and returns the updated steps. */

@@ -12,7 +12,15 @@ import { decode } from '../model/execution/records.js';
 import { cancelOpenSteps, cleanUpRun } from './cleanup.js';
 import { liveWorkersFor } from './fan-out/broadcasts.js';
 import { workflowEventType } from '../store/workflow-events.js';
-import { startWorkflowRun, isOverdue, moveRun, nextDeadlineMsOf, succeededInTime, type EndedStep } from './progress.js';
+import {
+  startWorkflowRun,
+  isOverdue,
+  moveRun,
+  nextDeadlineMsOf,
+  succeededInTime,
+  withinCapacity,
+  type EndedStep,
+} from './progress.js';
 import {
   isReady,
   MIRRORS,
@@ -27,6 +35,7 @@ import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { isTerminal } from '../model/execution/execution.js';
 import { listingEnd } from '../upgrade/cluster-version.js';
+import { capacityOf } from '../capacity/gate.js';
 import { StoreRoom } from './store-room.js';
 
 /**
@@ -117,13 +126,13 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   const inTime = isOverdue(run, timeouts) ? succeededInTime(run, endsIn(allEvents), nowMs) : undefined;
   if (room.isShort) state.narrowed.add(runId);
   const startsMax = batchLimit(context, Infinity);
-  const progress =
-    inTime ??
-    moveRun(run, endsIn(events), nowMs, context.random('retry-jitter'), workers, timeouts, startsMax, room.isShort);
+  const [ends, random] = [endsIn(events), context.random('retry-jitter')];
+  const moved = inTime ?? moveRun(run, ends, nowMs, random, workers, timeouts, startsMax, room.isShort);
   if (timeouts.nextEndMs < Infinity) {
     setDue(state.deadlines, runId, Math.min(timeouts.nextEndMs, Math.max(nextDeadlineMsOf(run), nowMs + RETRY_MS)));
   }
-  if (progress === undefined) return;
+  if (moved === undefined) return;
+  const progress = withinCapacity(run, ends, moved, capacityOf(state.store), nowMs, random);
   sendMove(context, state, run.executionId, room.counted(moveTransaction(state, before, progress, events)));
 }
 

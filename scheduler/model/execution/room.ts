@@ -32,7 +32,7 @@ export const roomType = t.object({
   hasBorrowed: t.optional(t.bool),
   /** The run only has to cancel its children and compensate, so it never waits for room. */
   isStopping: t.optional(t.bool),
-  /** The size of the journal when the run last stopped. */
+  /** The size of the journal when the run last stopped, or of the results that a workflow keeps for compensations. */
   bytes: t.optional(t.int),
   /** For a child of a child: the top-level run, the number of ancestors, and their size when they called it. */
   ancestry: t.optional(t.object({ root: t.string, depth: t.int, bytes: t.int })),

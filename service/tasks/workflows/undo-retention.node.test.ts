@@ -22,13 +22,26 @@ test('undo gets a large result although later runs have needed the space', async
   expect(lengths).toEqual([100_000]);
 });
 
-test('a saga whose results exceed the store still runs all its steps', async () => {
+test.each([
+  { runs: 1, steps: 19, error: 'declined' },
+  { runs: 8, steps: 5, error: 'declined' },
+  { runs: 1, steps: 30, error: 'can never fit' },
+])('$runs sagas of $steps steps fill the store, and every undo gets its result', async ({ runs, steps, error }) => {
   const { scheduler } = embeddedNode(SMALL);
   let count = 0;
-  const book = (): string => `${count++}${large()}`;
+  const lengths: unknown[] = [];
+  const book = (): string => `${count++}`.padEnd(100_000);
+  const undo = (_input: unknown, ticket?: string): void => void lengths.push(ticket?.length);
   let saga = scheduler.workflow('saga');
-  for (let n = 0; n < 30; n++) saga = saga.step(`s${n}`, [], book, { undo: () => undefined });
+  // A step cannot follow a result that is too large to pass on, so a small step paces each booking.
+  for (let n = 0; n < steps; n++) {
+    const after = (n === 0 ? [] : [`pace${n - 1}`]) as never[];
+    saga = saga.step(`book${n}`, after, book, { undo }).step(`pace${n}`, after, () => null);
+  }
+  const pay = (): Promise<never> => Promise.reject(new Error('declined'));
+  saga = saga.step('pay', [`pace${steps - 1}` as never], pay, { retry: { maxAttempts: 1 } });
   await scheduler.start();
-  await saga.submit(null);
-  await expect.poll(() => count).toBe(30);
+  const submitted = await Promise.all(Array.from({ length: runs }, () => saga.submit(null)));
+  await Promise.all(submitted.map((run) => expect(run.result()).rejects.toThrow(error)));
+  expect(lengths).toEqual(Array(count).fill(100_000));
 });
