@@ -1,4 +1,3 @@
-import { withOmittedResult } from './journal-writer.js';
 import { Operation, type Work } from './operation.js';
 import type { Compensation } from './port.js';
 import { restoreValue } from './recorded-values.js';
@@ -47,7 +46,7 @@ export class Compensations {
     if (compensated === undefined) return undefined;
     this.#compensated = compensated;
     const { call, policy } = compensated.request.undo!;
-    const undo: Work['call'] = (context) => call(restoreValue(withOmittedResult(compensated.ended!)), context);
+    const undo: Work['call'] = (context) => call(restoreValue(compensated.ended!), context);
     this.#current = new Operation(compensated.step, { kind: 'undo', call: undo, policy }, compensated.scope);
     this.#current.earlier = compensated.earlier;
     return this.#current;

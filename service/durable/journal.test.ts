@@ -4,6 +4,7 @@ import { fail, ONCE } from '../../testing/durable/trial.fixture.js';
 import type { DurableContext } from './context.js';
 import { describeJournal } from './describe-journal.js';
 import { TestJournal } from './port.fixture.js';
+import { readSteps } from './read-steps.js';
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
 
@@ -198,4 +199,41 @@ test('describeJournal gives the state of each step', async () => {
     },
     { name: 'ship', kind: 'call', state: 'WAITING', startedMs: 1_000, childRunId: 'ship' },
   ]);
+});
+
+test.each([
+  { state: 'SUCCEEDED', shown: { state: 'SUCCEEDED', result: 7 } },
+  { state: 'CANCELLED', shown: { state: 'FAILED', error: 'TaskFailed: stopped' } },
+] as const)('a $state child is shown as ended before its parent has read the result', async ({ state, shown }) => {
+  const journal = new TestJournal();
+  await journal.execute((run) => run.call('ship', { name: 'task' }, 1));
+  const body = { kind: 'child-ended', executionId: 'ship', step: 'ship', state, value: 7, error: 'stopped' };
+  const responses = [
+    { type: 'journal', records: journal.records },
+    { type: 'inbox', messages: [{ sequence: 1, body: { kind: 'cancel' } }], hasMore: true },
+    { type: 'inbox', messages: [{ sequence: 2, atMs: 2_000, body }], hasMore: false },
+  ];
+  const read = await readSteps(() => Promise.resolve(responses.shift() as never), 'run');
+  expect(read).toMatchObject({ steps: [{ childRunId: 'ship', endedMs: 2_000, ...shown }] });
+});
+
+test.each([
+  { shortage: undefined, started: 64 },
+  { shortage: { mustYield: false, childLength: 0 }, started: 8 },
+])('only $started of 500 concurrent steps have started when the store fills', async ({ shortage, started }) => {
+  const journal = new TestJournal();
+  const page = vi.fn(() => 'x'.repeat(20_000));
+  const outcome = await journal.execute((run) => Promise.all(range(500).map(() => run.step('page', page))), {
+    get shortage() {
+      return journal.appends.length > 0 ? { mustYield: true, childLength: 0 } : shortage;
+    },
+  });
+  expect([outcome.type, page.mock.calls.length, journal.records.length]).toEqual(['suspended', started, started]);
+});
+
+test('steps that wait for each other all start', async () => {
+  const waiting: (() => void)[] = [];
+  const meet = () => new Promise<void>((resolve) => waiting.push(resolve) === 100 && waiting.forEach((go) => go()));
+  const outcome = await new TestJournal().execute((run) => Promise.all(range(100).map(() => run.step('meet', meet))));
+  expect(outcome.type).toBe('returned');
 });

@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
 import { DURABLE_LIMITS, untilRetryMs } from '../../scheduler/durable/index.js';
-import { whyNotKept } from '../../scheduler/model/index.js';
 import type { JournalWriter } from './journal-writer.js';
 import type { Operation, Request, Work } from './operation.js';
 import type { Attachment } from './port.js';
-import { recordError } from './recorded-values.js';
+import { outcomeOf, recordError } from './recorded-values.js';
 import { isFailure, labelOf, type Ended, type Started } from '../journal/records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
 import type { ReadyWait } from './waits.js';
@@ -75,16 +74,7 @@ export class Launcher {
   endWait({ operation, message }: ReadyWait): void {
     if (message === undefined) return this.writer.add(this.#ended(operation, {}));
     const { body } = message;
-    let outcome: Partial<Ended> = { value: body.value, ...(body.types !== undefined && { types: body.types }) };
-    if (body.kind === 'child-ended' && body.state !== 'SUCCEEDED') {
-      const value = { runId: body.executionId, state: body.state };
-      const error = { name: 'TaskFailed', message: body.error, value };
-      const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
-      outcome = { error, ...(isInDoubt && { mayHaveHappened: true }) };
-    } else if (body.kind === 'child-ended' && whyNotKept(body.value) !== undefined) {
-      const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;
-      outcome = { error: { ...recordError(text), name: 'TypeError' }, mayHaveHappened: true };
-    }
+    const outcome = outcomeOf(body);
     this.writer.add(this.#ended(operation, outcome), { consume: message.id });
   }
 

@@ -1,8 +1,9 @@
-import { jsonLength, LIMITS } from '../../scheduler/model/index.js';
+import type { InboxMessage } from '../../scheduler/durable/index.js';
+import { jsonLength, LIMITS, whyNotKept } from '../../scheduler/model/index.js';
 import { isError, thrownText } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
 import { encodeValue, UnstorableValue } from '../values/encode.js';
-import type { RecordedError, RecordedValue } from '../journal/records.js';
+import type { RecordedError, RecordedValue, Ended } from '../journal/records.js';
 import { fieldsOf, withoutUrlSecrets } from './error-fields.js';
 import { StepFailed } from './step-failed.js';
 
@@ -48,4 +49,19 @@ export function restoreError(recorded: RecordedError, step: string): StepFailed 
 
 function clipped(text: string, length: number): string {
   return text.slice(0, length).toWellFormed();
+}
+
+/** The outcome that a signal or the end of a child gives to its wait. */
+export function outcomeOf(body: Exclude<InboxMessage['body'], { readonly kind: 'cancel' }>): Partial<Ended> {
+  if (body.kind === 'child-ended' && body.state !== 'SUCCEEDED') {
+    const value = { runId: body.executionId, state: body.state };
+    const error = { name: 'TaskFailed', message: body.error, value };
+    const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
+    return { error, ...(isInDoubt && { mayHaveHappened: true }) };
+  }
+  if (body.kind === 'child-ended' && whyNotKept(body.value) !== undefined) {
+    const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;
+    return { error: { ...recordError(text), name: 'TypeError' }, mayHaveHappened: true };
+  }
+  return { value: body.value, ...(body.types !== undefined && { types: body.types }) };
 }

@@ -25,6 +25,7 @@ import { isFailure, labelOf } from '../journal/records.js';
 import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from '../journal/records.js';
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
+import { StepWindow } from './step-window.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -62,6 +63,7 @@ class Execution {
   readonly #launcher: Launcher;
   readonly #deliveries: Deliveries;
   readonly #changes = new Changes();
+  readonly #window = new StepWindow(() => !this.#writer.isIdle, this.#changes.notify);
   readonly #waits = new Waits();
   readonly #compensations = new Compensations();
   /** The operations that have no recorded outcome, by step id. */
@@ -163,6 +165,7 @@ class Execution {
 
   #end(outcome: Outcome): void {
     this.#outcome ??= outcome;
+    this.#window.cancelTimer();
     this.#launcher.abandonAll(outcome.type === 'interrupted' ? 'the worker has lost the run' : 'the run has stopped');
     this.#changes.notify();
   }
@@ -268,6 +271,7 @@ class Execution {
     if (record.type === 'started' && this.#launcher.recordedRunning.has(operation)) return undefined;
     this.#runnable.delete(operation);
     this.#waits.remove(operation);
+    this.#window.recorded(operation, record);
     operation.apply(record);
     if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
@@ -411,6 +415,7 @@ class Execution {
     for (const operation of this.#runnable) {
       if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
       if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;
+      if (operation.kind === 'step' && !this.#window.admit(operation, this.#port.shortage === undefined)) continue;
       this.#runnable.delete(operation);
       this.#launcher.launch(operation);
     }

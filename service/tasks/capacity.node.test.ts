@@ -211,7 +211,7 @@ test.each([
   await expect(run.result()).rejects.toThrow('can never fit');
   expect(undone.toSorted((a, b) => a! - b!)).toEqual(numbers);
   expect(await run.state()).toBe('FAILED');
-  expect(errors).toEqual(Array(10).fill(expect.stringContaining('its result was not stored')));
+  expect(errors).toEqual([]);
 });
 
 test('small schedules cannot overfill the store, and existing ones can still be declared', async () => {
