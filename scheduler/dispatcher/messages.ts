@@ -59,7 +59,7 @@ export type AssignContinuation = {
 /** `lost` describes the attempt of a missing worker. It is absent if that attempt was already cancelled. */
 export type ReclaimContinuation = { readonly kind: 'reclaim'; readonly key: string; readonly lost?: LostAttempt };
 
-export type RoomContinuation = { readonly kind: 'room'; readonly step: 'measure' | 'write' };
+export type RoomContinuation = { readonly kind: 'room'; readonly step: 'measure' | 'write' | 'search' };
 
 export type QueueContinuation =
   /** One page of a scan over all queues. The scan is abandoned if the watch `watchId` ends. */

@@ -25,6 +25,8 @@ export const KEYS = Object.freeze({
   inputs: 'scheduler-inputs/',
   /** What open runs have added to a store without room, by run id. See `capacity/loans.ts`. */
   loans: 'scheduler-loans/',
+  /** The ids of the runs that others wait for, because they have spent the reserve. Only status reads it. */
+  reserveHolders: 'scheduler-reserve',
   /** The run that may continue on an older worker although the store is full. See `worker/assigned/stalls.ts`. */
   stalledHolder: 'scheduler-stalled',
   /** How far retention has deleted finished runs. See `pruned-runs.ts`. */

@@ -116,11 +116,12 @@ function queueClassOf({ task, isSetAside, hasOwnQueue, room }: Execution): strin
 }
 
 /** Runs that wait for room share a queue only if the reserve treats them all alike. */
-function roomSuffixOf({ executionId, task, attempt, snooze, parent, stepsBefore, room }: Execution): string {
+function roomSuffixOf(run: Execution): string {
+  const { executionId, task, attempt, snooze, parent, stepsBefore, room, holdsOrderKey } = run;
   if (room?.awaits === undefined) return '';
   const owner = stepsBefore === undefined ? parent?.executionId : runIdOf(executionId);
   const mayHaveChildren = task.durable === true && room.awaits !== 'new' && (attempt > 0 || snooze !== undefined);
-  const group = room.hasBorrowed === true || mayHaveChildren ? `=${executionId}` : owner;
+  const group = room.hasBorrowed === true || holdsOrderKey === true || mayHaveChildren ? `=${executionId}` : owner;
   return `!${room.awaits}${group === undefined ? '' : `.${hashOf(group)}`}`;
 }
 

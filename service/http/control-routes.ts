@@ -27,7 +27,7 @@ async function respond(verbs: ControlVerbs, verb: string, { body, caller }: Rout
   if (asked.verb !== verb) return plainText(400, `verb: this path accepts only ${verb}`);
   const query = authorizeRequest(asked, caller);
   if (typeof query === 'string') return plainText(403, query);
-  const reply = visibleReply(confineReply(await verbs.ask(query), caller.namespace), caller);
+  const reply = visibleReply(confineReply(await verbs.ask(query), caller), caller);
   const about = { ...namesIn(query, reply), ...(reply.ok ? { result: reply.result.type } : {}) };
   const response = { ...jsonReply(reply), status: reply.ok ? 200 : 503, about };
   return !reply.ok && !reply.mayHaveHappened && verbs.status().outage !== undefined ? unready(response) : response;

@@ -111,7 +111,7 @@ function apiRoutes(
 ): readonly DescribedRoute[] {
   const client = (): SchedulerClient => verbs().scheduler;
   return [
-    ...readRoutes(client, () => nodeOverview(config, verbs().node, verbs().status())),
+    ...readRoutes(client, (namesRuns) => nodeOverview(config, verbs().node, verbs().status(), namesRuns)),
     heldBackRoute(verbs),
     ...logRoutes(verbs),
     ...durableRoutes(client, definitions),

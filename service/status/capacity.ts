@@ -2,8 +2,8 @@ import { COORDINATOR_ACTOR, type StoreUsage } from '../../protocols/coordinator/
 import type { GossipCoordinatorState } from '../../protocols/gossip/index.js';
 import { registersWhenFull } from '../../protocols/gossip/capacity.js';
 import type { RunningNode } from '../../runtime/node/index.js';
-import { KEYS } from '../../scheduler/store/index.js';
-import { askActor } from '../client/node-queries.js';
+import { foundIn, KEYS, openKey } from '../../scheduler/store/index.js';
+import { askActor, readCoordinator } from '../client/node-queries.js';
 import { LEVELS } from '../../scheduler/capacity/index.js';
 
 /** How full the store is. It refuses new runs while `used` is at least `limit`. */
@@ -43,6 +43,24 @@ export async function readCapacity(node: RunningNode): Promise<Capacity | undefi
   const response = await askActor(node, COORDINATOR_ACTOR, { type: 'read', operations });
   const { usage } = (response ?? {}) as { readonly usage?: StoreUsage };
   return usage === undefined ? gossipCapacity(node) : capacityOf(usage);
+}
+
+/** The open runs that have spent the store's reserve. */
+export async function readReserveHolders(node: RunningNode, capacity: Capacity | undefined): Promise<string[]> {
+  if (capacity === undefined || !holdsBackRuns(capacity)) return [];
+  const [stored] = await readCoordinator(node, [{ kind: 'get', key: KEYS.reserveHolders }]);
+  const ids = ((stored && foundIn(stored)?.value) ?? []) as readonly string[];
+  if (ids.length === 0) return [];
+  // The dispatcher updates the list only while runs wait.
+  const open = await readCoordinator(
+    node,
+    ids.map((id) => ({ kind: 'get', key: openKey(id) })),
+  );
+  return ids.filter((_id, at) => open[at] !== undefined && foundIn(open[at]) !== undefined);
+}
+
+export function describeReserveHolders(ids: readonly string[]): string {
+  return `the store's reserve is held by ${ids.join(', ')}; if other runs are stuck, send the signal that a holder waits for (see "orrery task show"), or cancel it`;
 }
 
 /** For example `75% full (6 of 8 MB)`. */

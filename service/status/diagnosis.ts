@@ -4,7 +4,7 @@ import { RUNNER_ACTOR } from '../../scheduler/model/index.js';
 import type { RunnerState } from '../../scheduler/worker/index.js';
 import { readOpenBreakers } from '../client/node-queries.js';
 import { readBacklogAgeMs } from './backlog.js';
-import { readCapacity, type Capacity } from './capacity.js';
+import { readCapacity, readReserveHolders, type Capacity } from './capacity.js';
 import { summariseRemoteWorkers, type RemoteWorkers } from './remote-workers.js';
 
 /** A node's view of its cluster, in addition to its own status. */
@@ -21,6 +21,8 @@ export type Diagnosis = {
   readonly remoteWorkers?: RemoteWorkers;
   /** Absent if the store does not respond, or does not report its size. */
   readonly capacity?: Capacity;
+  /** The runs that have spent the store's reserve. Absent if there are none. */
+  readonly reserveHolders?: readonly string[];
   /** How long the oldest due run has been waiting, or 0 if none is. Absent if the cluster does not respond. */
   readonly backlogAgeMs?: number;
 };
@@ -37,12 +39,14 @@ export async function diagnose(node: RunningNode, serves: boolean): Promise<Diag
         readBacklogAgeMs(node),
       ])
     : [];
+  const reserveHolders = await readReserveHolders(node, capacity);
   return {
     ...group,
     loweredSlots,
     openBreakers,
     ...(remoteWorkers && { remoteWorkers }),
     ...(capacity && { capacity }),
+    ...(reserveHolders.length > 0 && { reserveHolders }),
     ...(backlogAgeMs !== undefined && { backlogAgeMs }),
   };
 }

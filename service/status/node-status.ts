@@ -2,7 +2,7 @@ import { assert } from '../../runtime/assert.js';
 import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
-import { describeShortage, type Capacity } from './capacity.js';
+import { describeReserveHolders, describeShortage, type Capacity } from './capacity.js';
 import { Recoveries, type Recovery } from './recoveries.js';
 import { archiveOf, type ArchiveStall } from '../client/node-archive.js';
 import type { NodeConfig } from '../config/config.js';
@@ -137,6 +137,7 @@ export function adviceOn(
     archiveStall,
   }: Pick<NodeStatus, 'archiveStall' | 'outage' | 'coordinator' | 'diskProblems'>,
   capacity?: Capacity,
+  reserveHolders?: readonly string[],
 ): string | undefined {
   const silent = nodes.filter(({ state }) => state === 'does not answer').map(({ node }) => node);
   const problems = diskProblems.map((problem) => describeDiskProblem(problem, coordinator));
@@ -147,6 +148,7 @@ export function adviceOn(
   }
   const shortage = describeShortage(capacity, coordinator);
   if (shortage !== undefined) problems.push(shortage);
+  if (reserveHolders !== undefined) problems.push(describeReserveHolders(reserveHolders));
   return outage ?? (problems.length === 0 ? undefined : problems.join('. '));
 }
 

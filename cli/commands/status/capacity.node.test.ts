@@ -41,6 +41,17 @@ it.each([
   expect(logged.filter((message) => message === 'state-large')).toHaveLength(1);
 });
 
+it('names the run that holds the reserve', async () => {
+  const { scheduler, folder } = embeddedNode({ coordinator: 'raft', coordinatorOptions: SMALL, slots: 1 });
+  const task = scheduler.durable('draft', async (_input: null, run) => {
+    await run.step('write', () => 'x'.repeat(100_000));
+    await run.waitFor('review');
+  });
+  await scheduler.start();
+  await task.submitMany(Array(10).fill(null));
+  await expect.poll(async () => (await status(folder)).stderr, WAIT).toMatch(/reserve is held by draft.*cancel/s);
+});
+
 it('finds the oldest due run behind long queues of delayed runs, and ignores sleeping runs', async () => {
   const { scheduler, folder } = embeddedNode({ coordinator: 'raft' });
   const nap = scheduler.durable('nap', (_input: null, run) => run.sleep('nap', { ms: TOMORROW.delayMs }));

@@ -50,7 +50,7 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
     if (loweredSlots === 0)
       output.note('this node is not taking work: it is shutting down, or a "healing" rule is active');
     else if (loweredSlots !== null) output.note(`this node's slots are reduced to ${loweredSlots}`);
-    const advice = adviceOn(nodes, status, capacity);
+    const advice = adviceOn(nodes, status, capacity, diagnosis.reserveHolders);
     const consequence = status.outage === undefined ? '' : `${output.colours.red('not serving:')} `;
     if (advice !== undefined) output.note(`${consequence}${advice}`);
     return code;

@@ -6,6 +6,14 @@ import type { Account } from '../../model/execution/room.js';
 import { inKey, TIME_DIGITS } from '../../store/keys.js';
 import { addTo } from '../base-state.js';
 
+/** A run that an account's newest borrower waits for, or that borrower itself. See `blockers.ts`. */
+export interface Dependency {
+  readonly account: Account;
+  readonly borrower: string;
+  readonly executionId: string;
+  readonly isBehindOrderKey: boolean;
+}
+
 /** The dispatcher's view of the reserve, and of the runs that wait for it. */
 export interface Ledger {
   /** By store key. */
@@ -24,6 +32,10 @@ export interface Ledger {
   /** The store's size when retention was last asked for room. */
   requestedAtBytes: number;
   isPolling: boolean;
+  /** The run that may use each spent account in place of its newest borrower. */
+  readonly blockers: Map<Account, Dependency>;
+  /** The search for blockers. The last run of `stack` is being read. */
+  readonly search: { stack: Dependency[]; readonly seen: Set<string> };
 }
 
 export function newLedger(): Ledger {
@@ -37,6 +49,8 @@ export function newLedger(): Ledger {
     cleanup: 'done',
     requestedAtBytes: 0,
     isPolling: false,
+    blockers: new Map(),
+    search: { stack: [], seen: new Set() },
   };
 }
 

@@ -1,8 +1,8 @@
 import type { Compare } from '../../../protocols/coordinator/index.js';
-import type { Transaction } from '../../../protocols/recipes/client/client.js';
+import type { StoreClient, Transaction } from '../../../protocols/recipes/client/client.js';
 import { isFilled } from '../../../protocols/recipes/client/mirror.js';
 import { capacityOf, hasRoom } from '../../capacity/gate.js';
-import { ADVANCE_BYTES, putLoan } from '../../capacity/loans.js';
+import { ADVANCE_BYTES, putLoan, type Loan } from '../../capacity/loans.js';
 import { accountOf, ancestryOf, levelOf, ownerOf, withRoom } from '../../capacity/runs.js';
 import type { Execution } from '../../model/execution/records.js';
 import { ACCOUNTS, type Account, type Room } from '../../model/execution/room.js';
@@ -20,6 +20,8 @@ import { newestLoan, type Ledger } from './ledger.js';
 export const LOANS_MIRROR = 'loans';
 /** All accounts together have an eighth of the capacity. */
 const ACCOUNT_SHARE = 1 / 8 / ACCOUNTS.length;
+/** Their newest borrower may wait for another signal. So they lend beyond their share, as far as plain tasks may go. */
+const OVERDRAWN: readonly Account[] = Object.freeze(['signalled', 'signalled-large']);
 /** The gate of the runs that wait until the ledger is current. */
 const LEDGER_GATE = 'room/ledger';
 
@@ -32,23 +34,36 @@ export function admit({ store, leadership: { ledger } }: LeaderState, run: Execu
   if (level === undefined || hasRoom(store, level)) return undefined;
   if (!isFilled(store, LOANS_MIRROR) || ledger.granted !== null || ledger.cleanup !== 'done')
     return `${LEDGER_GATE}/${level}`;
-  const leftIn = (one: Account): number => ACCOUNT_SHARE * capacityOf(store) - (ledger.lentBytes.get(one) ?? 0);
+  const leftIn = (one: Account): number => bytesLeft(store, ledger, one);
   const borrowers = [run.executionId, ownerOf(run) ?? run.executionId];
   const used = ACCOUNTS.filter((one) => borrowers.some((id) => ledger.loans.has(loanKey(id, one))));
   const allowed = [...used, accountOf(run)];
   // A parent that spent `ordered` on its own steps could block the queue in which its next child waits.
   const held = ACCOUNTS.find((one) => holds(ledger, one, run) && (one !== 'ordered' || leftIn(one) <= 0));
-  const account = held ?? allowed.find((one) => leftIn(one) > 0);
+  const entitled = held ?? allowed.find((one) => leftIn(one) > 0);
+  const account = entitled ?? allowed.find((one) => OVERDRAWN.includes(one) && hasRoom(store, 'task'));
   // A gate lets its queues pass in turn, so they must all wait for the same accounts.
   if (account === undefined) return `room/${allowed.join()}`;
   const owed = ledger.loans.get(loanKey(run.executionId, account));
   const isNewest = owed === undefined || newestLoan(ledger, account)?.borrower === run.executionId;
-  return { account, bytes: owed?.bytes ?? 0, isExclusive: isNewest && leftIn(account) <= ADVANCE_BYTES };
+  const isExclusive = entitled !== undefined && isNewest && leftIn(account) <= ADVANCE_BYTES;
+  return { account, bytes: owed?.bytes ?? 0, isExclusive };
 }
 
-/** Whether the run is the account's newest borrower, or deeper in the same tree of runs. */
+function bytesLeft(store: StoreClient, { lentBytes }: Ledger, account: Account): number {
+  return ACCOUNT_SHARE * capacityOf(store) - (lentBytes.get(account) ?? 0);
+}
+
+/** The newest loan of each spent account. */
+export function blockingLoans({ store, leadership: { ledger } }: LeaderState): Loan[] {
+  return ACCOUNTS.filter((one) => bytesLeft(store, ledger, one) <= 0).flatMap((one) => newestLoan(ledger, one) ?? []);
+}
+
+/** Whether the run is the account's newest borrower, is deeper in the same tree of runs, or blocks that borrower. */
 function holds(ledger: Ledger, account: Account, run: Execution): boolean {
   const newest = newestLoan(ledger, account);
+  const blocker = ledger.blockers.get(account);
+  if (blocker?.executionId === run.executionId && blocker.borrower === newest?.borrower) return true;
   const { root, depth } = ancestryOf(run);
   if (newest?.root !== root) return false;
   return newest.borrower === run.executionId || (depth > newest.depth && newest.isUnread !== true);

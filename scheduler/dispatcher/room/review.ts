@@ -1,16 +1,19 @@
+import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Settled } from '../../../protocols/recipes/client/client.js';
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
+import { plainEqual } from '../../../protocols/store/index.js';
 import { hasRoom } from '../../capacity/gate.js';
 import { ACCOUNTS } from '../../model/execution/room.js';
 import { requestRoom } from '../../retention/requests.js';
 import { KEYS } from '../../store/keys.js';
-import { foundIn } from '../../store/operations.js';
+import { foundIn, put } from '../../store/operations.js';
 import { mirrorRevision } from '../base-state.js';
 import type { DispatcherContext, RoomContinuation } from '../messages.js';
 import { holdBack, isAwaited, releaseQueues } from '../queues/heads.js';
 import type { LeaderState } from '../state.js';
 import { applyLoanChange, newestLoan } from './ledger.js';
-import { LOANS_MIRROR } from './reserve.js';
+import { searchBlockers, searchSettled } from './blockers.js';
+import { blockingLoans, LOANS_MIRROR } from './reserve.js';
 
 /* Keeps the ledger and the store's size current while runs wait for room, and unblocks their queues. */
 
@@ -77,7 +80,8 @@ export function pollRoom(context: DispatcherContext, { store, leadership: { ledg
   if (ledger.isPolling) return;
   ledger.isPolling = true;
   context.cancelTimer(ROOM_TIMER);
-  readStore(context, store, [{ kind: 'get', key: KEYS.spaceWanted }], { kind: 'room', step: 'measure' });
+  const reads = [KEYS.spaceWanted, KEYS.reserveHolders].map((key) => ({ kind: 'get', key }) as const);
+  readStore(context, store, reads, { kind: 'room', step: 'measure' });
 }
 
 export function roomSettled(
@@ -86,6 +90,7 @@ export function roomSettled(
   { step }: RoomContinuation,
   settled: Settled,
 ): void {
+  if (step === 'search') return searchSettled(context, state, settled);
   const { store, leadership } = state;
   const { ledger, guard } = leadership;
   ledger.isPolling = false;
@@ -93,17 +98,19 @@ export function roomSettled(
   const bytes = store.usage?.bytes ?? 0;
   const isCleaning = foundIn(settled.results[0]!) !== undefined;
   if (hasRoom(store, 'intake') || (ledger.cleanup === 'requested' && !isCleaning)) ledger.cleanup = 'done';
+  const then: Operation[] = [];
+  const holders = hasRoom(store, 'start') ? [] : [...new Set(blockingLoans(state).map(({ borrower }) => borrower))];
+  if (!plainEqual(foundIn(settled.results[1]!)?.value ?? [], holders)) then.push(put(KEYS.reserveHolders, holders));
   if (hasRoom(store, 'start')) {
     // The borrowers fit without the reserve now. They may wait for weeks, and the next shortage needs all of it.
-    const then = [{ kind: 'delete-prefix', prefix: KEYS.loans }] as const;
-    ledger.isPolling = ledger.loans.size > 0;
-    if (ledger.isPolling)
-      transact(context, store, { compare: [guard], then, else: [] }, { kind: 'room', step: 'write' });
+    if (ledger.loans.size > 0) then.push({ kind: 'delete-prefix', prefix: KEYS.loans });
   } else if (!isCleaning && (ledger.cleanup === 'owed' || bytes !== ledger.requestedAtBytes)) {
     if (ledger.cleanup === 'owed') ledger.cleanup = 'requested';
     ledger.requestedAtBytes = bytes;
-    ledger.isPolling = true;
-    transact(context, store, requestRoom(), { kind: 'room', step: 'write' });
+    then.push({ kind: 'txn', ...requestRoom() });
   }
+  ledger.isPolling = then.length > 0;
+  if (ledger.isPolling) transact(context, store, { compare: [guard], then, else: [] }, { kind: 'room', step: 'write' });
+  searchBlockers(context, state);
   releaseWaiting(state);
 }

@@ -106,8 +106,9 @@ export function runIdOfScope(scope: string): string {
 }
 
 export function durableWorkOf(execution: Execution, startedMs: number): DurableWork {
-  const { attempt, snooze, resumes, retryOf, task } = execution;
-  const isFirstStart = attempt === 1 && snooze === undefined && (resumes ?? retryOf) === undefined;
+  const { attempt, snooze, resumes, retryOf, task, room } = execution;
+  // A borrower must read its empty journal, because the reply says how little room it has.
+  const isFirstStart = attempt === 1 && snooze === undefined && (resumes ?? retryOf ?? room?.loan) === undefined;
   const { orderKey } = task;
   return {
     scope: scopeOf(execution),

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Coordinator } from '../../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import { MAIL } from '../../api-actor/member.fixture.js';
-import { DurableMember } from '../../durable/durable-member.fixture.js';
+import { DurableMember, ORDER } from '../../durable/durable-member.fixture.js';
 import { NEWEST_VERSION } from '../../model/cluster-versions.js';
 import type { WorkInput } from '../../model/executors/work.js';
 import type { SchedulerRequest } from '../../requests/messages.js';
@@ -60,6 +60,53 @@ it("a borrower's child gets its order key, although the children of other runs a
   }
 });
 
+it.each([1, 2])('a borrower gets an order key through %i runs that wait for its account', (count) => {
+  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const ids = ['a', 'b', 'c'].slice(0, count + 1);
+  for (const id of ids) member.start(id, { ...ORDER, orderKey: id });
+  member.write([put('ballast', LARGE.repeat(5))]);
+  const attemptOf = (id: string): WorkInput => member.attemptOf(`order=${id}`)!;
+  for (const id of ['a', ...ids]) member.end(attemptOf(id), { kind: 'suspended', seen: 0, untilMs: 0 });
+  for (const [at, orderKey] of ids.slice(1).entries()) {
+    const children = [{ step: 'book', task: { ...MAIL, timeoutMs: 60_000, orderKey } }];
+    member.call(attemptOf(ids[at]!), { ...STEP, canYield: true, children });
+    member.end(attemptOf(ids[at]!), { kind: 'suspended', seen: 0 });
+    member.passMs(2_000, 20);
+    expect(member.running).toEqual([`order=${orderKey}`]);
+  }
+  for (let left = 2 * count + 1; left > 0; left--) {
+    member.finish(member.attemptOf(member.running[0]!)!, { ok: true, value: null });
+    member.passMs(2_000, 20);
+  }
+  expect(member.show('order=a').state).toBe('SUCCEEDED');
+});
+
+it('a borrower that waits for a second signal blocks other signalled runs only above the level of tasks', () => {
+  const { member, a, b, c } = fullMember();
+  member.write([put('ballast', 'x'.repeat(88_000))]);
+  member.end(a, { kind: 'suspended', seen: 0, untilMs: 0 });
+  for (const work of [member.attemptOf('order=a')!, b, c]) member.end(work, { kind: 'suspended', seen: 0 });
+  const signalled = (id: string): WorkInput | undefined => {
+    member.signal(id, 'first');
+    member.passMs(2_000, 20);
+    return member.attemptOf(id);
+  };
+  const storeAndWait = (work: WorkInput | undefined): void => {
+    expect(work).toBeDefined();
+    member.call(work!, { ...STEP, canYield: true, records: [LARGE.slice(-3_000)] });
+    member.end(work!, { kind: 'suspended', seen: member.inbox(work!.executionId)[0]!.sequence });
+  };
+  for (const id of ['order=a', 'order=b', 'order=c']) storeAndWait(signalled(id));
+  member.write([put('ballast', LARGE.repeat(5))]);
+  // The dispatcher learns the store's size from this assignment.
+  member.signal('order=a', 'second');
+  member.passMs(1_000, 20);
+  member.signal('order=b', 'second');
+  member.passMs(2_000, 20);
+  expect(member.running).not.toContain('order=b');
+  expect(member.read(KEYS.reserveHolders)[0]?.value).toContain('order=c');
+});
+
 it("an older worker's results are stored, and its runs continue one at a time", () => {
   const { member, a, b } = fullMember();
   const replies = [a, b].map((work) => member.call(work, STEP));
@@ -105,13 +152,14 @@ it('small signals cannot fill the store without limit, and do not keep an approv
   expect(member.signal('order=b', 'approved').type).toBe('signalled');
 });
 
-it("an older worker's run that has recorded twice the capacity starts again, in order to compensate", () => {
+it('results in flight are stored far beyond the capacity, until they threaten the heap', () => {
   const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
   const work = member.start('a');
-  for (let at = 0; at < 3; at++) {
-    const reply = member.call(work, { kind: 'append', at, records: [LARGE.repeat(11)] });
-    member.passMs(1_000, 20);
-    expect(reply()?.kind).toBe(at < 2 ? 'appended' : undefined);
+  const records = [{ type: 'ended', kind: 'step', value: LARGE.repeat(20) }];
+  for (let at = 0; at <= 160; at++) {
+    const reply = member.call(work, { kind: 'append', at, records });
+    if (reply() === undefined) member.passMs(300, 20);
+    expect(reply()?.kind).toBe(at < 160 ? 'appended' : undefined);
   }
   expect(member.inbox('order=a')).toHaveLength(1);
   expect(member.show('order=a')).toMatchObject({ state: 'RUNNING', history: [], snooze: { count: 1 } });

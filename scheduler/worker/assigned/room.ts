@@ -28,8 +28,9 @@ type Append = JournalCallOf<'append'>;
 const SMALL_CHILD_LENGTH = 2_000;
 /** A run as large as the store may add small records up to this share, because it may be about to finish. */
 const LAST_RECORDS_SHARE = 1.25;
-/** A run that is being stopped for its size may store the results of its running steps up to this share. */
-const LAST_RESULTS_SHARE = 2;
+/** One journal above both of these would exhaust the heap, which is eight times the default capacity. */
+const FATAL_SHARE = 3;
+const FATAL_BYTES = 64_000_000;
 
 function growthOf(attempt: AssignedAttempt): Growth {
   const isStopping = attempt.growth === undefined && levelOf(attempt.execution) === undefined;
@@ -61,26 +62,23 @@ function addedBytesOf({ growth }: AssignedAttempt): number {
   return growth === undefined ? 0 : growth.recordBytes + growth.childBytes;
 }
 
-function isOverResultLimit(store: StoreClient, attempt: AssignedAttempt): boolean {
-  return heldBytesOf(attempt) >= LAST_RESULTS_SHARE * capacityOf(store);
-}
-
 /**
- * An older worker cannot omit results, and would fail the run without compensating if its append were refused. So its
- * attempt ends instead. The next one finds the cancellation, and compensates the unrecorded steps as after a crash.
+ * Ends an attempt whose results in flight would crash the members. The next attempt finds the cancellation, and
+ * compensates the unrecorded steps as after a crash. Refusing the append would fail the run without compensating.
  */
-export function mustHandOver(store: StoreClient, attempt: AssignedAttempt, { canYield, at, records }: Append): boolean {
-  const { cancelledAt = Infinity, isStopping } = attempt.growth ?? {};
-  if (canYield === true || isStopping === true || at <= cancelledAt) return false;
-  return isOverResultLimit(store, attempt) && estimatedBytes(records) >= LARGE_BYTES;
+export function mustHandOver(store: StoreClient, attempt: AssignedAttempt, { at, records }: Append): boolean {
+  const { cancelledAt = Infinity, isStopping = false } = attempt.growth ?? {};
+  if (!isStopping && at <= cancelledAt) return false;
+  if (heldBytesOf(attempt) < Math.max(FATAL_SHARE * capacityOf(store), FATAL_BYTES)) return false;
+  const results = (records as readonly (PlainObject | null)[]).filter(
+    (one) => one?.['kind'] === 'step' && one['value'],
+  );
+  return attempt.execution.resumes === undefined && estimatedBytes(results) >= LARGE_BYTES;
 }
 
 /** Undefined while the store has room for everything. */
 export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Shortage | undefined {
-  if (hasRoom(store, 'start')) return undefined;
-  const { isStopping } = growthOf(attempt);
-  if (isOverResultLimit(store, attempt)) return { mustYield: !isStopping, childLength: 0, omitsResults: true };
-  if (isStopping) return undefined;
+  if (hasRoom(store, 'start') || growthOf(attempt).isStopping) return undefined;
   const loan = attempt.execution.room?.loan;
   const allowedBytes = loan === undefined ? LARGE_BYTES : loan.isExclusive ? Infinity : ADVANCE_BYTES;
   return {

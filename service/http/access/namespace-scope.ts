@@ -1,5 +1,6 @@
 import { inNamespace, namespaceOf, qualified, type TaskDefinition } from '../../../scheduler/model/index.js';
 import { rowOf, type FieldScope } from '../../client/request-table.js';
+import { includesRole, type Caller } from '../../client/roles.js';
 import { REMOTE_PATH, type StreamRequestBody, type ControlReply } from '../../control/control-protocol.js';
 import { plainText, type RouteRequest, type Reply, type Route } from '../route.js';
 
@@ -66,8 +67,18 @@ function confineName(name: string, namespace: string): string | undefined {
   return ['', namespace].includes(namespaceOf(name)) ? qualified(namespace, name) : undefined;
 }
 
-/** Adds the caller's namespace to a status response. In a `Diagnosis`, hides the limit keys of other namespaces. */
-export function confineReply(reply: ControlReply, namespace: string | undefined): ControlReply {
+/** Whether a status may show run ids to the caller. */
+export function readsAllRuns({ role, namespace }: Caller): boolean {
+  return includesRole(role, 'reader') && namespace === undefined;
+}
+
+/** Adds the caller's namespace to a status response. In a `Diagnosis`, hides the limit keys and runs of others. */
+export function confineReply(reply: ControlReply, caller: Caller): ControlReply {
+  if (reply.ok && reply.result.type === 'diagnosis' && reply.result.reserveHolders && !readsAllRuns(caller)) {
+    const { reserveHolders: _hidden, ...result } = reply.result;
+    return confineReply({ ok: true, result }, caller);
+  }
+  const { namespace } = caller;
   if (namespace === undefined || !reply.ok) return reply;
   if (reply.result.type === 'status') return { ok: true, result: { ...reply.result, confinedTo: namespace } };
   if (reply.result.type !== 'diagnosis') return reply;

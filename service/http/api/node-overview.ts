@@ -30,19 +30,24 @@ export type NodeOverview = Omit<NodeStatus, 'connectedTo' | 'outage'> &
 
 const MAX_WORKERS = 200;
 
-export async function nodeOverview(config: NodeConfig, node: RunningNode, status: NodeStatus): Promise<NodeOverview> {
+export async function nodeOverview(
+  config: NodeConfig,
+  node: RunningNode,
+  status: NodeStatus,
+  namesRuns: boolean,
+): Promise<NodeOverview> {
   const { connectedTo, outage, ...fields } = status;
   // Report the actual port, because the configured port may be 0.
   const listen = { ...config.listen, port: node.port };
   const nodes = clusterNodes({ ...config, listen, peers: node.peers }, connectedTo, status.members);
   const serves = outage === undefined;
-  const diagnosis = await diagnose(node, serves);
+  const { reserveHolders, ...diagnosis } = await diagnose(node, serves);
   return {
     ...fields,
     ...diagnosis,
     cluster: config.cluster,
     serves,
-    advice: adviceOn(nodes, status, diagnosis.capacity) ?? null,
+    advice: adviceOn(nodes, status, diagnosis.capacity, namesRuns ? reserveHolders : undefined) ?? null,
     nodes,
     // The store cannot be read during an outage.
     ...(serves ? await readWork(node) : { workers: [], waiting: null }),

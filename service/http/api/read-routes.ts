@@ -2,6 +2,7 @@ import type { Execution } from '../../../scheduler/index.js';
 import { stepsOf } from '../../client/workflow-steps.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { FOLLOWS_RUNS, includesRole } from '../../client/roles.js';
+import { readsAllRuns } from '../access/namespace-scope.js';
 import { jsonReply, plainText, type Reply } from '../route.js';
 import { schedulerReply, failureReply } from './responses.js';
 import {
@@ -20,7 +21,7 @@ import { taskRow, workflowRow } from './rows.js';
 
 export function readRoutes(
   client: () => SchedulerClient,
-  overview: () => Promise<NodeOverview>,
+  overview: (namesRuns: boolean) => Promise<NodeOverview>,
 ): readonly DescribedRoute[] {
   const routes: readonly DescribedRoute[] = [
     getRoute('status', {
@@ -29,7 +30,7 @@ export function readRoutes(
       role: 'monitor',
       response: overviewResponse,
       handle: async ({ caller }) =>
-        jsonReply({ ...(await overview()), mayChange: includesRole(caller.role, 'operator') }),
+        jsonReply({ ...(await overview(readsAllRuns(caller))), mayChange: includesRole(caller.role, 'operator') }),
     }),
     getRoute('tasks', {
       name: 'listTasks',

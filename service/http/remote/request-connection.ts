@@ -136,7 +136,7 @@ export class RequestConnection extends LineConnection {
     }
     const reply = await verbs.ask(request);
     this.#audit(request, reply.ok ? 200 : 503, reply);
-    return visibleReply(confineReply(reply, this.caller.namespace), this.caller);
+    return visibleReply(confineReply(reply, this.caller), this.caller);
   }
 
   async #submit(request: RequestOf<'submit' | 'submit-row'>): Promise<ControlReply> {

@@ -5,7 +5,7 @@ import { Scheduler } from '../../../service/tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { insist } from './insist.js';
 import { CAPACITY_BYTES, CONNECTION, readPlan, TOKEN } from './plan.js';
-import { registerTasks, registerWorkflow } from './tasks.js';
+import { registerSaga, registerTasks, registerWorkflow } from './tasks.js';
 
 const { slots, isRemote } = readPlan();
 const isMember = hostname() === 'n1';
@@ -33,5 +33,6 @@ const scheduler = new Scheduler({
 if (isMember !== isRemote) {
   registerTasks(scheduler);
   registerWorkflow(scheduler);
+  registerSaga(scheduler);
 }
 await insist(() => scheduler.start());

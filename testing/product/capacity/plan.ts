@@ -15,6 +15,9 @@ export const WRITERS = [
   'continuations',
   'compensations',
   'oversized',
+  'order-keys',
+  'second-signals',
+  'sagas',
 ] as const;
 export type Writer = (typeof WRITERS)[number];
 

@@ -9,7 +9,11 @@ import { CAPACITY_BYTES, VALUE_BYTES, WRITERS, type Plan } from './plan.js';
 
 /** The size of the largest run, and the most results that one attempt has in flight. */
 const RUN_BYTES = 3 * VALUE_BYTES;
-const OUTCOMES: Readonly<Record<string, RegExp>> = { oversized: /can never fit/, compensations: /cancelled/i };
+const OUTCOMES: Readonly<Record<string, RegExp>> = {
+  oversized: /can never fit/,
+  compensations: /cancelled/i,
+  sagas: /steps were compensated/,
+};
 
 function programOf(name: string): Program {
   const file = (): URL => packageFile(`dist/testing/product/capacity/${name}.js`, 'this scenario');

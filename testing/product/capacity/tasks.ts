@@ -58,6 +58,21 @@ export function registerTasks(scheduler: Scheduler): void {
     await run.step('translate', produce, { undo });
     await run.waitFor('never');
   });
+  // Every other run needs the order key that the next run holds.
+  durable('order-keys', async (run, index) => {
+    await run.step('read', produce);
+    await run.step('translate', produce);
+    await run.sleep('rest', { ms: 5_000 });
+    await run.step('publish', produce);
+    if (Number(index) % 2 === 0) await run.call('book', sink, '', { orderKey: `k${Number(index) + 1}` });
+  });
+  durable('second-signals', async (run) => {
+    await run.step('read', produce);
+    await run.waitFor('first');
+    await run.step('translate', produce);
+    await run.waitFor('second');
+    await run.step('publish', produce);
+  });
   durable('oversized', async (run) => {
     for (let count = 0; count < VALUES; count++) await run.step('page', produce);
   });
@@ -73,4 +88,14 @@ export function registerWorkflow(
     .step('read', [], value, PATIENT)
     .step('left', ['read'], slow, PATIENT)
     .step('right', ['read'], slow, PATIENT);
+}
+
+/** Its result is too large for the workflow's record, so the step's own run must stay until the compensation. */
+export function registerSaga(scheduler: Scheduler): Workflow<null, { book: string; pay: never }, never, null> {
+  const undo = (_input: null, ticket?: string): void => observe({ type: 'compensated', length: ticket?.length ?? 0 });
+  const decline = (): Promise<never> => Promise.reject(new Error('declined'));
+  return scheduler
+    .workflow<null>('sagas')
+    .step('book', [], () => value().repeat(2), { ...PATIENT, undo })
+    .step('pay', [], decline, { retry: { maxAttempts: 2, initialMs: 5_000 } });
 }

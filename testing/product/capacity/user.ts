@@ -6,7 +6,7 @@ import { Scheduler, type Run } from '../../../service/tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { insist } from './insist.js';
 import { CONNECTION, readPlan, TOKEN, value, VALUES, type Writer } from './plan.js';
-import { registerWorkflow } from './tasks.js';
+import { registerSaga, registerWorkflow } from './tasks.js';
 
 const PILE_UP_MS = 20_000;
 const DEADLINE_MS = 900_000;
@@ -23,10 +23,14 @@ const RUNS: Partial<Record<Writer, number>> = {
   grandchildren: 1,
   compensations: VALUES / 2,
   oversized: 1,
+  'order-keys': VALUES / 3,
+  'second-signals': VALUES / 3,
+  sagas: VALUES / 2,
 };
 
 const scheduler = new Scheduler({ ...CONNECTION, concurrency: 0, log() {} });
 const workflow = registerWorkflow(scheduler);
+const saga = registerSaga(scheduler);
 const sink = scheduler.task('sink');
 const open = new Set<string>();
 /** The runs that have asked for their signal. */
@@ -70,15 +74,19 @@ async function tick(id: string): Promise<void> {
   await insist(() => scheduler.schedules.remove(id));
 }
 
-async function submit(writer: Writer, key: string): Promise<void> {
+async function submit(writer: Writer, key: string, index: number): Promise<void> {
   const run = await insist((): Promise<Run<unknown>> => {
     if (writer === 'inputs') return sink.submit(value(), { key });
     if (writer === 'workflows') return workflow.submit(null, { key });
-    return scheduler.task(writer, { retry: { maxAttempts: 50, initialMs: 20_000 } }).submit(null, { key });
+    if (writer === 'sagas') return saga.submit(null, { key });
+    const task = scheduler.task(writer, { retry: { maxAttempts: 50, initialMs: 20_000 } });
+    return writer === 'order-keys' ? task.submit(index, { key, orderKey: `k${index}` }) : task.submit(null, { key });
   });
   const ended = insist(() => run.result()).then(() => 'succeeded', String);
   if (writer === 'signals') await signal(run, 'page', value());
   if (writer === 'steps-after-signal') await sleep(3_000).then(() => signal(run, 'start', null));
+  for (const name of writer === 'second-signals' ? ['first', 'second'] : [])
+    await sleep(PILE_UP_MS + 500 * index).then(() => signal(run, name, null));
   if (writer === 'compensations') await released.then(() => insist(() => run.cancel()));
   observe({ type: 'run-ended', writer, outcome: await ended });
 }
@@ -86,7 +94,7 @@ async function submit(writer: Writer, key: string): Promise<void> {
 async function write(writer: Writer, index: number): Promise<void> {
   const key = `${writer}-${index}`;
   open.add(key);
-  await (writer === 'ticks' ? tick(key) : submit(writer, key));
+  await (writer === 'ticks' ? tick(key) : submit(writer, key, index));
   open.delete(key);
 }
 
