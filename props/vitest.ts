@@ -22,7 +22,8 @@ import {
   type Scenario,
   type ScenarioReference,
 } from '../sim/index.js';
-import { conflictRows, explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
+import type { Cause } from '../sim/access/cause.js';
+import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
@@ -191,9 +192,14 @@ async function runTest(
     const onRun = (runs: number): void =>
       servers?.showProgress(`seed ${failure.result.seed} failed; minimising, run ${runs}`);
     const shrunk = await fromEventLoop(() => shrink(scenario, failure, options, onRun));
-    const failed = { ...place, scenario, reference, failure, shrunk, isGuarded: options.isGuarded ?? true };
+    const cause = await findCause(scenario, failure, shrunk, (run) =>
+      servers?.showProgress(`seed ${failure.result.seed} failed; looking for the cause, run ${run}`),
+    );
+    const failed = { ...place, scenario, reference, failure, shrunk, cause, isGuarded: options.isGuarded ?? true };
     const commands = [...(await describeArtifact(failed, options.out ?? OUT)), `  rerun: ${rerunOf(failed)}`];
-    const description = await fromEventLoop(() => describe(scenario, failure, shrunk));
+    const description = cause
+      ? await describeCause(failed, cause)
+      : await fromEventLoop(() => describe(scenario, failure, shrunk));
     throw new SimulationFailure([...description, ...commands].join('\n'));
   }
   if (races)
@@ -224,7 +230,7 @@ async function describeArtifact(failed: FailedTest, folder: string): Promise<rea
     // (`run-ends`), suggest only `orrery replay`.
     const [violation] = failed.failure.result.violations;
     const isExplainable = violation !== undefined && violation.property !== 'run-ends';
-    const verbs = isExplainable ? ['replay', 'explain', 'ui'] : ['replay'];
+    const verbs = failed.cause ? ['explain'] : isExplainable ? ['replay', 'explain', 'ui'] : ['replay'];
     return [`  artifact: ${file}`, ...verbs.map((verb) => `  ${verb}: npx orrery ${verb} ${quoted(file)}`)];
   } catch (error) {
     return [
@@ -302,6 +308,26 @@ function describe(
   return lines;
 }
 
+async function findCause(
+  scenario: Scenario,
+  { result, escapes }: GuardedResult,
+  shrunk: Minimiser | undefined,
+  onRun: (run: number) => void,
+): Promise<Cause | undefined> {
+  const { seed, setup, plan, violations } = result;
+  const target = shrunk?.violation ?? violations[0];
+  if (target === undefined || target.property === 'run-ends' || escapes.length > 0) return undefined;
+  const { causeOfFailure } = await import('../sim/hunt/cause-of-failure.js');
+  return causeOfFailure(scenario, shrunk?.best ?? { seed, setup, plan }, target, { onRun });
+}
+
+/** The assertion is that of the minimised run, so that its values match the statements. */
+async function describeCause({ scenario, failure, shrunk }: FailedTest, cause: Cause): Promise<readonly string[]> {
+  const { causeLines } = await import('../sim/explanation/format/cause-text.js');
+  const result = { ...(shrunk?.bestResult ?? failure.result), seed: failure.result.seed };
+  return [...describe(scenario, { ...failure, result }, undefined), ...causeLines(cause).map((line) => `  ${line}`)];
+}
+
 const STORY_WIDTH = 160;
 
 /** Lists the events that led to the violation in the smallest failing run. */
@@ -311,13 +337,7 @@ function describeStory(scenario: Scenario, { best, violation }: Minimiser): read
   if (explained === undefined) return [];
   const rows = storyRows(explained.story, { width: STORY_WIDTH }).map(({ place, text }) => `${place}${text}`);
   const remark = raceRemark(explained.story);
-  const conflict = conflictRows(explained.story, { width: STORY_WIDTH }).map((row) => `  ${row}`);
-  return [
-    ...conflict,
-    '  what led to it, in the minimised run:',
-    ...rows,
-    ...(remark === undefined ? [] : [`  ${remark}`]),
-  ];
+  return ['  what led to it, in the minimised run:', ...rows, ...(remark === undefined ? [] : [`  ${remark}`])];
 }
 
 const SHOWN_MAX = 30;

@@ -1,12 +1,12 @@
-import {
-  conflictRows,
-  raceRemark,
-  storyHead,
-  storyRows,
-  type Story,
-  type StoryTextOptions,
-} from '../../sim/explanation/index.js';
+import { raceRemark, storyHead, storyRows, type Story, type StoryTextOptions } from '../../sim/explanation/index.js';
+import type { Cause } from '../../sim/access/cause.js';
+import { causeLines } from '../../sim/explanation/format/cause-text.js';
 import type { Output } from '../../terminal/output.js';
+
+export function reportCause(output: Output, cause: Cause, indent = ''): void {
+  const [summary, ...rest] = causeLines(cause);
+  for (const line of [output.colours.bold(summary), ...rest]) output.print(indent + line);
+}
 
 /** Prints the events that led to a violation, fitted to the terminal width. */
 export function reportStory(output: Output, story: Story, form: Omit<StoryTextOptions, 'width'> = {}): void {
@@ -15,8 +15,10 @@ export function reportStory(output: Output, story: Story, form: Omit<StoryTextOp
     ...form,
     ...(isTerminal ? { width: process.stdout.columns } : {}),
   };
-  const [summary, ...table] = conflictRows(story, options);
-  if (summary !== undefined) for (const row of [colours.bold(summary), ...table, '']) output.print(row);
+  if (story.cause !== undefined) {
+    reportCause(output, story.cause);
+    output.print('');
+  }
   output.print(colours.bold(storyHead(story, options)));
   for (const { kind, place, text } of storyRows(story, options)) {
     const colour = kind === 'violation' ? colours.red : kind === 'turn' ? String : colours.yellow;

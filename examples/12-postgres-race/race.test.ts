@@ -25,9 +25,10 @@ describe.skipIf(!hasDatabases)('shop.spec.ts', () => {
     failures = report.testResults[0].assertionResults.map(({ failureMessages }) => failureMessages.join());
   });
 
-  test('shows the two orders side by side, and passes with the fixed server', () => {
-    expect(failures[0]).toContain('A and B read the same result from items');
-    expect(failures[0]).toMatch(/ {2}→ 1 row: \(stock = 1\) +\|\n[^]*\| → 1 row: \(stock = 1\)\n/);
+  test('shows the cause that the README quotes on one screen, and passes with the fixed server', () => {
+    expect(failures[0]).toContain(/^Cause: .*/m.exec(read('../../README.md'))![0]);
+    expect(failures[0].match(/SELECT stock FROM items +→ 1 row: \(stock = 1\)/g)).toHaveLength(2);
+    expect(failures[0].split('\n').length).toBeLessThanOrEqual(12);
     expect(failures[1]).toBe('');
   });
 
@@ -38,6 +39,7 @@ describe.skipIf(!hasDatabases)('shop.spec.ts', () => {
     const page = await newPage(browser);
     await openFile(page, join(cwd, 'run.html'));
     expect(await page.locator('[aria-label^="Session shop"] .entry').count()).toBe(4);
+    expect(failures[0]).toContain(await page.textContent('[aria-label=Cause] .headline'));
     await page.click('.conflict .entry:has-text("UPDATE items")');
     await page.waitForSelector('.code .ran:has-text("UPDATE items")');
   });

@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { asPlain, type Plain } from '../../runtime/schema/data.js';
 import { t, type Type } from '../../runtime/schema/schema.js';
+import type { Cause } from '../access/cause.js';
 import type { FaultPlan } from '../faults/plan.js';
 import { findPlanFault } from '../faults/validate-plan.js';
 import { validateArrivalPlan, type ArrivalPlan } from '../network/arrival-plan.js';
@@ -20,7 +21,7 @@ import { writeAtomically } from './atomic-write.js';
 const FORMAT = 'orrery-artifact';
 /**
  * The newest version of the artifact format. Version 3 added `limits`, `isGuarded` and `setup.storage`, version 4 added
- * `plan.processes`, version 5 `recordings`, and version 6 `plan.processes.version`. An artifact gets the lowest
+ * `plan.processes`, version 5 `recordings`, and version 6 `plan.processes.version` and `cause`. An artifact gets the lowest
  * version that has its fields, so that older releases can read it.
  */
 const VERSION = 6;
@@ -69,6 +70,8 @@ export interface Artifact {
   readonly digest?: RunDigest;
   /** The replies of each database, by node id. With them, the run replays without a server. */
   readonly recordings?: Readonly<Record<string, DatabaseRecording>>;
+  /** For a run with a database: why it failed. */
+  readonly cause?: Cause;
   /** If this run is the result of minimising a failure, describes the original failing run. */
   readonly minimised?: MinimisedFrom;
   /** Set if the artifact is kept as a regression test. */
@@ -152,6 +155,18 @@ const limit = t.optional(count);
 const minimisedFrom = t.object({ original: t.object(runFields), property: t.string, runs: count, isMinimal: t.bool });
 const regression = t.object({ name: t.string, broke: t.string, planted: t.optional(t.string) });
 
+const lines = t.array(t.object({ kind: t.oneOf('origin', 'statement', 'wait', 'result', 'error'), text: t.string }));
+
+const storedCause: Type<Cause> = t.object({
+  property: t.string,
+  kind: t.oneOf('race', 'deadlock', 'lock', 'pool', 'fault', 'unknown'),
+  summary: t.string,
+  notes: t.array(t.string),
+  titles: t.array(t.string),
+  rows: t.array(t.object({ column: count, atUs: durationMs, step: t.string, isKey: t.bool, folded: count, lines })),
+  keySteps: t.array(t.string),
+});
+
 const document: Type<Artifact & { format: string; version: number; checksum: string }> = t.object({
   format: t.oneOf(FORMAT),
   version: t.int,
@@ -167,6 +182,7 @@ const document: Type<Artifact & { format: string; version: number; checksum: str
   isGuarded: t.optional(t.bool),
   nondeterminism: t.optional(t.string),
   reached: t.record(count),
+  cause: t.optional(storedCause),
   minimised: t.optional(minimisedFrom),
   regression: t.optional(regression),
   madeBy: t.object({ orrery: t.string, node: t.string, zoneData: t.string, build: t.string }),
@@ -180,7 +196,7 @@ export function formatArtifact(artifact: Artifact): string {
   const unrecorded = artifact.plan.processes === undefined ? older : VERSION_WITHOUT_RECORDINGS;
   const recorded =
     (artifact.recordings ?? artifact.minimised?.original.recordings) ? VERSION_WITH_UNVERSIONED_PLAN : unrecorded;
-  const version = artifact.plan.processes?.version === undefined ? recorded : VERSION;
+  const version = (artifact.plan.processes?.version ?? artifact.cause) === undefined ? recorded : VERSION;
   const unsigned = { format: FORMAT, version, checksum: NO_CHECKSUM, ...withStoredViolations(artifact) };
   const text = `${JSON.stringify(toJson(asPlain(unsigned)), null, 2)}\n`;
   return text.replace(NO_CHECKSUM, checksumOf(text));
@@ -204,6 +220,15 @@ const NO_CHECKSUM = '0'.repeat(64);
 
 function checksumOf(text: string): string {
   return createHash('sha256').update(text).digest('hex');
+}
+
+/** The artifact's cause, unless it explains another run or another property. */
+export function recordedCause(
+  artifact: Artifact | undefined,
+  fingerprint: string,
+  property: string | undefined,
+): Cause | undefined {
+  return artifact?.fingerprint === fingerprint && artifact.cause?.property === property ? artifact.cause : undefined;
 }
 
 /** Writes the file atomically, creating its folder if needed. */

@@ -40,8 +40,11 @@ it.skipIf(!hasDatabases)('hunts, minimises, replays without a server and checks 
     expect(status, stdout + stderr).toBe(code);
     return stdout + stderr;
   };
-  orrery('hunt ./scenario.mjs --seeds 1..6 --workers 1 --no-verify', 1);
+  const [cause] = /Cause: a race on users.*/.exec(
+    orrery('hunt ./scenario.mjs --seeds 1..6 --workers 1 --no-verify', 1),
+  )!;
   const found = `orrery-out/${readdirSync(join(cwd, 'orrery-out')).find((name) => name.endsWith('.json'))}`;
+  expect(orrery(`explain ${found}`, 0, NO_SERVER)).toContain(cause);
   orrery(`minimise ${found} --runs 3 --out small.json`, 0);
   expect(orrery('replay small.json --original', 1, NO_SERVER)).toContain('reproduces');
   expect(orrery('ui small.json --html page.html', 0, NO_SERVER)).not.toContain('differs');

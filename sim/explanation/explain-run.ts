@@ -1,3 +1,4 @@
+import type { Cause } from '../access/cause.js';
 import { findTarget, type RunCase, type TargetViolation } from '../minimise/index.js';
 import type { EndOfRun, Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
@@ -49,6 +50,7 @@ const QUERIES_PER_TURN = 30;
  * So is a run that is not linearizable, to follow the writes that contradict the failing operation.
  * If a later pass is aborted, the result has fewer details. Returns undefined if the run has no violation.
  * @param inTime Calls a function that re-evaluates the property. Returns undefined if that function times out.
+ * @param cause The result of `causeOfFailure`. The story includes its key statements.
  */
 export function explainRun(
   scenario: Scenario,
@@ -56,6 +58,7 @@ export function explainRun(
   target: TargetViolation,
   execute: ExecuteRun,
   inTime: <T>(work: () => T) => T | undefined = (work) => work(),
+  cause?: Cause,
 ): ExplainedRun | undefined {
   const [capture, disks, arrivals] = [new TurnCapture(), new DiskLog(), new ArrivalLog()];
   let end: EndOfRun | undefined;
@@ -74,7 +77,7 @@ export function explainRun(
   const suspects = findSuspects(evidence.read, subjects);
   const origins = suspects.length === 0 ? [] : (watch(new Origins(suspects.map(queryAtEnd)))?.steps ?? []);
   const narration = hasProcessSteps(result) ? execute(runCase, { narrate: true })?.narration : undefined;
-  const clues = { evidence, subjects, suspects, origins, narration };
+  const clues = { evidence, subjects, suspects, origins, narration, cause };
   const failure = new Failure(result, capture.finish(result), violation, clues);
   // A property that only looks at observations gives no hint about which actor state is relevant. In that case, search
   // the final states for the ids and words in the violation's message.
@@ -92,8 +95,7 @@ export function explainRun(
   }));
   const events = [...chosen.filter((event) => !isOfActor(event)), ...turns].sort(inOrder);
   const heldAtEnd = held.map(({ actor, path, value }) => ({ actor, path, value }));
-  const { conflict } = failure;
-  return { result, violation, story: { subjects: failure.subjects, events, heldAtEnd, ...(conflict && { conflict }) } };
+  return { result, violation, story: { subjects: failure.subjects, events, heldAtEnd, ...(cause && { cause }) } };
 }
 
 function isOfActor(event: StoryEvent): event is TurnEvent {

@@ -3,7 +3,7 @@ export { pointOfNoReturn, tryOtherSeeds, type ExecuteRun, type OtherSeeds } from
 export { changesBetween, type StateChange } from './state/state-changes.js';
 export type { Story, StoryEvent } from './story/story-event.js';
 export { storyLines } from './format/story-lines.js';
-export { conflictRows, storyHead, storyRows, type StoryTextOptions } from './format/story-text.js';
+export { storyHead, storyRows, type StoryTextOptions } from './format/story-text.js';
 export { tryWithoutLastFault, type WithoutFault } from './what-if/without-fault.js';
 export { stateAtStep, type ActorStateAtStep } from './capture/state-at-step.js';
 export { TurnCapture } from './capture/turn-capture.js';

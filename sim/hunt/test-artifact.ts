@@ -22,6 +22,8 @@ export interface FailedTest extends Omit<TestScenario, 'scenario'> {
   readonly isGuarded: boolean;
   /** Set for a finding of `operations`. It names the file, and the run is cut at the end of its trial. */
   readonly finding?: string;
+  /** Of the minimised run, if there is one. */
+  readonly cause?: Artifact['cause'] | undefined;
 }
 
 /**
@@ -29,20 +31,29 @@ export interface FailedTest extends Omit<TestScenario, 'scenario'> {
  * there is one. Rejects if the file cannot be written.
  */
 export async function keepFailedTest(folder: string, failed: FailedTest): Promise<string> {
-  const { scenario, failure, shrunk, isGuarded } = failed;
+  const { scenario, failure, shrunk, isGuarded, cause } = failed;
   const frame = { scenario: await sourceOf(folder, failed), madeBy: madeByThis() };
   const [nondeterminism] = failure.escapes;
-  const how = { ...(isGuarded ? {} : { isGuarded }), ...(nondeterminism === undefined ? {} : { nondeterminism }) };
-  const { seed, simulatedMs } = failure.result;
+  const how = {
+    ...(isGuarded ? {} : { isGuarded }),
+    ...(nondeterminism === undefined ? {} : { nondeterminism }),
+    ...(cause && { cause }),
+  };
+  const { seed, setup, plan, simulatedMs } = failure.result;
   if (failed.finding !== undefined)
     return keepArtifact(
       folder,
       failed.finding.replace(/\W+/g, '-').slice(0, 80),
       artifactOfRun(frame, failure.result, simulatedMs),
     );
-  if (shrunk === undefined) return keepArtifact(folder, seed, { ...artifactOfRun(frame, failure.result), ...how });
-  const { best, violation, runs, isExhausted } = shrunk;
   const params = frame.scenario.params;
+  if (shrunk === undefined) {
+    // Only a traced run records the replies of its databases.
+    const traced =
+      cause && (await PlacedRun.inline(scenario, false).run({ seed, setup, plan, params }, { keepTrace: true }));
+    return keepArtifact(folder, seed, { ...artifactOfRun(frame, (traced ?? failure).result), ...how });
+  }
+  const { best, violation, runs, isExhausted } = shrunk;
   const { result } = await PlacedRun.inline(scenario, false).run({ ...best, params }, { keepTrace: true });
   const minimised = {
     original: recordedRun(failure.result),

@@ -1,4 +1,5 @@
 import { plainDocument } from '../../runs/plain-document.js';
+import type { Cause } from '../../../sim/access/cause.js';
 import { toJson } from '../../../sim/artifact/plain-json.js';
 import { pointOfNoReturn } from '../../../sim/explanation/index.js';
 import type { Explanation } from './report.js';
@@ -16,6 +17,7 @@ export function documentOf(
 ): string {
   const { seed, setup, plan, arrivals, cutAtMs } = runCase;
   const { result, violation, story } = traced;
+  const { cause } = story;
   const noReturn = pointOfNoReturn(otherSeeds);
   const { user, system } = process.cpuUsage();
   const document = {
@@ -25,7 +27,8 @@ export function documentOf(
     violation,
     run: { seed, fingerprint: result.fingerprint, steps: result.steps, setup, plan, arrivals, cutAtMs },
     story: story.events,
-    conflict: story.conflict,
+    cause,
+    conflict: cause && cause.kind !== 'unknown' ? conflictOf(cause) : undefined,
     heldAtEnd: story.heldAtEnd,
     withoutLastFault: withoutFault === 'given-up' ? undefined : withoutFault,
     otherSeeds,
@@ -33,4 +36,10 @@ export function documentOf(
     processorMs: Math.round((user + system) / 1000),
   };
   return `${JSON.stringify(toJson(plainDocument(document)), null, 1)}\n`;
+}
+
+/** The released field `conflict` has exactly two columns. */
+function conflictOf({ summary, titles, rows, keySteps }: Cause): object | undefined {
+  if (titles.length < 2) return undefined;
+  return { summary, titles: titles.slice(0, 2), rows: rows.filter(({ column }) => column < 2), keySteps };
 }

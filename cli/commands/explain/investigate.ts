@@ -8,7 +8,7 @@ import {
 } from '../../../sim/explanation/index.js';
 import { runInline } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
-import type { RunCase } from '../../../sim/minimise/index.js';
+import type { Cause } from '../../../sim/access/cause.js';
 import { formatCount, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { endedWithin } from './deadline.js';
@@ -48,7 +48,11 @@ const NOTE_EVERY_MS = 5000;
 export async function investigate(
   what: string,
   failing: FailingRun,
-  runCase: RunCase,
+  {
+    runCase,
+    cause,
+    whyNoServer,
+  }: Pick<Explanation, 'runCase' | 'whyNoServer'> & { readonly cause?: Cause | undefined },
   effort: Effort,
 ): Promise<Explanation> {
   const { scenario: opened, runCase: found, target, isSmall, maxSteps } = failing;
@@ -70,7 +74,7 @@ export async function investigate(
     };
   output.note('tracing the run step by step');
   const inTime = <T>(work: () => T): T | undefined => endedWithin(work, leftMs(GRACE_MS) * EVIDENCE_SHARE);
-  const traced = await fromEventLoop(() => explainRun(scenario, runCase, target, runnerWith(GRACE_MS), inTime));
+  const traced = await fromEventLoop(() => explainRun(scenario, runCase, target, runnerWith(GRACE_MS), inTime, cause));
   if (traced === undefined) {
     if (isLate) throw new UsageError(`${what}: the run did not finish in time. Raise --budget-s.`);
     throw new UsageError(
@@ -78,6 +82,9 @@ export async function investigate(
     );
   }
   if (isLate) output.note('some details are missing because time ran out; raise --budget-s to see them');
+  const original = 'artifact' in failing.source ? failing.source.artifact.minimised?.original : undefined;
+  const known = { scenario: opened.name, originalSeed: (original ?? found).seed, found, isSmall, runCase, traced };
+  if (whyNoServer !== undefined) return { ...known, whyNoServer, withoutFault: undefined, otherSeeds: [] };
   const { result, violation, story } = traced;
   const withoutFault = await fromEventLoop(() =>
     tryWithoutLastFault(runCase, result, violation, target, runnerWith(0)),
@@ -86,9 +93,7 @@ export async function investigate(
   const moments = story.events.map(({ atUs }) => atUs);
   const search = tryOtherSeeds(scenario, runCase, target, moments, runnerWith(0), effort.steps / result.steps);
   const otherSeeds = await takeUntil(search, effort);
-  const original = 'artifact' in failing.source ? failing.source.artifact.minimised?.original : undefined;
-  const originalSeed = (original ?? found).seed;
-  return { scenario: opened.name, originalSeed, found, isSmall, runCase, traced, withoutFault, otherSeeds };
+  return { ...known, withoutFault, otherSeeds };
 }
 
 /** Returns a function that counts runs and periodically prints the count. */

@@ -33,6 +33,8 @@ export interface Explanation {
    */
   readonly withoutFault: WithoutFault | 'given-up' | undefined;
   readonly otherSeeds: readonly OtherSeeds[];
+  /** Set if the run could only be repeated from the recorded replies of its databases. */
+  readonly whyNoServer?: string | undefined;
 }
 
 const BAR_LENGTH = 8;
@@ -60,6 +62,10 @@ export function reportExplanation(output: Output, explanation: Explanation, { br
   const isBrief = brief ?? (overflows && full !== true);
   reportStory(output, traced.story, { sideColumn, isBrief });
   output.print(isBrief ? colours.dim('Use --full to see what each step read, changed and sent.') : '');
+  if (explanation.whyNoServer !== undefined)
+    return output.print(
+      `Other faults and seeds were not tried, because that needs a server. ${explanation.whyNoServer}`,
+    );
   output.print(describeWithout(withoutFault, explanation));
   const { slow = [] } = runCase.plan.processes ?? {};
   if (slow.length > 0) output.print(`Some work takes longer than usual in this run: ${slow.join(', ')}.`);
@@ -81,7 +87,7 @@ function describeSizes({ found, runCase, isSmall }: Explanation): string {
     ...(hasWorkload ? [formatCount(runCase.setup.workload.length, 'request')] : []),
     formatCount(runCase.plan.faults.length, 'fault'),
   ].join(', ');
-  if (isSmall) return sizes;
+  if (isSmall || runCase === found) return sizes;
   const [small, whole] = [runCase.setup, found.setup];
   return (
     `minimised to ${small.nodes.length} of ${formatCount(whole.nodes.length, 'node')}` +

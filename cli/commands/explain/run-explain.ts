@@ -7,6 +7,8 @@ import { checkOutputFile } from '../../files/output-path.js';
 import { processOutput } from '../../../terminal/output.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { recordedCause } from '../../../sim/artifact/artifact.js';
+import { causeToShow, repeatArtifact } from './cause.js';
 import { documentOf } from './document.js';
 import { openFailingRun, type FailingRun } from './failing-run.js';
 import type { ExplainFlags } from './flags.js';
@@ -35,21 +37,32 @@ export async function runExplain(what: string, flags: ExplainFlags): Promise<num
       const { isSmall } = failing;
       if (out !== undefined && isSmall)
         throw new UsageError(`--out does not apply, because ${what} is already minimised`);
-      const small = isSmall ? undefined : await minimiseRun(failing, effort);
+      const repetition = await repeatArtifact(failing, effort);
+      const { whyNoServer } = repetition;
+      const small = isSmall || whyNoServer !== undefined ? undefined : await minimiseRun(failing, effort);
       if (small === 'nondeterministic') return EXIT.nondeterminism;
-      const kept = small === undefined ? undefined : saveMinimisedRun(failing, small, out, { output, files });
+      const cause = await causeToShow(failing, small, repetition, effort);
+      const kept = small === undefined ? undefined : saveMinimisedRun(failing, small, cause, out, { output, files });
       if (out !== undefined && small === undefined)
         output.note('warning: --out was not written, because the run could not be minimised');
       const steps = budgetSteps * (1 - MINIMISING_SHARE.steps);
-      const explanation = await investigate(what, failing, small?.runCase ?? failing.runCase, { ...effort, steps });
+      // Minimising can lead to another cause than the hunt has printed. The hunt's own run is explained then.
+      const { source, target } = failing;
+      const printed =
+        'artifact' in source ? recordedCause(source.artifact, repetition.fingerprint, target.property) : undefined;
+      const isOther = printed !== undefined && printed.kind !== 'unknown' && printed.summary !== cause?.summary;
+      const shown = isOther
+        ? { runCase: failing.runCase, cause: printed }
+        : { runCase: (small ?? failing).runCase, cause };
+      const explanation = await investigate(what, failing, { ...shown, whyNoServer }, { ...effort, steps });
       reportExplanation(output, explanation, flags);
-      if (kept !== undefined) {
+      if (kept !== undefined && !isOther) {
         output.print(`Step numbers refer to the minimised run, saved as ${kept}`);
         reportCommands(output, [kept]);
-      } else if (small === undefined) {
+      } else if (small === undefined || isOther) {
         reportCommands(output, flags.seed === undefined ? [what] : [what, '--seed', String(flags.seed)]);
       }
-      files.write(json, () => documentOf(explanation, kept));
+      files.write(json, () => documentOf(explanation, isOther ? what : kept));
       return files.exitCode(EXIT.fine);
     }),
   );

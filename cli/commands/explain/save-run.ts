@@ -27,11 +27,14 @@ const FOLDER = join('orrery-out', 'explained');
 export function saveMinimisedRun(
   failing: FailingRun,
   small: MinimisedRun,
+  cause: Artifact['cause'],
   out: string | undefined,
   { output, files }: { readonly output: Output; readonly files: OutputFiles },
 ): string | undefined {
-  const artifactFor = (file: string): Artifact =>
-    minimisedArtifact(originalOf(failing, file), failing.scenario, file, failing.target, small);
+  const artifactFor = (file: string): Artifact => ({
+    ...minimisedArtifact(originalOf(failing, file), failing.scenario, file, failing.target, small),
+    ...(cause && { cause }),
+  });
   if (out !== undefined) {
     return files.write(out, () => formatArtifact(artifactFor(out))) && !isStdout(out) ? out : undefined;
   }

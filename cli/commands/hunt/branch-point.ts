@@ -41,7 +41,7 @@ async function lastOpenMomentMs(
   signal: AbortSignal,
 ): Promise<number> {
   const effort = { untilMs: performance.now() + EXPLAIN_BUDGET_S * 1000, steps: EXPLAIN_BUDGET_STEPS, output, signal };
-  const { otherSeeds } = await investigate(file, failing, failing.runCase, effort);
+  const { otherSeeds } = await investigate(file, failing, { runCase: failing.runCase }, effort);
   const noReturnUs = pointOfNoReturn(otherSeeds)?.atUs ?? Infinity;
   return Math.floor((otherSeeds.findLast(({ atUs, tried }) => tried > 0 && atUs < noReturnUs)?.atUs ?? 0) / 1000);
 }

@@ -45,6 +45,9 @@ const ARTIFACTS_MAX = 200;
 /** `--minimise` shrinks one failure of each kind, up to this many kinds. */
 const MINIMISED_MAX = 10;
 
+/** The cause is found for the first failure of each group that has a database, up to this many groups. */
+const CAUSES_MAX = 3;
+
 /** Runs `orrery hunt` and returns the exit code. */
 export async function runHunt(names: readonly string[], flags: HuntFlags, pool: HuntPool): Promise<number> {
   const { from: file, fromMs } = flags;
@@ -73,6 +76,7 @@ export async function runHunt(names: readonly string[], flags: HuntFlags, pool: 
           : new HuntSession(flags, { ...rules, from: branch.from }, [branch.scenario], output, files);
       const reports = await session.hunt(pool, signal);
       session.writeDocument();
+      await session.findCauses(signal);
       if (flags.minimise === true) await session.minimise(signal);
       const code = exitCodeOf({
         nondeterministic: reports.some(({ totals }) => totals.nondeterministic > 0),
@@ -94,6 +98,7 @@ class HuntSession {
   private runs: RunSummary[] = [];
   /** The paths of the failure files to minimise, keyed by scenario and property. */
   private readonly toMinimise = new Map<string, string>();
+  private readonly needCause = new Map<string, { readonly artifact: string; readonly scenario: OpenedScenario }>();
   private reported = 0;
   private written = 0;
   private readonly groupsReported = new Set<string>();
@@ -166,6 +171,9 @@ class HuntSession {
     }
     const artifact = this.writeArtifact(scenario, outcome);
     this.noteForMinimising(scenario, outcome, artifact);
+    const group = `${scenario.name} ${groupOf(outcome)}`;
+    if (artifact !== undefined && outcome.details?.recordings !== undefined && !this.needCause.has(group))
+      this.needCause.set(group, { artifact, scenario });
     if (isReported) reportArtifact(this.output, artifact, this.replayCommand(scenario, outcome.run, artifact));
   }
 
@@ -186,6 +194,14 @@ class HuntSession {
     const kind = `${scenario.name} ${String(violation?.property)} ${String(violation?.propertyError)}`;
     if (artifact === undefined || outcome.run.verdict !== 'failed' || this.toMinimise.has(kind)) return;
     if (this.toMinimise.size < MINIMISED_MAX) this.toMinimise.set(kind, artifact);
+  }
+
+  /** The experiments block this thread, so they wait until the hunt is over. */
+  async findCauses(signal: AbortSignal): Promise<void> {
+    for (const { artifact, scenario } of [...this.needCause.values()].slice(0, CAUSES_MAX)) {
+      if (signal.aborted) return;
+      await (await import('./cause.js')).addCause(artifact, scenario, this.output, this.files);
+    }
   }
 
   /** Minimises the queued failures one at a time, each with its own budget. */

@@ -23,6 +23,7 @@ import {
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import { orreryCommand, quoted, shortest } from '../../../terminal/orrery-command.js';
+import { causeOfRun } from '../../runs/run-cause.js';
 import { hasDied } from '../../runs/verdict.js';
 import { isStdout } from '../../../terminal/standard-output.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
@@ -73,7 +74,16 @@ export async function minimiseArtifact(
     return EXIT.nondeterminism;
   }
   const smallFile = flags.out ?? `${file.replace(/\.json$/, '')}-small.json`;
-  const small = minimisedArtifact(artifact, scenario, smallFile, target, found);
+  const cause = signal.aborted
+    ? undefined
+    : await causeOfRun(
+        { scenario, artifact, target },
+        found.runCase,
+        found.result.fingerprint,
+        output,
+        flags.budgetS * 1000,
+      );
+  const small = { ...minimisedArtifact(artifact, scenario, smallFile, target, found), ...(cause && { cause }) };
   report(output, artifact, small, found);
   if (files.write(smallFile, () => formatArtifact(small)) && !isStdout(smallFile)) {
     output.print(`  artifact  ${smallFile}`);

@@ -77,7 +77,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   const isStoryWanted = (flags.lines === undefined && flags.state === undefined) || flags.json !== undefined;
   const hasStory = isStoryWanted && flags.until === undefined && timeoutMs !== undefined;
   const story = hasStory
-    ? await fromEventLoop(() => storyOfReplay(placed, replay.spec, first, options, timeoutMs))
+    ? await fromEventLoop(() => storyOfReplay(placed, replay, first, options, timeoutMs))
     : undefined;
   const { state } = flags;
   if (state === undefined)
@@ -192,7 +192,7 @@ async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
 }
 
 /** A minimised artifact also records the original failure. Returns that failure as a separate artifact. */
-function originalOf(file: string, { minimised, ...small }: Artifact): Artifact {
+function originalOf(file: string, { minimised, cause: _cause, ...small }: Artifact): Artifact {
   if (minimised === undefined)
     throw new UsageError(`--original does not apply, because ${file} is not a minimised artifact`);
   const { arrivals: _arrivals, cutAtMs: _cut, digest: _digest, recordings: _recordings, ...rest } = small;

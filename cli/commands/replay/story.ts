@@ -1,3 +1,4 @@
+import { recordedCause, type Artifact } from '../../../sim/artifact/artifact.js';
 import { explainRun, type Story } from '../../../sim/explanation/index.js';
 import type { GuardedResult, PlacedOptions, PlacedRun } from '../../../sim/placement/placed-run.js';
 import { runWithin } from '../../../sim/placement/run-within.js';
@@ -15,7 +16,7 @@ const STEPS_MAX = 200_000;
  */
 export function storyOfReplay(
   placed: PlacedRun,
-  spec: RunSpec,
+  { spec, artifact }: { readonly spec: RunSpec; readonly artifact?: Artifact | undefined },
   { result, escapes }: GuardedResult,
   options: PlacedOptions,
   timeoutMs: number,
@@ -32,6 +33,7 @@ export function storyOfReplay(
       return typeof outcome === 'object' ? outcome.ended.result : undefined;
     },
     (work) => endedWithin(work, timeoutMs),
+    recordedCause(artifact, fingerprint, target.property),
   );
   return traced?.result.fingerprint === fingerprint ? traced.story : undefined;
 }

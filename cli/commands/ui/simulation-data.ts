@@ -4,18 +4,23 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import { readArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { runSpecOf } from '../../../sim/artifact/regressions.js';
 import { packageLinesOf } from '../../../sim/explanation/process/process-steps.js';
-import { runInline, type InlineOptions, type RunResult, type RunSpec, type Scenario } from '../../../sim/index.js';
+import { runInline, type InlineOptions, type RunResult, type RunSpec } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { within } from '../../../sim/placement/run-within.js';
 import { timingOf } from '../../../sim/world/inputs/timing.js';
 import { packRun, type NodeRunner, type PageData, type SimulatorBundle } from '../../../web/debugger/file/page-data.js';
 import { bundleSimulator } from '../../../web/debugger/file/simulator-bundle.js';
-import { showSimulatedRun, WITNESSED_STEPS_MAX } from '../../../web/debugger/timeline/simulated-run.js';
+import {
+  showSimulatedRun,
+  WITNESSED_STEPS_MAX,
+  type FinishedRun,
+} from '../../../web/debugger/timeline/simulated-run.js';
 import { EVENTS_MAX } from '../../../web/debugger/timeline/timeline.js';
 import { TraceTimeline } from '../../../web/debugger/timeline/trace-timeline.js';
 import { openOrigin, openScenario, type OpenedScenario } from '../../../testing/simulate/open-scenario.js';
 import { quoted } from '../../../terminal/orrery-command.js';
 import { formatDuration, type Output } from '../../../terminal/output.js';
+import { causeOfRun } from '../../runs/run-cause.js';
 import { hasDied, recordedViolation } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
@@ -64,8 +69,17 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
     );
   };
   const property = artifact && recordedViolation(artifact)?.property;
-  const show = (wanted: RunSpec): Promise<ReturnType<typeof showRun>> =>
-    fromEventLoop(() => showRun(scenario, wanted, property, runOnce, output));
+  const show = async (wanted: RunSpec): Promise<ReturnType<typeof showRun>> => {
+    const trace = new TraceTimeline();
+    const options = { keepTrace: true, onArrival: trace.onArrival, onSend: progressNotes(output) };
+    const result = await fromEventLoop(() => runOnce(wanted, options));
+    const { setup, plan, violations, fingerprint } = result;
+    const runCase = { ...wanted, setup, plan };
+    const target = violations.find((violation) => violation.property === property) ?? violations[0];
+    const cause = target && (await causeOfRun({ scenario: opened, artifact, target }, runCase, fingerprint, output));
+    const finished = { scenario, runCase, property, result, cause, timeline: trace.finish(result) };
+    return fromEventLoop(() => showRun(finished, runOnce, output));
+  };
   output.note('running the simulation');
   const { run, runCase, hasProcesses } = await show(spec);
   if (artifact !== undefined && artifact.fingerprint !== run.fingerprint) {
@@ -95,16 +109,12 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
 }
 
 function showRun(
-  scenario: Scenario,
-  spec: RunSpec,
-  property: string | undefined,
+  finished: FinishedRun,
   runOnce: RunOnce,
   output: Output,
 ): { readonly run: ShownRun; readonly runCase: RunCase; readonly hasProcesses: boolean } {
-  const trace = new TraceTimeline();
-  const result = runOnce(spec, { keepTrace: true, onArrival: trace.onArrival, onSend: progressNotes(output) });
-  const runCase = { ...spec, setup: result.setup, plan: result.plan };
-  const run = showSimulatedRun({ scenario, runCase, property, result, timeline: trace.finish(result) }, runOnce);
+  const { scenario, runCase, result } = finished;
+  const run = showSimulatedRun(finished, runOnce);
   if (processNodes(scenario, result.setup).size === 0) return { run, runCase, hasProcesses: false };
   if (result.steps <= WITNESSED_STEPS_MAX)
     return { run: withRecordedSteps(run, scenario, runCase, runOnce), runCase, hasProcesses: true };

@@ -94,7 +94,7 @@ function describeFault({ name, fault, planned, triggeredBy = 'a node' }: FaultEv
   return `fault ${name}: ${fault} on ${where}${when}${isAimed(planned) && isInstant(fault) ? '' : `, ${lasting}`}${how}`;
 }
 
-function describeTrigger(at: OnObservation | OnMessage): string {
+export function describeTrigger(at: OnObservation | OnMessage): string {
   const nth = ordinal(at.occurrence);
   if ('on' in at && at.subject !== undefined && isActivityType(at.on))
     return `${ACTIVITY_VERBS[at.on]} ${at.subject}${at.occurrence === 1 ? '' : ` for the ${nth} time`}`;

@@ -1,4 +1,3 @@
-import { formatMs } from '../../trace/trace-lines.js';
 import { cut } from './short-value.js';
 import type { Story, StoryEvent } from '../story/story-event.js';
 import { endLines, storyLines, type StoryLine } from './story-lines.js';
@@ -57,26 +56,6 @@ export function storyRows(
   if (isBrief) return events;
   const end = placeOf('end', ' '.repeat(stepWidth), ' '.repeat(sideColumnWidth));
   return [...events, ...endLines(story).flatMap((line) => rowsOf('node', end, inRows(line, room)))];
-}
-
-/** Lays out the conflicting transactions side by side, below a summary. Returns no rows if there is no conflict. */
-export function conflictRows({ conflict }: Story, { width = WIDTH }: StoryTextOptions = {}): readonly string[] {
-  if (conflict === undefined) return [];
-  const { summary, titles, rows } = conflict;
-  const room = Math.max(LEAST_ROOM, Math.floor((width - TIME_WIDTH - PADDING) / 2));
-  const cells = rows.flatMap(({ atUs, column, lines }) =>
-    lines
-      .flatMap(({ kind, text }) => inRows(kind === 'origin' ? `-- ${text}` : text, room))
-      .map((text, row) => [row === 0 ? formatMs(atUs) : '', ...(column === 0 ? [text, ''] : ['', text])]),
-  );
-  const table = [['ms', ...titles.map((title) => cut(title, room - 1))], ...cells];
-  const leftWidth = Math.max(...table.map(([, left]) => left!.length));
-  return [
-    summary,
-    ...table.map(([atMs, left, right]) =>
-      `${atMs!.padStart(TIME_WIDTH)}  ${left!.padEnd(leftWidth)} | ${right}`.trimEnd(),
-    ),
-  ];
 }
 
 /** The header row. */

@@ -8,8 +8,8 @@ import { findOverlap, tasksOf, type Overlap, type Task } from './tasks.js';
 import type { Transfer } from './traffic.js';
 
 const STEPS_MAX = 14;
-/** The table of a conflict between transactions needs room too. */
-const STEPS_WITH_CONFLICT_MAX = 7;
+/** The table of a cause's statements needs room too. */
+const STEPS_WITH_CAUSE_MAX = 7;
 const WRITES_MAX = 3;
 const EVIDENCE_STEPS_MAX = 3;
 const STEPS_OF_TASK_MAX = 4;
@@ -42,20 +42,22 @@ export function chooseProcessSteps(
   const causing = [...keyTurns.map(({ cause }) => cause), ...senders].flatMap((step) => history.steps.get(step) ?? []);
   const lastOfNodes = failure.isAtEnd ? [...failure.nodes].map((node) => ({ node, atUs: failure.untilUs })) : [];
   const keys = new Set([...pointedTo, ...causing, ...lastOfNodes.flatMap((end) => history.lastBefore(end) ?? [])]);
-  const found = failure.violation.propertyError === undefined ? findOverlap(history.tasks, keys) : undefined;
-  const overlap = failure.conflict === undefined || (found && mayRaceInMemory(found)) ? found : undefined;
+  const overlap =
+    failure.violation.propertyError === undefined && failure.cause === undefined
+      ? findOverlap(history.tasks, keys)
+      : undefined;
   const racing = overlap === undefined ? [] : [overlap.first, overlap.second].flatMap(mainStepsOf);
   const interrupted = crashes.flatMap((crash) => history.lastBefore(crash) ?? []);
   const needed = new Set([
     ...keys,
     ...racing,
-    ...(failure.conflict?.keySteps.flatMap((step) => history.steps.get(step) ?? []) ?? history.lastWrites()),
+    ...(failure.cause?.keySteps.flatMap((step) => history.steps.get(step) ?? []) ?? history.lastWrites()),
     ...history.stepsOfLosses(),
     ...interrupted,
     ...history.stepsAfter(faults),
     ...history.stepsOfRetry(),
   ]);
-  const room = failure.conflict === undefined ? STEPS_MAX : STEPS_WITH_CONFLICT_MAX;
+  const room = failure.cause === undefined ? STEPS_MAX : STEPS_WITH_CAUSE_MAX;
   const chosen = history.withCauses(new Set([...needed, ...history.lastSocketEvents()]), room);
   const turns = new Set([...own, ...[...chosen].flatMap(({ step }) => failure.turns.get(step) ?? [])]);
   return [...turns].flatMap((turn) => {
@@ -199,13 +201,6 @@ function hasLostMessage({ sent }: ProcessStep): boolean {
 /** Whether a step only logs in to a database, logs out, or the like. */
 function isDriverRoutine({ received, sent }: ProcessStep): boolean {
   return received.length + sent.length > 0 && [...received, ...sent].every(({ isRoutine }) => isRoutine === true);
-}
-
-/** Any other race between two tasks is better shown by their statements. */
-function mayRaceInMemory(overlap: Overlap): boolean {
-  const { first, second } = overlap;
-  const shared = second.steps.flatMap((step) => describeOverlap(step, overlap).sameValues);
-  return first.steps[0]!.node === second.steps[0]!.node && shared.some(({ value }) => value !== 'undefined');
 }
 
 /** The first step of a task, and those of the others that produced a value or ended it. */

@@ -70,7 +70,8 @@ export function stepLines(step: ProcessDetails, room: StepRoom): readonly string
 }
 
 /** Points out two overlapping runs of the same code that got the same values, as they do in a lost update. */
-export function raceRemark({ events }: Story): string | undefined {
+export function raceRemark({ events, cause }: Story): string | undefined {
+  if (cause !== undefined && cause.kind !== 'unknown') return undefined;
   const overlaps = events.flatMap((event) => (event.kind === 'turn' && event.process?.overlaps) || []);
   const values = overlaps.flatMap(({ sameValues }) => sameValues).map(({ place, value }) => `${value} at ${place}`);
   if (values.length === 0) return undefined;
@@ -92,7 +93,7 @@ function withoutRepeatedCode(rows: readonly string[]): readonly string[] {
 }
 
 /** Test runners print explanations too, and they pass escape codes on to the terminal. */
-function printable(text: string): string {
+export function printable(text: string): string {
   return text.replaceAll(/[^\P{Cc}\n\t]/gu, (code) => `\\u${code.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 

@@ -3,7 +3,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Violation } from '../../properties/property.js';
 import type { RunResult, TraceRecord } from '../../run.js';
-import { findConflict, type Conflict } from '../database/find-conflict.js';
+import type { Cause } from '../../access/cause.js';
 import type { Evidence } from './evidence.js';
 import type { TurnEvent } from './story-event.js';
 import { findSubjects, type Subjects } from './subjects.js';
@@ -22,6 +22,7 @@ export interface Clues {
   readonly origins: readonly StepAddress[];
   /** The run's narration, if it has processes. */
   readonly narration?: readonly ObservedRecord[] | undefined;
+  readonly cause?: Cause | undefined;
 }
 
 const SOURCES_MAX = 3;
@@ -54,7 +55,8 @@ export class Failure {
   readonly nodes: ReadonlySet<NodeId>;
   readonly processNodes: ReadonlySet<NodeId>;
   readonly processSteps: ProcessSteps;
-  readonly conflict: Conflict | undefined;
+  /** Set only if the cause is known. */
+  readonly cause: Cause | undefined;
   private readonly evidence: Evidence;
   private readonly observations: ReadonlyMap<StepAddress, readonly Observation[]>;
 
@@ -62,14 +64,14 @@ export class Failure {
     readonly result: RunResult,
     readonly turns: ReadonlyMap<StepAddress, Turn>,
     readonly violation: Violation,
-    { evidence, subjects, suspects, origins, narration = [] }: Clues,
+    { evidence, subjects, suspects, origins, narration = [], cause }: Clues,
   ) {
     this.evidence = evidence;
     this.processNodes = nodesWithProcess(narration);
     this.processSteps = processStepsOf(narration);
     this.trace = result.trace ?? [];
     this.untilUs = Math.round(violation.atMs * 1000);
-    this.conflict = findConflict(this.processSteps, violation);
+    this.cause = cause?.kind === 'unknown' ? undefined : cause;
     this.past = [...turns.values()].filter(({ atUs }) => atUs <= this.untilUs);
     this.observations = observationsOf(this.trace);
     const disagreeing = suspects.filter(({ disagrees }) => disagrees);

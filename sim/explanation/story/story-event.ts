@@ -3,7 +3,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation } from '../../../runtime/actor/observation.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import type { DiskOperation } from '../capture/disk-log.js';
-import type { Conflict } from '../database/find-conflict.js';
+import type { Cause } from '../../access/cause.js';
 import type { StateRead } from '../state/state-reads.js';
 import type { StateChange } from '../state/state-changes.js';
 import type { Subjects } from './subjects.js';
@@ -18,8 +18,8 @@ export interface Story {
   readonly events: readonly StoryEvent[];
   /** For an end-of-run violation: the parts of the final states that the property read, most suspicious first. */
   readonly heldAtEnd?: readonly Holding[];
-  /** The two database transactions that most likely caused the violation. */
-  readonly conflict?: Conflict;
+  /** Only a run with a database has one. */
+  readonly cause?: Cause;
 }
 
 /** The value at one path of an actor's state. */

@@ -84,9 +84,12 @@ button.wide[aria-pressed=true] { font-weight: 700; }
 .columns { display: grid; grid-template-columns: 1fr 1fr; margin-top: 6px; border-top: 2px solid var(--match); }
 .columns > :first-child { border-right: 1px solid var(--line); }
 .columns .row { flex-wrap: wrap; } .columns .what { width: 100%; }
-.conflict { display: grid; grid-template-columns: auto 1fr 1fr; font-size: 12px; }
+.conflict { display: grid; font-size: 12px; }
 .conflict > * { padding: 3px 8px; border: solid var(--line); border-width: 0 1px 1px 0; }
 .conflict > b { position: sticky; top: 0; background: var(--band); }
+.conflict > .folded { grid-column: 1 / -1; text-align: center; }
+.conflict > .marked { box-shadow: inset 3px 0 var(--fault); }
+.fact { padding: 0 12px 6px; overflow-wrap: anywhere; }
 .lists:has(.conflict) { flex: 6; }
 .replay { padding: 6px 12px; background: var(--band); color: var(--muted); font-size: 12px; }
 .replay code { color: var(--text); user-select: all; }

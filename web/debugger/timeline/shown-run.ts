@@ -1,5 +1,5 @@
 import type { Turn } from '../../../sim/explanation/capture/turn.js';
-import type { Conflict } from '../../../sim/explanation/database/find-conflict.js';
+import type { Cause } from '../../../sim/access/cause.js';
 import type { ProcessStep } from '../../../sim/explanation/process/process-steps.js';
 import type { Timeline } from './timeline.js';
 
@@ -12,7 +12,7 @@ export interface ShownRun {
   readonly story: readonly StoryEntry[];
   /** A note about the list of events that led to the violation, such as why it is empty. May be ''. */
   readonly remark: string;
-  readonly conflict?: Conflict;
+  readonly cause?: Cause;
   /** Set only for a simulated run. */
   readonly fingerprint?: string;
   /** Set only for a run with processes. The keys are `node:step`. */

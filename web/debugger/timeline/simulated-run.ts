@@ -6,6 +6,7 @@ import {
   type Story,
   type StoryEvent,
 } from '../../../sim/explanation/index.js';
+import type { Cause } from '../../../sim/access/cause.js';
 import { endLines } from '../../../sim/explanation/format/story-lines.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import type { Violation } from '../../../sim/properties/property.js';
@@ -29,11 +30,12 @@ export interface FinishedRun {
   readonly timeline: Timeline;
   /** The property to explain if several fail. Default: the first. */
   readonly property: string | undefined;
+  readonly cause?: Cause | undefined;
 }
 
 /** Adds the verdict to a run. If the run failed, calls `rerun` to find the events that led to the violation. */
 export function showSimulatedRun(run: FinishedRun, rerun: ExecuteRun): ShownRun {
-  const { timeline, result } = run;
+  const { timeline, result, cause } = run;
   const { violations, fingerprint, progressNotOwed } = result;
   const violation = violations.find(({ property }) => property === run.property) ?? violations[0];
   if (violation === undefined) {
@@ -49,7 +51,9 @@ export function showSimulatedRun(run: FinishedRun, rerun: ExecuteRun): ShownRun 
   }
   const summary = `${violation.property}: ${violation.message}`;
   const isTooLong = result.steps > WITNESSED_STEPS_MAX;
-  const explained = isTooLong ? undefined : explainRun(run.scenario, run.runCase, violation, rerun)?.story;
+  const explained = isTooLong
+    ? undefined
+    : explainRun(run.scenario, run.runCase, violation, rerun, undefined, cause)?.story;
   const story = explained === undefined ? [] : entriesOf(explained, timeline, violation);
   if (violation.foundAtEnd === 'last-step' && !story.some(({ isViolation }) => isViolation)) {
     story.push({ atUs: timeline.endUs, event: NO_EVENT, isViolation: true, lines: [AT_THE_END, summary] });
@@ -60,8 +64,7 @@ export function showSimulatedRun(run: FinishedRun, rerun: ExecuteRun): ShownRun 
   const remark = isTooLong
     ? 'This run is too long for a story. Shorten it with "orrery minimise".'
     : ((explained && raceRemark(explained)) ?? '');
-  const conflict = explained?.conflict;
-  return { timeline, fingerprint, verdict: 'failed', summary, story, remark, ...(conflict && { conflict }) };
+  return { timeline, fingerprint, verdict: 'failed', summary, story, remark, ...(cause && { cause }) };
 }
 
 function entriesOf(story: Story, timeline: Timeline, violation: Violation): StoryEntry[] {

@@ -1,5 +1,5 @@
-import type { Conflict } from '../../../../sim/explanation/database/find-conflict.js';
-import { statementsOf } from '../../../../sim/explanation/database/sequences.js';
+import type { Cause } from '../../../../sim/access/cause.js';
+import { foldedText } from '../../../../sim/explanation/format/cause-text.js';
 import { describeOutcome, describeWait, type Statement } from '../../../../sim/explanation/database/statement.js';
 import type { ShownRun } from '../../timeline/shown-run.js';
 import { findStep } from '../../timeline/timeline.js';
@@ -10,12 +10,12 @@ import type { Session } from '../session.js';
 const LINE_CLASSES = { origin: 'note', statement: '', wait: 'bad', result: 'story', error: 'bad' };
 
 export function statementsIn({ steps = {} }: ShownRun): readonly Statement[] {
-  return Object.values(steps).flatMap(({ process }) => (process === undefined ? [] : statementsOf(process)));
+  return Object.values(steps).flatMap(({ process }) => process?.sent.flatMap(({ statement }) => statement ?? []) ?? []);
 }
 
-/** Shows two conflicting transactions side by side, and then the statements of each database session. */
+/** Shows the cause, with its requests side by side, and then the statements of each database session. */
 export function databaseList(session: Session): readonly Child[] {
-  const { conflict } = session.active;
+  const { cause } = session.active;
   const groups = new Map<string, Statement[]>();
   for (const statement of statementsIn(session.active)) {
     const name = `Session ${statement.session} on ${statement.server}`;
@@ -30,20 +30,28 @@ export function databaseList(session: Session): readonly Child[] {
       ...inBatches(statements, (statement) => statementEntry(session, statement)),
     ),
   );
-  return [conflict && conflictTable(session, conflict), ...sections];
+  return [cause && causeTable(session, cause), ...sections];
 }
 
-function conflictTable(session: Session, { summary, titles, rows }: Conflict): HTMLElement {
-  const cells = rows.flatMap(({ column, atUs, step, lines }) => {
+function causeTable(session: Session, { summary, notes, titles, rows }: Cause): HTMLElement {
+  const cells = rows.flatMap(({ column, atUs, step, lines, isKey, folded }) => {
     const spans = lines.map(({ kind, text }) => span(LINE_CLASSES[kind], text));
     const cell = entry(session, step, element('code', { className: 'lines' }, ...spans));
-    return [span('when', timeText(session.data, atUs)), ...(column === 0 ? [cell, span('')] : [span(''), cell])];
+    cell.classList.toggle('marked', isKey);
+    return [
+      ...(folded === 0 ? [] : [span('note folded', foldedText(folded))]),
+      span('when', timeText(session.data, atUs)),
+      ...titles.map((_, index) => (index === column ? cell : span(''))),
+    ];
   });
+  const table = box('conflict', ...['', ...titles].map((title) => element('b', {}, title)), ...cells);
+  table.style.gridTemplateColumns = `auto repeat(${titles.length}, 1fr)`;
   return element(
     'section',
-    { ariaLabel: 'Conflict' },
+    { ariaLabel: 'Cause' },
     box('headline', summary),
-    box('conflict', ...['', ...titles].map((title) => element('b', {}, title)), ...cells),
+    ...notes.map((note) => box('fact', note)),
+    table,
   );
 }
 

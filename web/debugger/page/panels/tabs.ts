@@ -23,7 +23,7 @@ export function tabs(
   const names = Object.keys(lists);
   const pane = element('div', { className: 'pane', role: 'tabpanel' });
   const buttons = names.map((name) => button(name, () => show(name), { role: 'tab' }));
-  let current = session.active.conflict ? 'Database' : session.active.story.length > 0 ? 'Story' : 'Events';
+  let current = session.active.cause ? 'Database' : session.active.story.length > 0 ? 'Story' : 'Events';
   function show(name: string): void {
     if (name !== current) pane.scrollTop = 0;
     current = name;

@@ -1,0 +1,99 @@
+import type { Access } from '../../access/access.js';
+import { isWrite } from '../../access/conflicts.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import { describeTarget } from '../../trace/trace-lines.js';
+import { describeTrigger } from '../format/story-lines.js';
+import type { Order } from './order.js';
+import { durationText, type Table } from './table.js';
+import type { Trial, Trials } from './trials.js';
+
+const MENTIONS_MAX = 2;
+
+/** Faults that change only the timing. TCP turns a lost or reordered packet into a delay. */
+const DELAY = /^(slow-|latency-|hold)|^(pause|stalled-disk|bandwidth|clog|drop|duplicate|reorder)$/;
+
+export function isDelay({ fault }: PlannedFault): boolean {
+  return DELAY.test(fault);
+}
+
+/** The faults, other than delays, without each of which the run passes. Those that it does not need are removed first. */
+export function findNeededFaults(trials: Trials, original: Trial): readonly PlannedFault[] {
+  const outcomeWith = (faults: readonly PlannedFault[]): string | undefined =>
+    trials.run({ ...original.plan, faults })?.outcome;
+  if (outcomeWith([]) === 'fails') return [];
+  let kept = original.plan.faults.filter(({ name }) => original.faults.has(name));
+  const without = (fault: PlannedFault): PlannedFault[] => kept.filter((other) => other !== fault);
+  for (const fault of kept) if (!isDelay(fault) && outcomeWith(without(fault)) === 'fails') kept = without(fault);
+  return kept.filter((fault) => !isDelay(fault) && outcomeWith(without(fault)) === 'passes');
+}
+
+export function describeFault(planned: PlannedFault, { faults }: Trial): string {
+  const { name, fault, at } = planned;
+  const { startUs, endUs } = faults.get(name)!;
+  const node = ('on' in at ? at.node : undefined) ?? 'a node';
+  const when = 'ms' in at ? `at ${durationText(startUs)}` : `when ${node} ${describeTrigger(at)}`;
+  const lasting = planned.forMs === 1 ? '' : ` for ${durationText(endUs - startUs)}`;
+  return `${fault} on ${describeTarget(planned, node)}${lasting}, ${when}`;
+}
+
+/** The accesses whose connection ended before their reply was read. */
+export function lostAccesses({ log }: Order): readonly Access[] {
+  const ended = new Set(log.sessions.filter((session) => session.ended !== undefined).map(({ id }) => id));
+  return log.accesses.filter(({ reply, session }) => reply?.received === undefined && ended.has(session));
+}
+
+/** Says what became of the statements that lost their connection, and whether their writes were repeated. */
+export function describeLosses(order: Order, table: Table): readonly string[] {
+  const lost = lostAccesses(order).toSorted((a, b) => Number(isWrite(b)) - Number(isWrite(a)));
+  return lost.slice(0, MENTIONS_MAX).map((access) => {
+    const name = table.mention(access);
+    if (access.started === undefined) return `The connection was lost before ${name} reached ${access.database}.`;
+    if (order.commitOf(access) === access && isWrite(access) && hasCommitted(access))
+      return `${name} took effect, but the connection was lost before the reply arrived.`;
+    return `The connection was lost during ${name}.`;
+  });
+}
+
+/** Shows the writes that the failing run committed more often than the passing run, or less often. */
+export function describeOtherWrites(failing: Order, passing: Order, table: Table): readonly string[] {
+  const [own, usual] = [writesByShape(failing), writesByShape(passing)];
+  const distance = ({ sent }: Access): number =>
+    Math.min(1e9, ...[...table.keys].map((key) => Math.abs(key.sent.order - sent.order)));
+  const repeated = [...own]
+    .filter(([shape, writes]) => writes.length > (usual.get(shape)?.length ?? Infinity))
+    .flatMap(([, writes]) => {
+      const first = writes.toSorted((a, b) => distance(a) - distance(b))[0]!;
+      const later = writes.slice(writes.indexOf(first) + 1);
+      const again = later.find(({ text }) => text === first.text);
+      return again === undefined ? [] : { first, again };
+    })
+    .sort((a, b) => distance(a.first) - distance(b.first))
+    .slice(0, MENTIONS_MAX)
+    .map(
+      ({ first, again }) =>
+        `${table.mention(first)} was committed, and ${table.mention(again)} made the same write again.`,
+    );
+  const missing = [...usual]
+    .filter(([shape, writes]) => writes.length > (own.get(shape)?.length ?? 0))
+    .flatMap(([, writes]) => writes.find((write) => !hasCommitted(failing.find(write))) ?? [])
+    .sort((a, b) => a.sent.order - b.sent.order)
+    .slice(0, 1)
+    .map(({ text }) => `The first write that only the passing run commits: ${text}`);
+  return [...repeated, ...missing];
+}
+
+export function hasCommitted(access: Access | undefined): boolean {
+  if (access?.reply === undefined || access.reply.errorCode !== undefined) return false;
+  return access.transaction === undefined || access.transaction.outcome === 'committed';
+}
+
+function writesByShape({ log }: Order): ReadonlyMap<string, readonly Access[]> {
+  const writes = new Map<string, Access[]>();
+  for (const access of log.accesses) {
+    if (!isWrite(access) || !hasCommitted(access) || access.reply!.isEmpty || access.transaction?.last === access.id)
+      continue;
+    if (!writes.has(access.shape)) writes.set(access.shape, []);
+    writes.get(access.shape)!.push(access);
+  }
+  return writes;
+}

@@ -1,0 +1,182 @@
+import type { Access } from '../../access/access.js';
+import { conflicts, isWrite, sharedNames } from '../../access/conflicts.js';
+import type { Cause } from '../../access/cause.js';
+import { resetConnection } from '../../faults/kinds/database.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import type { RunCase, TargetViolation } from '../../minimise/run-case.js';
+import type { Scenario } from '../../scenario.js';
+import { cut } from '../format/short-value.js';
+import type { ExecuteRun } from '../what-if/no-return.js';
+import { addContext } from './context.js';
+import { describeErrors, describeExpiry, describeUnheard } from './facts.js';
+import {
+  describeFault,
+  describeLosses,
+  describeOtherWrites,
+  findNeededFaults,
+  isDelay,
+  lostAccesses,
+} from './faults.js';
+import type { Order, Pair } from './order.js';
+import { hasOtherReply, RaceSearch, type Proof } from './race-search.js';
+import { Table } from './table.js';
+import { Trials, type Trial } from './trials.js';
+import { describeRepeatedValues } from './values.js';
+import { describeIdleTransactions, findWait } from './waits.js';
+
+type Finding = Pick<Cause, 'kind' | 'summary' | 'notes'>;
+
+/** The runs that are spent on pairs if a race is unlikely. */
+const FEW_RUNS = 12;
+const NAMES_MAX = 3;
+const RESULT_LENGTH_MAX = 120;
+
+/**
+ * Finds out why a run with a database failed, by repeating it with fewer faults and in other orders. Returns undefined if the
+ * run does not fail, or sent no statement.
+ */
+export function findCause(
+  scenario: Scenario,
+  runCase: RunCase,
+  target: TargetViolation,
+  execute: ExecuteRun,
+): Cause | undefined {
+  const trials = new Trials(scenario, runCase, target, execute);
+  const original = trials.run(runCase.plan);
+  if (original?.outcome !== 'fails' || original.order.log.accesses.length === 0) return undefined;
+  const table = new Table(original.order.log, trials.settleMs * 1000);
+  const finding = investigate(trials, original, table);
+  addContext(table, original.order);
+  return { property: target.property, ...finding, ...table.finish() };
+}
+
+function investigate(trials: Trials, original: Trial, table: Table): Finding {
+  const { order } = original;
+  const faults = findNeededFaults(trials, original);
+  const usual = trials.which('passes')[0] ?? findSerialPass(trials, original);
+  const faultList = listFaults(faults, original);
+  const alsoFaults = (): readonly string[] =>
+    faults.length === 0 ? [] : [`This run also needs a fault: ${faultList}.`, ...describeLosses(order, table)];
+  // A wait counts only if every failing run has one, and no passing run.
+  const wait = findWait(original);
+  if (wait !== undefined && trials.which('fails').every(findWait) && !trials.which('passes').some(findWait))
+    return { kind: wait.kind, summary: wait.describe(table), notes: alsoFaults() };
+
+  const hasRequests = order.log.works.some(({ kind }) => kind === 'request');
+  if ((usual === undefined && hasRequests) || (faults.length > 0 && lostAccesses(order).length > 0))
+    trials.limitTo(FEW_RUNS);
+  const search = new RaceSearch(trials, original);
+  const proof = search.findProof();
+  const passing = (proof?.passing ?? usual)?.order;
+  const facts = (): readonly string[] => [
+    ...describeUnheard(order, passing, table),
+    ...describeErrors(order, passing, table),
+    ...describeExpiry(order, table),
+  ];
+  if (proof !== undefined) {
+    const summary = describePair(order, proof.pair, table);
+    return { kind: 'race', summary, notes: [describeProof(original, proof, table), ...facts(), ...alsoFaults()] };
+  }
+  const effects = (): readonly string[] => [
+    ...facts(),
+    ...(passing === undefined ? [] : describeOtherWrites(order, passing, table)),
+    ...describeIdleTransactions(original, table),
+  ];
+  if (faults.length > 0) {
+    // A fault that ends several connections also hits statements that do not matter.
+    const losses = describeLosses(order, table);
+    const needs = `The run passes without ${faultList}.`;
+    const isExact = losses.length === 1 && faults.length === 1 && faults[0]!.fault === resetConnection.name;
+    const [first, ...rest] = isExact ? [...losses, needs] : [needs, ...losses];
+    return { kind: 'fault', summary: `Cause: a fault. ${first}`, notes: [...rest, ...effects()] };
+  }
+  const summary = `No pair of statements was shown to cause this failure${trials.isExhausted ? ', but not every pair was tried' : ''}.`;
+  const notes = [
+    ...describeControls(trials, original, table),
+    ...describeRemaining(order, search.remainingPairs(), table),
+    ...effects(),
+    ...(usual === undefined ? [] : describeRepeatedValues(trials.narrate(original), trials.narrate(usual))),
+  ];
+  return { kind: 'unknown', summary, notes };
+}
+
+function listFaults(faults: readonly PlannedFault[], trial: Trial): string {
+  return listed(faults, (fault) => describeFault(fault, trial));
+}
+
+function listed<T>(items: readonly T[], describe: (item: T) => string): string {
+  return (
+    items.slice(0, NAMES_MAX).map(describe).join('; ') +
+    (items.length > NAMES_MAX ? `; and ${items.length - NAMES_MAX} more` : '')
+  );
+}
+
+/** Runs the requests one at a time, in both directions, until a run passes. */
+function findSerialPass(trials: Trials, { plan }: Trial): Trial | undefined {
+  for (const order of [0, 1]) {
+    const trial = trials.run({ ...plan, faults: [], processes: { ...plan.processes, order } });
+    if (trial?.outcome === 'passes') return trial;
+  }
+  return undefined;
+}
+
+/** Says what the runs without faults have shown. */
+function describeControls({ all }: Trials, original: Trial, table: Table): readonly string[] {
+  const started = original.plan.faults.filter(({ name }) => original.faults.has(name));
+  if (all.find(({ plan }) => plan.faults.length === 0)?.outcome === 'passes') {
+    if (started.length === 1) table.markDelayed();
+    return [
+      `The run passes without its ${started.every(isDelay) ? 'delays' : 'faults'}: ${listFaults(started, original)}.`,
+    ];
+  }
+  const serial = all.filter(({ plan }) => plan.faults.length === 0 && plan.processes?.order !== undefined);
+  if (serial.length === 0 || !serial[0]!.order.log.works.some(({ kind }) => kind === 'request')) return [];
+  const has = (outcome: Trial['outcome']): boolean => serial.some((trial) => trial.outcome === outcome);
+  if (has('fails'))
+    return [
+      `It also fails without faults, when the test's requests run one at a time${has('passes') ? ', but not in every order' : ''}.`,
+    ];
+  return has('passes') ? ["The run passes when the test's requests run one at a time."] : [];
+}
+
+/** The statement of a transaction that gives its end a conflict with another access. */
+function statementBehind(order: Order, access: Access, other: Access): Access {
+  const own = order.find(access);
+  if (own === undefined || own.transaction?.last !== own.id) return own ?? access;
+  return order.bodyOf(own).find((one) => isWrite(one) && conflicts(one, other)) ?? own;
+}
+
+function describePair(order: Order, pair: Pair, table: Table): string {
+  const [access, commit] = [order.find(pair.access)!, order.find(pair.commit) ?? pair.commit];
+  const write = statementBehind(order, commit, access);
+  const names = sharedNames(access, commit);
+  const firstUse = ({ work }: Access): number =>
+    order.accessesOf(work).find(({ touches }) => touches.some(({ name }) => names.includes(name)))?.started?.order ??
+    Infinity;
+  for (const { work } of [access, commit].sort((a, b) => firstUse(a) - firstUse(b))) table.nameOf(work);
+  table.mark(commit, statementBehind(order, access, commit));
+  const hasStarted =
+    (order.find(write)?.started?.order ?? Infinity) < access.started!.order && !order.isRedis(write.database);
+  const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
+  const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;
+  const committed = write !== commit || (hasStarted && !pair.sees) ? ' was committed' : '';
+  return `Cause: a race on ${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
+}
+
+function describeProof(original: Trial, { pair: { access }, failing, passing }: Proof, table: Table): string {
+  const text = passing.order.find(access)!.reply?.text;
+  const isVisible = hasOtherReply(access, original, passing) && text !== original.order.find(access)!.reply!.text;
+  const result = isVisible ? `, and ${table.nameOf(access.work)} gets ${cut(text!, RESULT_LENGTH_MAX)}` : '';
+  const run = failing === original ? 'the run' : 'a failing run';
+  return `With only these two in the other order, ${run} passes${result}.`;
+}
+
+function describeRemaining(order: Order, pairs: readonly Pair[], table: Table): readonly string[] {
+  if (pairs.length === 0) return [];
+  const texts = listed(
+    pairs,
+    ({ access, commit, sees }) =>
+      `${table.mention(access)} ran ${sees ? 'after' : 'before'} ${table.mention(order.find(commit) ?? commit)}`,
+  );
+  return [`Not ruled out, and reversed in a passing run: ${texts}.`];
+}

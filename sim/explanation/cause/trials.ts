@@ -1,0 +1,98 @@
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import type { PlacedActivity } from '../../faults/aiming/activity.js';
+import { isWrite, logActivities, settleMsOf, type Message } from '../../faults/ordering/messages.js';
+import type { FaultPlan } from '../../faults/plan.js';
+import { findTarget, type RunCase, type TargetViolation } from '../../minimise/run-case.js';
+import type { Violation } from '../../properties/property.js';
+import type { Scenario } from '../../scenario.js';
+import { placeOfFailure } from '../../trace/failure-group.js';
+import type { ExecuteRun } from '../what-if/no-return.js';
+import { Order } from './order.js';
+
+/** The failing run, or an experiment with it. */
+export interface Trial {
+  readonly plan: FaultPlan;
+  /** A run that fails in another way, or skips a check, says nothing about this failure. */
+  readonly outcome: 'passes' | 'fails' | 'inconclusive';
+  readonly violation: Violation | undefined;
+  readonly order: Order;
+  readonly messages: readonly Message[];
+  /** When each fault that started was active. */
+  readonly faults: ReadonlyMap<string, { readonly startUs: number; readonly endUs: number }>;
+  readonly endUs: number;
+}
+
+const RUNS_MAX = 60;
+const STEPS_MAX = 1_000_000;
+
+/** Repeats a failing run with other plans, and remembers the results. Its limits are counts, so the cause repeats too. */
+export class Trials {
+  readonly all: Trial[] = [];
+  /** The longest time from one statement of a busy request to the next. */
+  readonly settleMs: number;
+  private runsLeft = RUNS_MAX;
+  private stepsLeft = STEPS_MAX;
+  private place: string | undefined;
+
+  constructor(
+    scenario: Scenario,
+    private readonly runCase: RunCase,
+    private readonly target: TargetViolation,
+    private readonly execute: ExecuteRun,
+  ) {
+    this.settleMs = settleMsOf(scenario, runCase.setup);
+  }
+
+  get isExhausted(): boolean {
+    return this.runsLeft <= 0 || this.stepsLeft <= 0;
+  }
+
+  limitTo(runs: number): void {
+    this.runsLeft = Math.min(this.runsLeft, runs);
+  }
+
+  which(outcome: Trial['outcome']): readonly Trial[] {
+    return this.all.filter((trial) => trial.outcome === outcome);
+  }
+
+  /** Repeats a run to record the application's lines. */
+  narrate({ plan }: Trial): readonly ObservedRecord[] {
+    return this.execute(this.wholeRun(plan), { narrate: true })?.narration ?? [];
+  }
+
+  /** The first call must have the failing run's own plan. Returns undefined if no more runs are possible. */
+  run(plan: FaultPlan): Trial | undefined {
+    const known = this.all.find((trial) => JSON.stringify(trial.plan) === JSON.stringify(plan));
+    if (known !== undefined || this.isExhausted) return known;
+    const isOriginal = this.all.length === 0;
+    const activities: PlacedActivity[] = [];
+    const onActivity = (activity: PlacedActivity): void => void activities.push(activity);
+    const options = { keepAccesses: true, keepTrace: true, narrate: isOriginal, onActivity };
+    const result = this.execute(isOriginal ? this.runCase : this.wholeRun(plan), options);
+    if (result?.accessLog === undefined) return void this.limitTo(0);
+    this.runsLeft--;
+    this.stepsLeft -= result.steps;
+    // All uncaught errors violate the same property, so only the line tells them apart.
+    const place = placeOfFailure(result.failures ?? [], this.target.property);
+    if (isOriginal) this.place = place;
+    const violation = place === this.place ? findTarget(result.violations, this.target) : undefined;
+    const isSkipped = this.target.kind === 'eventually' && result.progressNotOwed !== undefined;
+    const outcome = violation ? 'fails' : result.verdict === 'passed' && !isSkipped ? 'passes' : 'inconclusive';
+    const endUs = Math.round(result.simulatedMs * 1000);
+    const faults = new Map<string, { startUs: number; endUs: number }>();
+    for (const record of result.trace ?? []) {
+      if (record.kind !== 'fault') continue;
+      const startUs = faults.get(record.name)?.startUs ?? record.atUs;
+      faults.set(record.name, { startUs, endUs: record.what === 'undo' ? record.atUs : endUs });
+    }
+    const messages = logActivities(activities, result.setup).filter(isWrite);
+    this.all.push({ plan, outcome, violation, order: new Order(result.accessLog), messages, faults, endUs });
+    return this.all.at(-1);
+  }
+
+  /** A delay moves the failure, so only a run to the end can show that it is gone. */
+  private wholeRun(plan: FaultPlan): RunCase {
+    const { cutAtMs: _cut, ...whole } = this.runCase;
+    return { ...whole, plan };
+  }
+}

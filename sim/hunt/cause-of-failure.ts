@@ -1,0 +1,48 @@
+import { isMainThread } from 'node:worker_threads';
+import type { Cause } from '../access/cause.js';
+import { isInputError } from '../loading/input-error.js';
+import type { RunCase, TargetViolation } from '../minimise/run-case.js';
+import { PlacedRun } from '../placement/placed-run.js';
+import { runWithin } from '../placement/run-within.js';
+import { fromEventLoop } from '../process/microtasks.js';
+import type { Scenario } from '../scenario.js';
+import { databaseOf } from '../world/host/process-nodes.js';
+
+interface CauseOptions {
+  /** The wall-clock limit for all experiments. Default 120,000. */
+  readonly budgetMs?: number | undefined;
+  readonly maxSteps?: number | undefined;
+  /** Called before each run, with its number. */
+  readonly onRun?: (run: number) => void;
+}
+
+/**
+ * Finds the cause of a failure by experiments in this thread. Without a server, only the facts of the recorded run are known.
+ * Returns undefined for a run without a database.
+ */
+export async function causeOfFailure(
+  scenario: Scenario,
+  runCase: RunCase,
+  target: TargetViolation,
+  { budgetMs = 120_000, maxSteps, onRun }: CauseOptions = {},
+): Promise<Cause | undefined> {
+  if (!runCase.setup.nodes.some((node) => databaseOf(scenario, node))) return undefined;
+  const { findCause } = await import('../explanation/cause/find-cause.js');
+  const placed = PlacedRun.inline(scenario, false);
+  const untilMs = performance.now() + budgetMs;
+  let runs = 0;
+  return fromEventLoop(() =>
+    findCause(scenario, runCase, target, (spec, options) => {
+      const leftMs = untilMs - performance.now();
+      if (leftMs <= 0) return undefined;
+      onRun?.(++runs);
+      try {
+        const outcome = runWithin(placed, spec, { maxSteps, ...options }, leftMs, { abortsOnSigint: isMainThread });
+        return typeof outcome === 'object' ? outcome.ended.result : undefined;
+      } catch (error) {
+        if (isInputError(error)) return undefined;
+        throw error;
+      }
+    }),
+  );
+}
