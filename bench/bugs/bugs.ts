@@ -78,7 +78,7 @@ export const DATABASE_BUGS: readonly Bug[] = [
   { name: 'pooledTransaction', origin: 'gallery', symptom: /the balances add up to/ },
   { name: 'redisLock', origin: 'gallery', symptom: /issued twice/ },
   { name: 'skippedEvent', origin: 'gallery', symptom: /the feed skipped/ },
-  { name: 'unknownCommit', origin: 'gallery', symptom: /added [4-9]0/ },
+  { name: 'unknownCommit', origin: 'gallery', symptom: /added [2-9]0/ },
   { name: 'writeSkew', origin: 'gallery', symptom: /no doctor/ },
 ];
 

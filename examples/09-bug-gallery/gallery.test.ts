@@ -24,7 +24,7 @@ const DATABASE_SYMPTOMS = {
   pooledTransaction: /the balances add up to/,
   skippedEvent: /the feed skipped/,
   cacheAside: /a later read returned/,
-  unknownCommit: /three deposits of 10 added [4-9]0/,
+  unknownCommit: /a deposit of 10 added [2-9]0/,
   deadlock: /deadlock detected/,
   redisLock: /invoice \d+ was issued twice/,
 };
@@ -32,9 +32,10 @@ const DATABASE_SYMPTOMS = {
 describe.each(Object.entries({ ...SYMPTOMS, ...DATABASE_SYMPTOMS }))('%s', (name, symptom) => {
   const isLong = name in DATABASE_SYMPTOMS && !['deadlock', 'redisLock'].includes(name);
   const options = name in DATABASE_SYMPTOMS && !hasDatabases ? { skip: true } : { tags: isLong ? ['long'] : [] };
+  const seedsMax = name in DATABASE_SYMPTOMS ? 40 : 200;
 
-  test('is found within 200 seeds, and the fixed program passes the same seed', options, async () => {
-    const { failure } = await explore(scenarios[name], { seeds: 200 });
+  test(`is found within ${seedsMax} seeds, and the fixed program passes the same seed`, options, async () => {
+    const { failure } = await explore(scenarios[name], { seeds: seedsMax });
     expect(failure?.result.violations[0]?.message).toMatch(symptom);
     const { seed } = failure!.result;
     const seeds = sized({ first: seed, last: seed + 1 }, { first: 1, last: 200 });

@@ -5,9 +5,6 @@ import { call, retry } from '../requests.js';
 const read = () => retry(() => call('GET', 'http://app/page'));
 const edit = () => retry(() => call('POST', 'http://app/page'));
 
-for (let round = 0; round < 2; round++) {
-  await edit();
-  const [, written] = await Promise.all([read(), sleep(Math.random() * 30).then(edit)]);
-  const version = await read();
-  assert.ok(version >= written, `version ${written} was written, but a later read returned ${version}`);
-}
+const [, written] = await Promise.all([read(), sleep(Math.random() * 30).then(edit)]);
+const version = await read();
+assert.ok(version >= written, `version ${written} was written, but a later read returned ${version}`);

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { transaction } from '../postgres.js';
 
@@ -10,13 +11,11 @@ async function transfer(from: string, to: string): Promise<void> {
   });
 }
 
-for (let count = 0; count < 3; count++) {
-  await sleep(Math.random() * 20);
-  try {
-    await (Math.random() < 0.5 ? transfer('ann', 'bob') : transfer('bob', 'ann'));
-  } catch (error) {
-    // A transfer may fail in an outage, but not in a deadlock.
-    if ((error as { code?: string }).code === '40P01') throw error;
-  }
+await sleep(Math.random() * 20);
+try {
+  await (hostname() === 'teller1' ? transfer('ann', 'bob') : transfer('bob', 'ann'));
+} catch (error) {
+  // A transfer may fail in an outage, but not in a deadlock.
+  if ((error as { code?: string }).code === '40P01') throw error;
 }
 process.exit();

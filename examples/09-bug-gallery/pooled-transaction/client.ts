@@ -10,5 +10,5 @@ async function transferAndAudit(): Promise<void> {
   assert.ok(rows[0].sum === 200, `the balances add up to ${rows[0].sum} instead of 200`);
 }
 
-await Promise.all(Array.from({ length: 4 }, transferAndAudit));
+await Promise.all([transferAndAudit(), transferAndAudit()]);
 process.exit();

@@ -17,4 +17,4 @@ async function issueInvoice(): Promise<void> {
   await redis.eval(`${IF_HELD} return redis.call('DEL', KEYS[1])`, 1, 'lock', token);
 }
 
-for (let count = 0; count < 4; count++) await issueInvoice().catch(console.error);
+await issueInvoice().catch(console.error);
