@@ -18,7 +18,9 @@ interface Request {
 /** A connection between two processes. */
 interface Inbound {
   issued?: number | undefined;
-  request?: Request;
+  lastIssued?: number;
+  /** The request that the server's writes respond to. */
+  request?: Request | undefined;
 }
 
 /** Builds the accesses of a run from its narration records. */
@@ -87,6 +89,8 @@ export class AccessRecorder {
         return this.addInbound(record, now());
       case 'process-request':
         return this.addRequest(node, record, now());
+      case 'process-response':
+        return void Object.assign(this.requests.get(`${node} ${record.id}`)?.work ?? {}, { ended: now() });
       case 'process-settled':
         this.settled.set(`${node} ${record.id}`, record.origin);
         return client.get(record.connection)?.settle(record);
@@ -120,18 +124,25 @@ export class AccessRecorder {
     else if (inbound.request !== undefined) [inbound.request.work.ended, inbound.issued] = [moment, undefined];
   }
 
-  private addRequest(node: string, { id, connection, label }: RequestRecord, started: Moment): void {
+  private addRequest(node: string, { id, connection, label, isStream }: RequestRecord, started: Moment): void {
+    if (connection === undefined) {
+      const work: Work = { id: '', kind: 'job', label: displayed(label!), node, started };
+      return void this.requests.set(`${node} ${id}`, { work, isHttp: false, issued: id });
+    }
     const inbound = this.inbound.get(connection) ?? {};
     const shown = displayed(label ?? `message from ${hostsOf(connection).client}`);
     const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
-    inbound.request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.request?.issued ?? 0 };
-    this.requests.set(`${node} ${id}`, inbound.request);
+    const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
+    [inbound.request, inbound.lastIssued] = [isStream ? undefined : request, request.issued];
+    this.requests.set(`${node} ${id}`, request);
   }
 
   private numberRequests(): ReadonlyMap<string, Work> {
     const numbering = new Numbering();
     for (const { work } of [...this.requests.values()].sort((a, b) => a.issued - b.issued))
-      work.id = numbering.next(`${hostsOf(work.connection!).client} ${withoutIds(work.label.split('?')[0]!)}`);
+      work.id = numbering.next(
+        `${hostsOf(work.connection ?? work.node).client} ${withoutIds(work.label.split('?')[0]!)}`,
+      );
     return new Map([...this.requests].map(([key, { work }]) => [key, { ...work }]));
   }
 

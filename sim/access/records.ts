@@ -26,12 +26,14 @@ export type Attribution = {
   readonly isExact?: true;
 };
 
-/** A server has started to receive a request. Only HTTP requests have a label. */
+/** A request has started, or a job if there is no connection. A message that is not HTTP has no label. */
 export type RequestRecord = {
   readonly type: 'process-request';
   readonly id: number;
-  readonly connection: string;
+  readonly connection?: string;
   readonly label?: string;
+  /** Whether it shares its connection with other requests. A `process-response` record then marks its end. */
+  readonly isStream?: boolean;
 };
 
 /** A driver settled a promise while it handled a read. `origin` created that promise. */
@@ -48,6 +50,7 @@ export type PoolRecord = { readonly type: 'process-pool'; readonly id: number; r
 
 export type AccessRecord =
   | RequestRecord
+  | { readonly type: 'process-response'; readonly id: number }
   | SettledRecord
   | PoolRecord
   | { readonly type: 'database-wait' | 'database-wait-end'; readonly connection: string; readonly holder?: string }

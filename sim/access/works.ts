@@ -30,6 +30,7 @@ export class Works {
   private readonly latest = new Map<Work, Owned>();
   /** The loop that took each job. */
   private readonly workers = new Map<Work, Work>();
+  private readonly afterResponse = new Set<string>();
   private readonly transactions = new Map<string, Work | undefined>();
 
   constructor(
@@ -83,9 +84,11 @@ export class Works {
     const transaction = this.transactions.get(session);
     const background = (): Work => this.start('background', 'background work', node, shape, sent);
     if (request !== undefined) {
-      // A request can start a worker that outlives it.
       if (transaction === request || (request.ended?.order ?? Infinity) > sent.order) return request;
-      if (inherited ?? !previous) return queue === undefined ? request : background();
+      // A request can start a worker or a periodic task that outlives it.
+      const isLoop = queue !== undefined || this.afterResponse.has(`${request.id} ${shape}`);
+      this.afterResponse.add(`${request.id} ${shape}`);
+      if (inherited ?? !previous) return isLoop ? background() : request;
     }
     if (transaction !== undefined) return transaction;
     if (previous === undefined) return background();

@@ -187,6 +187,8 @@ export interface OriginTracker {
   enterReply(connection: string): Attribution;
   enterRequest(handle: object, connection: string): void;
   enterHttp(channel: object, label?: string, connection?: string): void;
+  enterJob(label: string): void;
+  endStream(channel: object): void;
   endHttp(handle: object): void;
   leave(): void;
 }

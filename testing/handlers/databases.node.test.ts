@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { sized } from '../../checks/vitest/long-run.fixture.js';
 import { hasDatabases } from '../../sim/database/database.fixture.js';
 import { postgres } from '../../sim/database/databases.js';
+import { simulate } from '../../sim/process/simulate.fixture.js';
 import type { HandlerSimulation } from './options.js';
 import { application, huntSeeds, scenarioOf } from './simulate.fixture.js';
 
@@ -26,6 +27,17 @@ test.skipIf(!hasDatabases)('a handler runs against its real table', async () => 
   expect((await huntSeeds(charging('', {}), 30)).violation).toBe('check: not charged once');
   const fixed = charging('unique', { faults: ['crash', 'database-crash'] });
   expect((await huntSeeds(fixed, sized(2, 30))).violation).toBeUndefined();
+});
+
+test.skipIf(!hasDatabases)('a statement belongs to the attempt that sent it', async () => {
+  const { result } = await simulate(
+    charging('', { maxFaults: 0 }),
+    { seed: 1 },
+    { narrate: false, keepAccesses: true },
+  );
+  expect(result.accessLog.accesses).toMatchObject([
+    { work: { kind: 'job', label: expect.stringMatching(/^attempt 1 of/) } },
+  ]);
 });
 
 test.skipIf(!hasDatabases)('a failover loses the write of a run that has succeeded', { tags: 'long' }, async () => {

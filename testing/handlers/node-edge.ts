@@ -57,7 +57,13 @@ class NodeEdge implements Embedding {
       work: {
         start: (workId, kind, input) => {
           const { attempt, executionId } = input as unknown as WorkInput;
-          this.#post(`attempt ${attempt} of ${executionId}`, ({ work }) => work.start(workId, kind, input));
+          const label = `attempt ${attempt} of ${executionId}`;
+          this.#post(label, ({ work }) => {
+            const origins = this.#machine.process?.origins;
+            origins?.enterJob(label);
+            work.start(workId, kind, input);
+            origins?.leave();
+          });
         },
         cancel: (workId) => this.#post('an attempt is aborted', ({ work }) => work.cancel(workId)),
         abort: (workId) => this.#post('an attempt is aborted', ({ work }) => work.abort?.(workId)),

@@ -148,5 +148,11 @@ function shapeOf(name: string, args: readonly string[]): string {
   // A driver sends a script's source the first time, and its hash afterwards.
   const words = name.startsWith('EVAL') ? ['EVAL', args[1], args[1] === '0' ? '' : args[2]] : [name, '', args[0]];
   const key = withoutIds(displayed(utf8(words.pop() ?? '')));
-  return displayed([...words, key].filter(Boolean).join(' '));
+  const condition =
+    name === 'SET' &&
+    args
+      .slice(2)
+      .find((arg) => /^[nx]x$/i.test(arg))
+      ?.toUpperCase();
+  return displayed([...words, key, condition].filter(Boolean).join(' '));
 }

@@ -22,6 +22,7 @@ const FIELDS_MAX = 200;
 /** A use of Redis in Lua, and its arguments if they are a simple list. */
 const SCRIPT_CALL =
   /\b(?:redis|server)\b(?!\.(?:log|LOG_|sha1hex|\w+_reply|replicate_commands))(?:\.p?call\s*\(((?:[^()]|\([^()]*\))*)\))?/g;
+const COMMENT_LINE = /^[ \t]*--(?!.*\]\]).*/gm;
 /** Stands for an argument that a script computes. */
 const COMPUTED = '\0computed';
 
@@ -57,6 +58,9 @@ function commandFootprint(name: string, args: readonly string[], wallMs: number)
 
 function touchesOf(name: string, args: readonly string[]): readonly Touch[] {
   if (/^s?publish$/.test(name)) return [named('channel', 'write', args[0])];
+  // These channels report changes of keys.
+  if (name.endsWith('subscribe') && args.some((arg) => arg.startsWith('__key')))
+    return [named('key', 'read'), named('channel', 'read')];
   if (/^[ps]?(un)?subscribe$/.test(name))
     return (args.length > 0 ? args : [COMPUTED]).map((arg) =>
       (name[0] === 'p' ? matching : named)('channel', 'read', arg),
@@ -113,15 +117,17 @@ function scriptFootprint(source: string | undefined, [, count, ...rest]: readonl
     const list = table === 'KEYS' ? keys : values;
     return Number(index) > 0 ? [list[Number(index) - 1] ?? COMPUTED] : list;
   };
-  const calls = [...source.matchAll(SCRIPT_CALL)].flatMap(([, list = '']): readonly Footprint[] => {
-    const [[name = ''] = [], firsts = [COMPUTED], ...others] = list
-      .split(',')
-      .map((arg) => valuesOf(definitionOf(arg.trim(), source)));
-    const args = others.map((each) => (each.length === 1 ? each[0]! : COMPUTED));
-    // `unpack` can stand for any number of arguments.
-    if (list.includes('unpack')) args.push(COMPUTED);
-    return firsts.map((key) => commandFootprint(name.toLowerCase(), [key, ...args], wallMs));
-  });
+  const calls = [...source.replaceAll(COMMENT_LINE, '').matchAll(SCRIPT_CALL)].flatMap(
+    ([, list = '']): readonly Footprint[] => {
+      const [[name = ''] = [], firsts = [COMPUTED], ...others] = list
+        .split(',')
+        .map((arg) => valuesOf(definitionOf(arg.trim(), source)));
+      const args = others.map((each) => (each.length === 1 ? each[0]! : COMPUTED));
+      // `unpack` can stand for any number of arguments.
+      if (list.includes('unpack')) args.push(COMPUTED);
+      return firsts.map((key) => commandFootprint(name.toLowerCase(), [key, ...args], wallMs));
+    },
+  );
   return {
     ...calls.findLast(({ queue }) => queue),
     ...calls.find(({ expiry }) => expiry),

@@ -14,6 +14,7 @@ export type Bindings = ReadonlyMap<string, Values>;
 export const NULL = '\0';
 /** A longer list counts as any value, which keeps comparisons cheap. */
 const VALUES_MAX = 200;
+const COMPARED_LENGTH = 500;
 const EXACT_CAST = /^(int[248]|bool|uuid|text|varchar|citext)$/;
 const INTEGER = /^\s*[+-]?\d+\s*$/;
 
@@ -163,7 +164,7 @@ export function rowsOf(table: Table, bindings: Bindings): { rows?: Rows } {
 
 /** Values that may be equal get the same text. That some unequal ones do too only adds conflicts. */
 export function canonical(value: string): string {
-  const text = value.trim().toLowerCase();
+  const text = value.trim().slice(0, COMPARED_LENGTH).toLowerCase();
   const digits = text.replaceAll(/[{}-]/g, '');
   if (/^[\da-f]{32}$/.test(digits)) return digits;
   return INTEGER.test(text) ? text.replace(/^\+?(-?)0*(?=\d)/, '$1').replace(/^-0$/, '0') : text;

@@ -180,6 +180,7 @@ export class Multiplexer {
     output.payload = payload.subarray(part.length);
     channel.isOpen = true;
     channel.hasEnded = isLast && output.payload.length === 0;
+    if (channel.hasEnded) runningProcess()?.origins?.endStream(channel.incoming);
     this.send(type, channel.hasEnded ? FLAG.endStream : 0, channel.id, part);
     if (output.payload.length > 0) return;
     channel.outputs.shift();

@@ -58,7 +58,7 @@ export class SiteCollector {
     this.lines = text.split('\n');
   }
 
-  /** @param code The compiled module. */
+  /** @param code The compiled module without its header, which columns do not count. */
   placesIn(code: string): FilePlaces {
     const {
       sourceMap,

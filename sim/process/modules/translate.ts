@@ -97,7 +97,7 @@ export function translateText(
       requests,
       localExports,
       hasRequire,
-      places: sites?.placesIn(code),
+      places: sites?.placesIn(body),
       inputs: compiled?.inputs ?? [],
     };
   };

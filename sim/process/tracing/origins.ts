@@ -11,13 +11,12 @@ import { applicationFrames } from './application-frames.js';
 interface Context {
   readonly id: number;
   origin: Origin;
+  /** A long chain of creators is cut, so that a loop does not keep all its promises' contexts. `depth` is 0 at a cut. */
   readonly creator?: Context | undefined;
+  readonly depth?: number;
   /** The promise whose callback this is, until that callback runs. */
   awaited?: Context | undefined;
   settler?: Context;
-  /** The next resource of the same creator. */
-  sibling?: Context;
-  lastChild?: Context;
   /** The id of the `SettledRecord`, if a driver settled this promise. */
   reply?: number;
   /** Set while a driver handles a read, including the ticks that it schedules. */
@@ -27,7 +26,8 @@ interface Context {
 
 /** Reading the stack is slow, so a step does it only this often. */
 const STACKS_MAX = 500;
-const ANCESTORS_MAX = 10_000;
+const DEPTH_MAX = 1000;
+const REPLIES_MAX = 10_000;
 
 /** The queues of `pg`, whose entries run from the callback of another caller, and the method that runs an entry. */
 const QUEUES = [
@@ -59,8 +59,10 @@ export class Origins implements OriginTracker {
   private scope: Context | undefined;
   /** The request that each incoming connection, or stream of one, is receiving. */
   private readonly requests = new WeakMap<object, Origin>();
-  /** The incoming connection that was read last. */
+  /** The incoming connection that was read last. An HTTP/2 stream does not know its own. */
   private connection = '';
+  /** The `reply` of recent contexts, by their id. */
+  private readonly replies = new Map<number, number>();
   private ownCode = { asyncId: -1, step: -1, stacks: 0 };
 
   constructor(private readonly process: Process) {
@@ -106,7 +108,7 @@ export class Origins implements OriginTracker {
   }
 
   /** Makes the rest of the current callback part of the HTTP request on a connection or stream. A label starts a new one. */
-  enterHttp(channel: object, label?: string, connection = this.connection): void {
+  enterHttp(channel: object, label?: string, connection?: string): void {
     if (label !== undefined) this.requests.set(channel, this.newRequest(connection, label));
     const origin = this.requests.get(channel);
     if (origin === undefined) return;
@@ -115,9 +117,22 @@ export class Origins implements OriginTracker {
     else this.scope = context;
   }
 
+  /** Called when an HTTP/2 stream has sent its last frame. */
+  endStream(channel: object): void {
+    const id = this.requests.get(channel)?.request;
+    if (id !== undefined) this.process.system.narrate({ type: 'process-response', id });
+  }
+
   /** After an upgrade, such as to WebSocket, each message is a request of its own. */
   endHttp(handle: object): void {
     this.requests.delete(handle);
+  }
+
+  /** Call this before an attempt of one of Orrery's own tasks starts, and `leave` afterwards. */
+  enterJob(label: string): void {
+    const id = ++this.ids.last;
+    this.process.system.narrate({ type: 'process-request', id, label } satisfies RequestRecord);
+    this.scope = { id, origin: { request: id } };
   }
 
   leave(): void {
@@ -181,18 +196,19 @@ export class Origins implements OriginTracker {
     defineProperty(entry, method, { value, writable: true, configurable: true });
   }
 
-  private newRequest(connection: string, label?: string): Origin {
+  private newRequest(connection: string | undefined, label?: string): Origin {
     const id = ++this.ids.last;
-    const record: RequestRecord = { type: 'process-request', id, connection, ...(label !== undefined && { label }) };
+    const place = { connection: connection ?? this.connection, isStream: connection === undefined };
+    const record: RequestRecord = { type: 'process-request', id, ...place, ...(label !== undefined && { label }) };
     this.process.system.narrate(record);
     return { request: id };
   }
 
   private add(resource: object, awaited: Context | undefined, read?: Context['read']): void {
     const creator = this.current();
-    const context = { id: ++this.ids.last, origin: this.withStack(creator.origin), creator, awaited, read };
-    if (creator.lastChild !== undefined) creator.lastChild.sibling = context;
-    this.contexts.set(resource, (creator.lastChild = context));
+    const [id, origin] = [++this.ids.last, this.withStack(creator.origin)];
+    const depth = ((creator.depth ?? 0) + 1) % DEPTH_MAX;
+    this.contexts.set(resource, { id, origin, creator: depth === 0 ? undefined : creator, depth, awaited, read });
   }
 
   private settle(promise: object): void {
@@ -206,6 +222,8 @@ export class Origins implements OriginTracker {
       return;
     }
     const id = (context.reply = ++this.ids.last);
+    if (this.replies.size === REPLIES_MAX) this.replies.clear();
+    this.replies.set(context.id, id);
     const record = { id, connection: read.connection, promise: context.id, origin: context.origin };
     system.narrate({ type: 'process-settled', ...record } satisfies SettledRecord);
   }
@@ -221,7 +239,7 @@ export class Origins implements OriginTracker {
     context.awaited = undefined;
     const isOwn = isStartedBetween(awaited.settler, awaited.id, context.id);
     // An automatic pipeline wraps the promise of each command in one that it settles when all replies have come.
-    const reply = awaited.reply ?? (isOwn ? undefined : awaited.sibling?.reply);
+    const reply = awaited.reply ?? (isOwn ? undefined : this.replies.get(awaited.id + 1));
     const { after = 0, wokenBy = 0 } = reply === undefined ? awaited.settler.origin : { after: reply };
     if (Math.max(after, wokenBy) <= (origin.after ?? 0)) return context;
     context.origin =
@@ -243,7 +261,6 @@ export class Origins implements OriginTracker {
 /** The work behind a promise starts after its creation and before it is awaited. Any other settler merely wakes the waiter. */
 function isStartedBetween(settler: Context, firstId: number, lastId: number): boolean {
   let context: Context | undefined = settler;
-  for (let count = 0; context !== undefined && context.id > lastId; context = context.creator)
-    if (++count > ANCESTORS_MAX) return true;
+  for (; context !== undefined && context.id > lastId; context = context.creator) if (context.depth === 0) return true;
   return context !== undefined && context.id >= firstId;
 }
