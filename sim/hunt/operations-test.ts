@@ -29,9 +29,9 @@ export async function testOperations(
         throw (timeout = new Error(`The test ran out of time at ${status}. Raise timeoutMs, which is ${timeoutMs}.`));
       showProgress(status);
     },
-    async keep(finding, result) {
+    keep(finding, result) {
       const failure = { result, escapes: [] };
-      const lines = await keep({
+      return keep({
         ...place,
         scenario,
         failure,
@@ -40,7 +40,7 @@ export async function testOperations(
         shrunk: undefined,
         isGuarded: true,
       });
-      return lines.map((line) => line.trim());
+      
     },
   });
   await search.run().catch((error: unknown) => {

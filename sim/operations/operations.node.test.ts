@@ -11,6 +11,7 @@ const SCHEMA = `
   CREATE TABLE orders (id serial PRIMARY KEY, token text, created timestamptz DEFAULT now());
   CREATE TABLE lines (id int GENERATED ALWAYS AS IDENTITY, parent int REFERENCES orders, count int);
   CREATE TABLE tags (id serial, name text UNIQUE, uses int DEFAULT 1);
+  CREATE TABLE jobs (id serial, route text, count int, worker text);
   CREATE TABLE audit (position bigserial, entry jsonb);
   INSERT INTO items VALUES (1, 3, 0, false)`;
 
@@ -56,7 +57,7 @@ async function search(
 }
 
 const env = { REDIS: 1 };
-const queue = { env: { REDIS: 1, QUEUE: 1 } };
+const queue = { env: { QUEUE: 1 } };
 
 async function fails(_name: string, paths: string, options: object, expected: RegExp) {
   const { hasPassed, report } = await search(paths, options);

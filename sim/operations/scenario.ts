@@ -25,6 +25,8 @@ export type Verdict = {
 
 /** Runs start on a weekday morning, so that no trial crosses midnight. */
 const EPOCH_MS = Date.UTC(2025, 0, 15, 9);
+/** A fault starts up to 1 ms after its message was sent, and must get there first. */
+const LATENCY_MS = 1.2;
 /** A boot ends when its trials do, and an artifact is cut there. */
 const DURATION_MS = 86_400_000;
 
@@ -41,7 +43,7 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
   const sink = new URL('./programs/sink.js', import.meta.url);
   const { name, programs, nodes } = serversCluster(place, servers, { client, sink });
   return scenario({
-    ...{ name, programs, faults: 'none', faultMs: DURATION_MS, healMs: 0, latencyMs: { min: 1, max: 1 } },
+    ...{ name, programs, faults: 'none', faultMs: DURATION_MS, healMs: 0, latencyMs: { min: LATENCY_MS, max: LATENCY_MS } },
     setup: () => ({ nodes, epochMs: EPOCH_MS }),
     properties: { always: { 'matches-a-serial-order': savedFinding } },
   });

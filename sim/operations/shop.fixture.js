@@ -49,7 +49,6 @@ async function pay(headers) {
 
 const restock = () => sql('UPDATE items SET stock = stock + 1 WHERE id = 1');
 let visits = 0;
-let queue;
 
 const routes = {
   order: (count) => order(sql, count),
@@ -99,7 +98,7 @@ const routes = {
   signOut: () => redis.del('session:7').then(() => 200),
   pay: () => pay({}),
   payWithKey: () => pay({ 'idempotency-key': 'item-1' }),
-  enqueue: (route, count) => queue.add(route, { count }, { delay: 300 }),
+  enqueue: (route, count) => sql('INSERT INTO jobs (route, count) VALUES ($1, $2)', route, count),
   later: (route, count) => void sleep(2000).then(() => routes[route](count)),
   visit: () => sql('UPDATE items SET version = $1 WHERE id = 1', ++visits),
   async createTable() {
@@ -111,12 +110,13 @@ const routes = {
   health() {},
 };
 
-if (process.env.QUEUE) {
-  const { Queue, Worker } = await import('bullmq');
-  const options = { connection: { host: 'cache' }, concurrency: 2 };
-  queue = new Queue('orders', options);
-  new Worker('orders', ({ name, data }) => routes[name](data.count), options).on('error', () => {});
+async function takeJob() {
+  const next = 'SELECT id FROM jobs WHERE worker IS NULL LIMIT 1 FOR UPDATE SKIP LOCKED';
+  const [job] = await sql(`UPDATE jobs SET worker = $1 WHERE id = (${next}) RETURNING *`, hostname());
+  if (job) await routes[job.route](job.count);
 }
+
+if (process.env.QUEUE) setInterval(takeJob, 1000);
 if (process.env.HEARTBEAT) setInterval(() => sql('UPDATE items SET version = version + 1'), 3000);
 
 createServer(async ({ url }, response) => {

@@ -1,15 +1,23 @@
 import type { Access } from '../../access/access.js';
 import { conflicts, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../explanation/format/short-value.js';
-import type { TrialRun } from '../trials/trial.js';
+import type { Trial, TrialRun } from '../trials/trial.js';
 
 const COLUMN_WIDTH = 62;
-const STATEMENTS_MAX = 12;
+const STATEMENTS_MAX = 10;
 const NOTES = { hold: 'was delayed', reset: 'was lost', crash: 'was sent, and the server crashed' };
 
 /** The application's line, without most of its folders. */
 export function lineOf(access: Access | undefined): string | undefined {
   return access?.caller?.place.split('/').slice(-2).join('/');
+}
+
+function noteOf({ interruption }: Trial, subject: string): string {
+  return `${interruption!.place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[interruption!.kind]}`;
+}
+
+function isIdlePoll({ work, reply }: Access): boolean {
+  return work.kind === 'background' && reply?.isEmpty === true;
 }
 
 function wrapped(text: string, width: number): readonly string[] {
@@ -46,8 +54,9 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
   const rankOf = (access: Access): number =>
     access === marked
       ? 0
-      : (access.touches.some(({ name }) => tables.has(name)) ? 1 : 2) + (access.work.kind === 'background' ? 2 : 0);
-  const candidates = accesses.filter((access) => access === marked || matters(access));
+      : access.touches.some(({ name }) => tables.has(name)) ? 1 : 2;
+  const candidates = accesses.filter((access) => access === marked || (!isIdlePoll(access) && matters(access)));
+ 
   const shown = new Set(candidates.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, STATEMENTS_MAX));
   if (shown.size === 0) return [];
 
@@ -64,9 +73,7 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
   });
   const lines = candidates.flatMap((access) => {
     if (!shown.has(access)) return [];
-    const { interruption } = trial;
-    const note =
-      access === marked && `${interruption!.place.isReply ? 'its reply' : 'this'} ${NOTES[interruption!.kind]}`;
+    const note = access === marked && noteOf(trial, 'this');
     const comment = [lineOf(access), note].filter(Boolean).join(', ');
     const text = access.text.replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
     const cells = [
@@ -79,5 +86,6 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
       .map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : ''))));
   });
   const folded = accesses.length - shown.size;
-  return [row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])];
+  const other = run.interrupted && !marked ? [noteOf(trial, `the request to ${trial.interruption!.place.subject}`)] : [];
+ return [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])];
 }

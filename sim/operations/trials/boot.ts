@@ -76,8 +76,7 @@ export class Boot {
   }
 
   failure(): string | undefined {
-    const [violation] = this.run.hasStopped ? this.run.stop().violations : [];
-    return violation && `${violation.step.replace(/:\d+$/, '')}: ${violation.message}`;
+    return this.run.hasStopped ? this.run.stop().violations[0]?.message : undefined;
   }
 
   /** Makes the run fail, unless it has failed by itself. */

@@ -12,8 +12,10 @@ export interface Step {
 
 /** A loop over many rows is interrupted only in its first and last rounds. */
 const ROUNDS_AT_EACH_END = 4;
+/** On a fresh boot, the rival may have to connect and load modules first. */
+const COLD_START_MS = 100;
 /** A longer hold would mostly test the drivers' timeouts. */
-const BACKGROUND_WAIT_MS_MAX = 1_000;
+const BACKGROUND_WAIT_MS_MAX = 4_000;
 
 /** @param polls The shapes of the statements that idle servers send. */
 export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
@@ -50,10 +52,10 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
     .flatMap(({ accesses }) => accesses)
     .reduce(
       (least, { expiry }) => Math.min(least, Math.ceil((expiry?.afterMs || Infinity) / 2)),
-      2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX),
+      COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX),
     );
   return withoutMiddleRounds(contested).flatMap((step, index): Interruption[] => {
-    const hold = { kind: 'hold', place: step.place, limitMs } as const;
+    const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
     // One statement can race with another that starts before it has committed.
     const partner =
       commitsItself(step) && rival.steps[0].find((other) => commitsItself(other) && stepsConflict(step, other));

@@ -68,7 +68,7 @@ export class TrialRunner {
     run.runFor(this.settleMs(...operations));
   }
 
-  private interleave({ limitMs, meeting }: Interruption & { readonly kind: 'hold' }): void {
+  private interleave({ limitMs, settleMs, meeting }: Interruption & { readonly kind: 'hold' }): void {
     const {
       boot: { run },
       trial: { operations },
@@ -80,7 +80,9 @@ export class TrialRunner {
     this.awaited = undefined;
     if (meeting !== undefined && interrupted.length > 0) this.aim('hold', meeting);
     this.start(1);
-    if (run.runUntil(() => interrupted.length > 1, limitMs)) run.runFor(ARRIVAL_MS);
+    const [untilMs, haveMet] = [run.nowMs + limitMs, (): boolean => interrupted.length > 1];
+    run.runUntil(() => haveMet() || this.hasEnded(1), limitMs);
+    if (run.runUntil(haveMet, Math.min(untilMs - run.nowMs, settleMs))) run.runFor(ARRIVAL_MS);
     this.awaited = undefined;
     run.endFaults();
   }

@@ -15,8 +15,8 @@ export interface Place {
 /** What happens to the first operation of a trial. */
 export type Interruption =
   | { readonly kind: 'reset' | 'crash'; readonly place: Place }
-  /** It waits while the second one runs, for `limitMs` or until that one has reached `meeting`. */
-  | { readonly kind: 'hold'; readonly place: Place; readonly limitMs: number; readonly meeting?: Place };
+  /** It waits until the second one has reached `meeting`, has ended `settleMs` ago, or has taken `limitMs`. */
+  | { readonly kind: 'hold'; readonly place: Place; readonly limitMs: number; readonly settleMs: number; readonly meeting?: Place };
 
 /** One run of some operations, from the data that `setup` left. They run one after the other, unless stated otherwise. */
 export interface Trial {
