@@ -40,7 +40,6 @@ export async function testOperations(
         shrunk: undefined,
         isGuarded: true,
       });
-      
     },
   });
   await search.run().catch((error: unknown) => {

@@ -48,8 +48,8 @@ export function pairCheck(a: string, b: string, { polls, comparison, alone }: Ba
         }));
       });
       // The first trial that shows a race is reported, and one hold is easier to read than two.
- held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
- // This one also reaches races on the servers' memory, which no statement shows.
+      held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
+      // This one also reaches races on the servers' memory, which no statement shows.
       return [...held, { operations: [a, b], isAcross, startsTogether: true }];
     },
     problemOf(run, serial) {

@@ -43,7 +43,14 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
   const sink = new URL('./programs/sink.js', import.meta.url);
   const { name, programs, nodes } = serversCluster(place, servers, { client, sink });
   return scenario({
-    ...{ name, programs, faults: 'none', faultMs: DURATION_MS, healMs: 0, latencyMs: { min: LATENCY_MS, max: LATENCY_MS } },
+    ...{
+      name,
+      programs,
+      faults: 'none',
+      faultMs: DURATION_MS,
+      healMs: 0,
+      latencyMs: { min: LATENCY_MS, max: LATENCY_MS },
+    },
     setup: () => ({ nodes, epochMs: EPOCH_MS }),
     properties: { always: { 'matches-a-serial-order': savedFinding } },
   });

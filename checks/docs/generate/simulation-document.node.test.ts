@@ -28,6 +28,7 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'docs/simulation/properties.md': [/\n {2}linearizable at step c1:\d+/],
   'docs/simulation/hunting.md': [],
   'docs/simulation/testing-servers.md': [],
+  'docs/simulation/races.md': [],
   'docs/simulation/fault-plans.md': [/\nviolated: movedOnce/],
   'docs/simulation/debugging.md': [
     /decided\.(\w+): nothing -> done[^]*observes node-crashed[^]*! [^]*decided\.\1: nothing -> done/,

@@ -22,6 +22,7 @@ const PAGES = Object.freeze({
   'docs/simulation/properties.md': [],
   'docs/simulation/hunting.md': [],
   'docs/simulation/testing-servers.md': [],
+  'docs/simulation/races.md': [],
   'docs/simulation/fault-plans.md': [TRANSFERS],
   'docs/simulation/debugging.md': [TRANSFERS],
   'docs/simulation/checking.md': [],

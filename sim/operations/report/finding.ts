@@ -19,8 +19,10 @@ export interface Finding {
   readonly kind: Problem['kind'];
   readonly isFailure: boolean;
   readonly summary: string;
-  /** The heading of the findings that have the same tables and were interrupted at the same statement. */
+  /** The heading of the findings that spoil the same tables in the same way. */
   readonly cause: string;
+  /** The statement that was interrupted, or an empty string. */
+  readonly place: string;
   readonly details: readonly string[];
 }
 
@@ -51,13 +53,13 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
   const { interruption } = run.trial;
   const line = lineOf(interruptedAccess(run, accesses));
   const statement = interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1');
-  const place = run.interrupted ? `, at ${statement}${line === undefined ? '' : ` (${line})`}` : '';
+  const place = run.interrupted ? `${statement}${line === undefined ? '' : ` (${line})`}` : '';
   const headings = {
-    data: `Race on ${tablesOf(differences)}${place}`,
-    expiring: `Race on expiring keys${place}`,
+    data: `Race on ${tablesOf(differences)}`,
+    expiring: 'Race on expiring keys',
     response: 'Responses that no serial order gives',
-    'half-finished': `Half-finished write${place}`,
-    repeated: `Not idempotent${place}`,
+    'half-finished': `Half-finished write to ${tablesOf(differences)}`,
+    repeated: 'Not idempotent',
     error: 'A process failed or hung',
   };
   const details = [
@@ -66,7 +68,15 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
     ...(kind === 'response' ? [] : statementLines(run, accesses, new Set(differences.map(({ row }) => row.name)))),
     ...commands,
   ];
-  return { name, kind, isFailure: isFailure(suspect), summary: summaryOf(suspect), cause: headings[kind], details };
+  return {
+    name,
+    kind,
+    isFailure: isFailure(suspect),
+    summary: summaryOf(suspect),
+    cause: headings[kind],
+    place,
+    details,
+  };
 }
 
 function tablesOf(differences: readonly Difference[]): string {

@@ -1,3 +1,4 @@
+import { groupBy } from '../../search/timeline.js';
 import type { Finding } from './finding.js';
 
 /** What was tried for one check. */
@@ -30,17 +31,15 @@ const MARKS = {
 export function reportLines(result: SearchResult): readonly string[] {
   const { findings, warnings, operations, lab } = result;
   const failures = findings.filter(({ isFailure }) => isFailure);
-  const groups = new Map<string, string[]>();
-  for (const { isFailure, cause, summary, details } of new Set([...failures, ...findings])) {
-    const heading = isFailure ? cause : `Warning: ${cause}`;
-    groups.set(heading, [...(groups.get(heading) ?? []), `  ${summary}`, ...details.map((line) => `    ${line}`)]);
-  }
+  const groups = groupBy([...new Set([...failures, ...findings])], ({ isFailure, cause }) =>
+    isFailure ? cause : `Warning: ${cause}`,
+  );
   const warningCount = findings.length - failures.length + warnings.length;
   const example = failures.find(({ kind }) => kind !== 'error')?.name;
   const lines = [
     `${counted(failures.length, 'failure')} and ${counted(warningCount, 'warning')} in ${counted(operations.length, 'operation')} ` +
       `(${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')})`,
-    ...[...groups].flatMap(([heading, group]) => ['', heading, ...group]),
+    ...[...groups].flatMap(([heading, group]) => groupLines(heading, group)),
     ...(warnings.length > 0 ? ['', ...warnings.map((warning) => `Warning: ${warning}`)] : []),
     ...(result.coverage.size > 0 ? ['', ...tableLines(result)] : []),
     ...(example
@@ -49,6 +48,15 @@ export function reportLines(result: SearchResult): readonly string[] {
   ];
   // Rows and responses come from the application.
   return lines.map((line) => line.replace(/\p{Cc}/gu, ' '));
+}
+
+function groupLines(heading: string, findings: readonly Finding[]): readonly string[] {
+  const places = [...new Set(findings.flatMap(({ place }) => place || []))];
+  return [
+    '',
+    places.length > 0 && places.length <= 2 ? `${heading}, at ${places.join(' and ')}` : heading,
+    ...findings.flatMap(({ summary, details }) => [`  ${summary}`, ...details.map((line) => `    ${line}`)]),
+  ];
 }
 
 function tableLines({

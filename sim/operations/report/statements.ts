@@ -52,11 +52,9 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
       ? columns[1 - columnOf(access)]!.some((other) => conflicts(access, other))
       : isWrite(access);
   const rankOf = (access: Access): number =>
-    access === marked
-      ? 0
-      : access.touches.some(({ name }) => tables.has(name)) ? 1 : 2;
+    access === marked ? 0 : access.touches.some(({ name }) => tables.has(name)) ? 1 : 2;
   const candidates = accesses.filter((access) => access === marked || (!isIdlePoll(access) && matters(access)));
- 
+
   const shown = new Set(candidates.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, STATEMENTS_MAX));
   if (shown.size === 0) return [];
 
@@ -76,16 +74,13 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
     const note = access === marked && noteOf(trial, 'this');
     const comment = [lineOf(access), note].filter(Boolean).join(', ');
     const text = access.text.replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
-    const cells = [
-      comment && `-- ${comment}`,
-      ...wrapped(text, width - 1),
-      `→ ${access.reply?.text ?? 'no reply'}`,
-    ];
+    const cells = [comment && `-- ${comment}`, ...wrapped(text, width - 1), `→ ${access.reply?.text ?? 'no reply'}`];
     return cells
       .filter(Boolean)
       .map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : ''))));
   });
   const folded = accesses.length - shown.size;
-  const other = run.interrupted && !marked ? [noteOf(trial, `the request to ${trial.interruption!.place.subject}`)] : [];
- return [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])];
+  const other =
+    run.interrupted && !marked ? [noteOf(trial, `the request to ${trial.interruption!.place.subject}`)] : [];
+  return [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])];
 }

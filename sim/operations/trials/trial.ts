@@ -16,7 +16,13 @@ export interface Place {
 export type Interruption =
   | { readonly kind: 'reset' | 'crash'; readonly place: Place }
   /** It waits until the second one has reached `meeting`, has ended `settleMs` ago, or has taken `limitMs`. */
-  | { readonly kind: 'hold'; readonly place: Place; readonly limitMs: number; readonly settleMs: number; readonly meeting?: Place };
+  | {
+      readonly kind: 'hold';
+      readonly place: Place;
+      readonly limitMs: number;
+      readonly settleMs: number;
+      readonly meeting?: Place;
+    };
 
 /** One run of some operations, from the data that `setup` left. They run one after the other, unless stated otherwise. */
 export interface Trial {
