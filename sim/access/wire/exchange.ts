@@ -33,6 +33,8 @@ export interface Exchange {
     readonly lastEnd?: number;
     readonly errorCode?: string | undefined;
     readonly isEmpty?: boolean;
+    /** Whether it looks like the confirmation of a write. It only decides which steps a story shows. */
+    readonly confirmsWrite?: boolean;
     readonly checksum?: number;
     /** Whether the server rolled back instead of committing. */
     readonly isAborted?: boolean;

@@ -136,6 +136,7 @@ export class PostgresDecoder implements Decoder {
       isEmpty: !error && tag.endsWith(' 0'),
       checksum: hashText(`${error?.errorCode} ${draft.checksum}`),
       lastEnd: this.serverAt,
+      confirmsWrite: /^(INSERT|UPDATE|DELETE|MERGE|CALL)/.test(tag),
       isAborted: tag === 'ROLLBACK',
     };
     const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;

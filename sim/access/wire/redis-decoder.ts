@@ -131,6 +131,7 @@ function replyOf(value: Value): NonNullable<Exchange['reply']> {
     lastEnd: end,
     text: displayed(replyText(value)),
     errorCode,
+    confirmsWrite: '+:'.includes(type),
     isEmpty: type === '_' || items?.length === 0,
   };
 }

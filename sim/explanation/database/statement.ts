@@ -1,15 +1,14 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
-import type { Access } from './sql-text.js';
 
 /** An SQL statement or a Redis command, from the application's call to the reply. */
-export interface Statement extends Access {
+export interface Statement {
   /** The client's node and the number of its connection, such as `api#2`. */
   readonly session: string;
   readonly server: string;
   /** With its parameters. */
   readonly text: string;
   /** The application's line that issued it, and the step in which that line ran. */
-  caller?: { readonly place: string; readonly step: StepAddress } | undefined;
+  readonly caller?: { readonly place: string; readonly step: StepAddress } | undefined;
   readonly sentAt: StepAddress;
   /** Undefined if the server never read it. */
   readonly arrivedAt: StepAddress | undefined;
@@ -18,17 +17,11 @@ export interface Statement extends Access {
   readonly reply?: {
     readonly text: string;
     readonly isError: boolean;
+    readonly confirmsWrite: boolean;
     readonly sentAt: StepAddress;
     /** Undefined if the client never read it. */
     readonly receivedAt: StepAddress | undefined;
   };
-  /** Whether the session has an open transaction afterwards. */
-  readonly isInTransaction: boolean;
-}
-
-/** Recognises the common writes that do no harm when they are repeated. */
-export function isIdempotent({ text }: Statement): boolean {
-  return /^([HM]?SET|SETEX|H?DEL|DELETE|UNLINK|[SZ](ADD|REM)|P?EXPIRE) |\bdo nothing\b/i.test(text);
 }
 
 export function describeWait({ holder }: NonNullable<Statement['wait']>): string {

@@ -90,7 +90,9 @@ class History {
 
   /** The last steps in which a database received a write. */
   lastWrites(): readonly ProcessStep[] {
-    return this.past.filter(({ received }) => received.some(({ statement }) => statement?.isWrite)).slice(-WRITES_MAX);
+    return this.past
+      .filter(({ received }) => received.some(({ statement }) => statement?.reply?.confirmsWrite))
+      .slice(-WRITES_MAX);
   }
 
   /** The last steps in which a connection was closed or failed. */

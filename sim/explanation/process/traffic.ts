@@ -1,7 +1,6 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { decoderFor } from '../../access/connection.js';
 import { hostsOf, latin1, markAt, type Exchange } from '../../access/wire/exchange.js';
-import { accessOf } from '../database/sql-text.js';
 import type { Statement } from '../database/statement.js';
 import { cut } from '../format/short-value.js';
 import { responseParts, splitText, wireMessages, type WireMessage } from './wire-text.js';
@@ -199,18 +198,18 @@ function sessionTransfers(
   const hosts = hostsOf(name);
   const waits = [...connection.waits];
   const transfers: Transfer[] = [];
-  for (const { request, reply: span, command, isRoutine, isInTransaction } of exchanges) {
-    const access = command && !isRoutine ? accessOf(command) : undefined;
+  for (const { request, reply: span, isRoutine = false } of exchanges) {
     if (span === undefined && server.bytes.length >= STREAM_BYTES_MAX) break;
     const reply = span && {
       text: span.text,
       isError: span.errorCode !== undefined,
+      confirmsWrite: span.confirmsWrite === true,
       sentAt: markAt(server.writes, span.end - 1)!.step,
       receivedAt: markAt(server.reads, span.end - 1)?.step,
     };
-    const common = { session, isRoutine: request !== undefined && access === undefined && reply?.isError !== true };
+    const common = { session, isRoutine: isRoutine && reply?.isError !== true };
     const answered =
-      request === undefined || access === undefined || request.text === reply?.text
+      request === undefined || isRoutine || request.text === reply?.text
         ? ''
         : ` (for ${cut(request.text, QUOTED_REQUEST_MAX)})`;
     if (reply !== undefined) {
@@ -235,17 +234,14 @@ function sessionTransfers(
     const outcome = {
       ...(wait && { wait: { holder: wait.holder?.session } }),
       ...(reply && { reply }),
-      isInTransaction,
     };
-    const touched = access ?? (wait && { resources: [], values: [], isWrite: false });
-    const statement = touched && {
+    const statement = (!isRoutine || wait) && {
       session,
       server: hosts.server,
       text,
       caller,
       sentAt,
       arrivedAt,
-      ...touched,
       ...outcome,
     };
     const details = { ...(arrivedAt && { receivedAt: arrivedAt }), ...(statement && { statement }) };
