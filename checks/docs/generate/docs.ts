@@ -11,7 +11,7 @@ import { faultReference } from './fault-reference.js';
 import { papersPages } from './papers-document.js';
 import { faultScenarios } from './fault-scenarios.js';
 import { promisesPage } from './promises-document.js';
-import { simulationDocuments, SIMULATION_PAGES } from './simulation-document.js';
+import { simulationPage, SIMULATION_PAGES } from './simulation-document.js';
 
 const PICTURES: Readonly<Record<string, readonly string[]>> = {
   'docs/images/raft-run.svg': [],
@@ -82,7 +82,7 @@ function main(): void {
   const root = process.cwd();
   for (const { path, text } of [
     faultsDocument(),
-    ...SIMULATION_PAGES.flatMap((path) => simulationDocuments(root, path)),
+    ...SIMULATION_PAGES.map((page) => ({ path: page, text: simulationPage(root, page) })),
     ...papersDocuments(root),
     ...connectivityDocuments(root),
     promisesDocument(),

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import {
   inProject,
   SIMULATION_PAGES,
-  simulationDocuments,
+  simulationPage,
   withOutputs,
   withoutTimes,
   type SimulationPage,
@@ -18,7 +18,7 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 /** Each page discusses parts of its command output. These patterns check that the output still contains those parts. */
 const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'README.md': [],
-  'docs/getting-started/express-race.md': [/while shop:\d+ is still waiting at server\.ts:10/, /No fault is needed/],
+  'docs/getting-started/express-race.md': [],
   'docs/getting-started/simulation.md': [
     /stalled-disk on n1[^]*askTimedOut[^]*! n1\/counter receives/,
     /\nok counting: 200 seeds/,
@@ -42,10 +42,8 @@ describe.each(SIMULATION_PAGES)('%s', (path) => {
   const page = read(path);
 
   it('shows the current listings and command output (`npm run docs` regenerates them)', () => {
-    for (const document of simulationDocuments(root, path)) {
-      expect(read(document.path)).toBe(document.text);
-      for (const pattern of DESCRIBED_OUTPUT[path]) expect(document.text).toMatch(pattern);
-    }
+    expect(page).toBe(simulationPage(root, path));
+    for (const pattern of DESCRIBED_OUTPUT[path]) expect(page).toMatch(pattern);
   });
 
   it('has only TypeScript that is copied from an example or is type-checked', () => {

@@ -1,12 +1,11 @@
 // Regenerates the listings and the command output in the simulation guides. The commands run in a temporary project
-// that has Orrery and Express installed.
+// that has Orrery installed.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 
 const COUNTER = 'examples/01-counter';
-const SEATS = 'examples/08-express-race';
 const TRANSFERS = 'examples/02-transfers';
 
 /**
@@ -15,7 +14,7 @@ const TRANSFERS = 'examples/02-transfers';
  */
 const PAGES = Object.freeze({
   'README.md': [],
-  'docs/getting-started/express-race.md': [SEATS],
+  'docs/getting-started/express-race.md': [],
   'docs/getting-started/simulation.md': [COUNTER],
   'docs/simulation/actors.md': [],
   'docs/simulation/scenarios.md': ['docs/simulation/actors.md'],
@@ -30,11 +29,6 @@ const PAGES = Object.freeze({
 export type SimulationPage = keyof typeof PAGES;
 export const SIMULATION_PAGES = Object.freeze(Object.keys(PAGES) as SimulationPage[]);
 
-/** The pages show the output of this Node version. */
-const DOCUMENTED_NODE_MAJOR = 20;
-/** A simulated process runs Node's own HTTP code, so its step numbers and times depend on the Node version. */
-const PROCESS_PAGE: SimulationPage = 'docs/getting-started/express-race.md';
-
 const COMMAND = 'node_modules/.bin/orrery';
 const TIMEOUT_MS = 120_000;
 /** A command followed by its output. */
@@ -47,31 +41,14 @@ const LISTING = /(```ts\n\/\/ (examples\/\S+)\n|<!-- example: (\S+) -->\n\n```js
 /** Matches a listing of a file that exists only on the page, not in the repository. */
 const PAGE_FILE = /<!-- file: (\S+) -->\n\n```\w+\n([^]*?)```/g;
 
-/**
- * Returns the page with current listings and command output. If this Node version prints something other than the
- * documented one, the page keeps its output, and a second file holds the output of this version.
- */
-export function simulationDocuments(
-  root: string,
-  path: SimulationPage,
-): readonly { readonly path: string; readonly text: string }[] {
+/** Returns the page with current listings and command output. */
+export function simulationPage(root: string, path: SimulationPage): string {
   const page = readFileSync(join(root, path), 'utf8').replaceAll(
     LISTING,
     (_, opening: string, source?: string, json?: string) =>
       `${opening}${readFileSync(join(root, source ?? json!), 'utf8')}\`\`\``,
   );
-  const text = inProject(root, [...PAGES[path], path], (folder) =>
-    withOutputs(page, (args) => runOrrery(folder, args)),
-  );
-  const nodeMajor = Number.parseInt(process.versions.node);
-  if (path !== PROCESS_PAGE || nodeMajor === DOCUMENTED_NODE_MAJOR) return [{ path, text }];
-  return [
-    { path, text: page },
-    {
-      path: `checks/docs/generate/outputs/${basename(path, '.md')}.node-${nodeMajor}.txt`,
-      text: `${text.match(COMMAND_BLOCK)!.join('\n\n')}\n`,
-    },
-  ];
+  return inProject(root, [...PAGES[path], path], (folder) => withOutputs(page, (args) => runOrrery(folder, args)));
 }
 
 /**
@@ -91,7 +68,6 @@ export function inProject<T>(root: string, sources: readonly string[], use: (fol
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
     mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
     symlinkSync(root, join(folder, 'node_modules/orrery'), 'dir');
-    symlinkSync(join(root, 'node_modules/express'), join(folder, 'node_modules/express'), 'dir');
     symlinkSync(join(root, 'dist/cli/main.js'), join(folder, COMMAND));
     return use(folder);
   } finally {
