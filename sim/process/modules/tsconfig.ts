@@ -39,6 +39,8 @@ export type Runner = 'node' | 'tsx' | 'compiler' | 'bundler' | 'unknown';
 
 const BUNDLER =
   /\b(bun|deno|esbuild|jiti|ncc|next|nx|parcel|pkgroll|rolldown|rollup|rspack|tsdown|tsup|unbuild|vite|webpack)\b/;
+/** Many starters have imports that work only with their development script. */
+const LOADER = /(^|[ ="'])(tsx|ts-node|nodemon|vite-node|bun)\b/;
 const PLAIN_BUILD_STEP = /^\s*(tsc|rm|rimraf|cp|prisma)( [^;|&]*)?$/;
 const PLAIN_START =
   /^(?:NODE_ENV=\w+ )?node(?: --(?:env-file\S+|enable-source-maps|watch|experimental-\w+-types))* ([\w./-]+)$/;
@@ -50,7 +52,8 @@ export function runnerOf(mainFile: string): Runner {
   const entry = PLAIN_START.exec(start)?.[1] ?? '';
   const isPlainBuild = postbuild === undefined && build.split('&&').every((step) => PLAIN_BUILD_STEP.test(step));
   // Another main module, such as a fake service, never runs in production.
-  if (parse(entry).name === parse(mainFile).name && (isTypeScript(entry) || isPlainBuild)) return 'node';
+  if (parse(entry).name === parse(mainFile).name && (isTypeScript(entry) || isPlainBuild))
+    return Object.values(scripts ?? {}).some((script) => LOADER.test(script)) ? 'compiler' : 'node';
   if (/(^|[ =])tsx\b/.test(start || (build ? '' : dev))) return 'tsx';
   if (/\bts-node\b/.test(start)) return 'compiler';
   if (BUNDLER.test(Object.values(scripts ?? {}).join())) return 'bundler';

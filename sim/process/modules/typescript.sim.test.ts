@@ -85,6 +85,7 @@ test.each([
   ['module', BUNDLER, TSC, `import { table } from './data.json' with { type: 'json' };`, /no such export/],
   ['module', BUNDLER, TSX, `const table = (await import('tools/table.js')).default;`, /^users$/],
   ['commonjs', { module: 'CommonJS' }, TSC, `const table = (await import('tools/table.js')).default;`, /^users$/],
+  ['module', NODE_NEXT, { ...TSC, dev: 'tsx watch main.ts' }, `import { table } from './models';`, /^users$/],
   ['commonjs', NODE_NEXT, {}, DYNAMIC, /^undefined$/],
   ['commonjs', { module: 'CommonJS' }, TSX, DYNAMIC, /^undefined$/],
   ['commonjs', { module: 'CommonJS' }, TSC, DYNAMIC, /^users$/],
