@@ -6,13 +6,18 @@ import type { Table } from './table.js';
 /** A statement within this many lines of a key statement is probably part of the same function. */
 const NEARBY_LINES = 8;
 const SAME_DATA_MAX = 6;
+const OTHER_WRITES_MAX = 4;
 const LAST_STATEMENTS = 6;
 
-/** Fills a table with the statements that help to read its key statements, most helpful first. */
-export function addContext(table: Table, order: Order): void {
+/**
+ * Fills a table with the statements that help to read its key statements, most helpful first.
+ * @param showsWrites Also shows the works' writes to other data, which a fault may have left half done.
+ */
+export function addContext(table: Table, order: Order, showsWrites = false): void {
   const { accesses } = order.log;
   const keys = [...table.keys].filter((key) => order.find(key) === key);
-  if (keys.length === 0) return table.add(...withoutRoutine(order).slice(-LAST_STATEMENTS).reverse());
+  const specific = accesses.filter((one) => !order.isRoutine(one));
+  if (keys.length === 0) return table.add(...(specific.length > 0 ? specific : accesses).slice(-LAST_STATEMENTS));
   const isEnd = ({ id, transaction }: Access): boolean => transaction?.last === id;
   const statements = keys.every(isEnd) ? keys : keys.filter((key) => !isEnd(key));
   const names = new Set(statements.flatMap(({ touches }) => touches.map(({ name }) => name)));
@@ -35,11 +40,10 @@ export function addContext(table: Table, order: Order): void {
     );
   table.add(...others.filter((one) => isWrite(one) && timeOf(one) > from && timeOf(one) < to).slice(-2));
   table.add(...keys.flatMap((key) => (key.transaction ? [order.commitOf(key) ?? key, order.bodyOf(key)[0]!] : [])));
-  table.add(
-    ...own.filter((one) =>
-      statements.some((key) => fileOf(key) === fileOf(one) && Math.abs(lineOf(key) - lineOf(one)) <= NEARBY_LINES),
-    ),
-  );
+  const isNearby = (one: Access): boolean =>
+    statements.some((key) => fileOf(key) === fileOf(one) && Math.abs(lineOf(key) - lineOf(one)) <= NEARBY_LINES);
+  const rest = own.filter((one) => !order.isRoutine(one));
+  table.add(...rest.filter(isNearby), ...rest.filter((one) => isWrite(one) && showsWrites).slice(0, OTHER_WRITES_MAX));
   // The last reader usually shows the damage.
   table.add(...others.filter((one) => !isWrite(one) && timeOf(one) > to && one.work.kind === 'request').slice(-1));
 }
@@ -60,15 +64,6 @@ function nearestFirst(table: Table, order: Order, keys: readonly Access[]): read
     .map(({ access }) => access)
     .filter(({ work, text, reply }) => seen.size < seen.add(`${work.id} ${text} ${reply?.text}`).size)
     .filter((access) => !keys.includes(access));
-}
-
-/** Leaves out the statements that most kinds of request run, such as those of authentication. */
-function withoutRoutine({ log: { accesses } }: Order): readonly Access[] {
-  const users = new Map<string, Set<string>>();
-  for (const { shape, work } of accesses) users.set(shape, (users.get(shape) ?? new Set()).add(work.label));
-  const most = [...users.values()].reduce((count, { size }) => Math.max(count, size), 0);
-  const rare = accesses.filter(({ shape }) => users.get(shape)!.size < most);
-  return rare.length > 0 ? rare : accesses;
 }
 
 function fileOf({ caller }: Access): string | undefined {

@@ -1,11 +1,22 @@
 // Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
-import type { Access } from '../../access/access.js';
+import type { Access, Moment } from '../../access/access.js';
 import { sharedNames } from '../../access/conflicts.js';
 import { hasCommitted } from './faults.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
+import type { Trial } from './trials.js';
 import { isRetried } from './waits.js';
 
+interface Unheard {
+  readonly notify: Access;
+  readonly sent: Moment;
+  readonly node: string;
+  /** All of the node's subscriptions to the channel. */
+  readonly listeners: readonly Access[];
+}
+
+/** A notification that was sent within this time of the end may still have been in flight. */
+const IN_FLIGHT_US = 50_000;
 const ERRORS_MAX = 2;
 /** These follow from an earlier error, or are part of a driver's routine. */
 const ROUTINE_ERRORS: readonly string[] = ['25P02', 'NOSCRIPT'];
@@ -45,21 +56,23 @@ export function describeExpiry(order: Order, table: Table): readonly string[] {
   return [];
 }
 
-/** The last notification that found no listener, although the passing run has one for it. */
-export function describeUnheard(order: Order, passing: Order | undefined, table: Table): readonly string[] {
-  const usual = new Set(passing && unheard(passing).map(({ notify }) => notify.id));
-  const { notify, listeners = [] } = unheard(order).findLast((one) => !usual.has(one.notify.id)) ?? {};
-  if (notify === undefined) return [];
-  const sentOrder = order.commitOf(notify)!.started!.order;
-  const before = listeners.findLast(({ started }) => started!.order < sentOrder);
-  const after = listeners.find((listener) => listeners.indexOf(listener) > listeners.indexOf(before!));
+/** The last notification that a listening node did not read, although it did in the passing run. */
+export function describeUnheard(trial: Trial, passing: Trial | undefined, table: Table): readonly string[] {
+  const usual = new Set(passing && unheard(passing).map(({ notify, node }) => `${node} ${notify.id}`));
+  const found = unheard(trial).findLast(({ notify, node }) => !usual.has(`${node} ${notify.id}`));
+  if (found === undefined) return [];
+  const { notify, node, listeners, sent } = found;
+  const before = listeners.findLast(({ started }) => started!.order < sent.order);
+  const after = listeners.find(({ started }) => started!.order >= sent.order);
   const channel = sharedNames(onChannels(notify, 'write'), listeners[0]!).join(', ');
-  const head = `Nobody heard the notification on ${channel} from ${table.mention(notify)}`;
+  const head = `${node} never heard the notification on ${channel} from ${table.mention(notify)}`;
+  const hasEnded = trial.order.log.sessions.some(({ id, ended }) => id === before?.session && ended !== undefined);
+  if (after !== undefined) table.mark(after);
   const reasons = [
-    before && `the connection of ${table.mention(before)} had ended`,
+    before && `the connection of ${table.mention(before)} ${hasEnded ? 'was lost' : 'received nothing more'}`,
     after
-      ? `${table.mention(after)} came ${durationText(after.started!.atUs - notify.started!.atUs)} later`
-      : 'no session listened again',
+      ? `${before ? 'the next one' : table.mention(after)} came ${durationText(after.started!.atUs - sent.atUs)} too late`
+      : 'it did not listen again',
   ];
   return [`${head}: ${reasons.filter(Boolean).join(', and ')}.`];
 }
@@ -68,18 +81,27 @@ function onChannels({ database, touches }: Access, mode: 'read' | 'write'): Pick
   return { database, touches: touches.filter((touch) => touch.kind === 'channel' && touch.mode === mode) };
 }
 
-function unheard(order: Order): readonly { notify: Access; listeners: readonly Access[] }[] {
-  const { accesses, sessions } = order.log;
+function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
+  const { accesses } = order.log;
   const listening = accesses.filter((access) => access.started && onChannels(access, 'read').touches.length > 0);
   return accesses.flatMap((notify) => {
     const sent = order.commitOf(notify)?.reply?.sent;
-    if (sent === undefined || !hasCommitted(notify) || notify.transaction?.last === notify.id) return [];
-    const listeners = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
-    const isHeard = listeners.some(
-      ({ started, session }) =>
-        started!.order < sent.order &&
-        (sessions.find(({ id }) => id === session)?.ended?.order ?? Infinity) > sent.order,
-    );
-    return listeners.length === 0 || isHeard ? [] : { notify, listeners };
+    if (
+      sent === undefined ||
+      sent.atUs + IN_FLIGHT_US > endUs ||
+      !hasCommitted(notify) ||
+      notify.transaction?.last === notify.id
+    )
+      return [];
+    // A trigger does not fire for a statement that changes no row.
+    if (notify.reply!.isEmpty && notify.touches.some(({ kind }) => kind === 'table')) return [];
+    const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
+    return [...new Set(all.map(({ work }) => work.node))].flatMap((node) => {
+      const listeners = all.filter(({ work }) => work.node === node);
+      const isHeard = listeners.some(
+        ({ started, connection }) => started!.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,
+      );
+      return isHeard ? [] : { notify, sent, node, listeners };
+    });
   });
 }

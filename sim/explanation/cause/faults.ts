@@ -2,12 +2,14 @@ import type { Access } from '../../access/access.js';
 import { isWrite } from '../../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { describeTarget } from '../../trace/trace-lines.js';
+import { cut } from '../format/short-value.js';
 import { describeTrigger } from '../format/story-lines.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
 import type { Trial, Trials } from './trials.js';
 
 const MENTIONS_MAX = 2;
+const STATEMENT_LENGTH_MAX = 160;
 
 /** Faults that change only the timing. TCP turns a lost or reordered packet into a delay. */
 const DELAY = /^(slow-|latency-|hold)|^(pause|stalled-disk|bandwidth|clog|drop|duplicate|reorder)$/;
@@ -54,31 +56,58 @@ export function describeLosses(order: Order, table: Table): readonly string[] {
   });
 }
 
-/** Shows the writes that the failing run committed more often than the passing run, or less often. */
-export function describeOtherWrites(failing: Order, passing: Order, table: Table): readonly string[] {
+/** The last access of each work that was running when a fault started, or whose response was in flight. */
+export function interruptedAccesses(
+  { order, faults }: Trial,
+  needed: readonly PlannedFault[],
+  usualUs: number,
+): readonly Access[] {
+  const lost = lostAccesses(order);
+  if (lost.length > 0) return lost;
+  return needed.flatMap(({ name }) => {
+    const { startUs } = faults.get(name)!;
+    return order.log.works.flatMap((work) => {
+      const last = order.accessesOf(work).findLast(({ sent }) => sent.atUs <= startUs);
+      const endUs = work.kind === 'request' ? work.ended?.atUs : last?.reply?.sent.atUs;
+      return last !== undefined && (endUs ?? Infinity) + usualUs >= startUs ? last : [];
+    });
+  });
+}
+
+/** Shows the writes of the interrupted works that were committed more often than in the passing run, or less often. */
+export function describeOtherWrites(
+  failing: Order,
+  passing: Order,
+  interrupted: readonly Access[],
+  table: Table,
+): readonly string[] {
   const [own, usual] = [writesByShape(failing), writesByShape(passing)];
-  const distance = ({ sent }: Access): number =>
-    Math.min(1e9, ...[...table.keys].map((key) => Math.abs(key.sent.order - sent.order)));
+  const isInterrupted = (write: Access): boolean => interrupted.some(({ work }) => work.id === write.work.id);
   const repeated = [...own]
     .filter(([shape, writes]) => writes.length > (usual.get(shape)?.length ?? Infinity))
     .flatMap(([, writes]) => {
-      const first = writes.toSorted((a, b) => distance(a) - distance(b))[0]!;
-      const later = writes.slice(writes.indexOf(first) + 1);
-      const again = later.find(({ text }) => text === first.text);
+      const first = writes.findLast((write) =>
+        interrupted.some(({ work, sent }) => work.id === write.work.id && write.sent.order <= sent.order),
+      );
+      if (first === undefined || (failing.isRoutine(first) && !interrupted.includes(first))) return [];
+      const later = writes.slice(writes.indexOf(first) + 1).filter(({ work }) => work.label === first.work.label);
+      const again = later.find(({ text }) => text === first.text) ?? later.find((write) => !passing.find(write));
       return again === undefined ? [] : { first, again };
     })
-    .sort((a, b) => distance(a.first) - distance(b.first))
+    .sort(
+      (a, b) =>
+        Number(failing.isRoutine(a.first)) - Number(failing.isRoutine(b.first)) ||
+        b.first.sent.order - a.first.sent.order,
+    )
     .slice(0, MENTIONS_MAX)
-    .map(
-      ({ first, again }) =>
-        `${table.mention(first)} was committed, and ${table.mention(again)} made the same write again.`,
-    );
+    .map(({ first, again }) => `${table.mention(first)} was committed, and ${table.mention(again)} repeated it.`);
   const missing = [...usual]
     .filter(([shape, writes]) => writes.length > (own.get(shape)?.length ?? 0))
     .flatMap(([, writes]) => writes.find((write) => !hasCommitted(failing.find(write))) ?? [])
+    .filter((write) => !passing.isRoutine(write) && (isInterrupted(write) || write.work.kind !== 'request'))
     .sort((a, b) => a.sent.order - b.sent.order)
-    .slice(0, 1)
-    .map(({ text }) => `The first write that only the passing run commits: ${text}`);
+    .slice(0, MENTIONS_MAX)
+    .map(({ text }) => `Only the passing run commits ${cut(text, STATEMENT_LENGTH_MAX)}`);
   return [...repeated, ...missing];
 }
 

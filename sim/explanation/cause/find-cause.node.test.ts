@@ -90,7 +90,7 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
     const client = `while ((await (await connect()).outcome('update visits set n = n + 1')) !== 'ok');
       assert.equal(await (await connect()).value('table visits'), 1);`;
     expect(await causeOf(client, [loseReply('UPDATE visits')])).toMatch(
-      /^Cause: a fault\. A's UPDATE took effect[^]*made the same write again/,
+      /^Cause: a fault\. A's UPDATE took effect[^]*repeated it/,
     );
   });
 
@@ -103,7 +103,7 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
       await sleep(100);
       assert(isHeard);`;
     expect(await causeOf(client, [loseReply('SELECT t')])).toMatch(
-      /Nobody heard the notification on news.*LISTEN had ended/,
+      /client never heard the notification on news.*LISTEN was lost/,
     );
   });
 
@@ -119,7 +119,7 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
       await sleep(1000);
       assert.equal(await connectRedis().get('n'), '2');`;
     expect(await causeOf(client, [], redis())).toMatch(
-      /^Cause: a race on n\.[^]*The key lock expired 200 ms after A's SET/,
+      /^Cause: a race on the key n\.[^]*The key lock expired 200 ms after A's SET/,
     );
   });
 });

@@ -14,6 +14,7 @@ import {
   describeLosses,
   describeOtherWrites,
   findNeededFaults,
+  interruptedAccesses,
   isDelay,
   lostAccesses,
 } from './faults.js';
@@ -46,7 +47,7 @@ export function findCause(
   if (original?.outcome !== 'fails' || original.order.log.accesses.length === 0) return undefined;
   const table = new Table(original.order.log, trials.settleMs * 1000);
   const finding = investigate(trials, original, table);
-  addContext(table, original.order);
+  addContext(table, original.order, finding.kind === 'fault');
   return { property: target.property, ...finding, ...table.finish() };
 }
 
@@ -67,34 +68,67 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
     trials.limitTo(FEW_RUNS);
   const search = new RaceSearch(trials, original);
   const proof = search.findProof();
-  const passing = (proof?.passing ?? usual)?.order;
-  const facts = (): readonly string[] => [
-    ...describeUnheard(order, passing, table),
-    ...describeErrors(order, passing, table),
-    ...describeExpiry(order, table),
-  ];
-  if (proof !== undefined) {
-    const summary = describePair(order, proof.pair, table);
-    return { kind: 'race', summary, notes: [describeProof(original, proof, table), ...facts(), ...alsoFaults()] };
+  if (proof === undefined) {
+    if (faults.length > 0) return faultFinding(trials, faults, usual!, table);
+    return openFinding(trials, search.remainingPairs(), usual, table);
   }
-  const effects = (): readonly string[] => [
-    ...facts(),
-    ...(passing === undefined ? [] : describeOtherWrites(order, passing, table)),
+  const summary = describePair(order, proof.pair, table);
+  const notes = [
+    describeProof(original, proof, table),
+    ...describeFacts(original, proof.passing, table),
+    ...alsoFaults(),
+  ];
+  return { kind: 'race', summary, notes };
+}
+
+function describeFacts(original: Trial, passing: Trial | undefined, table: Table): readonly string[] {
+  return [
+    ...describeUnheard(original, passing, table),
+    ...describeErrors(original.order, passing?.order, table),
+    ...describeExpiry(original.order, table),
+  ];
+}
+
+function faultFinding(
+  { original, settleMs }: Trials,
+  faults: readonly PlannedFault[],
+  passing: Trial,
+  table: Table,
+): Finding {
+  const { order } = original;
+  const interrupted = interruptedAccesses(original, faults, settleMs * 1000);
+  const direct = [...describeLosses(order, table), ...describeUnheard(original, passing, table)];
+  const needs = `The run passes without ${listFaults(faults, original)}.`;
+  // A fault that ends several connections also hits statements that do not matter.
+  const isExact = direct.length === 1 && faults.length === 1 && faults[0]!.fault === resetConnection.name;
+  // If the fault hit a routine statement, such as logging, any other statement would probably have served as well.
+  const routine = lostAccesses(order).find((access) => access.transaction === undefined && order.isRoutine(access));
+  const general = routine
+    ? [`${table.nameOf(routine.work)} lost its connection to ${routine.database} partway through.`]
+    : [];
+  const [first, ...rest] = isExact ? [...general, ...direct, needs] : [needs, ...direct];
+  const notes = [
+    ...rest,
+    ...describeErrors(order, passing.order, table),
+    ...describeOtherWrites(order, passing.order, interrupted, table),
+    ...describeExpiry(order, table),
     ...describeIdleTransactions(original, table),
   ];
-  if (faults.length > 0) {
-    // A fault that ends several connections also hits statements that do not matter.
-    const losses = describeLosses(order, table);
-    const needs = `The run passes without ${faultList}.`;
-    const isExact = losses.length === 1 && faults.length === 1 && faults[0]!.fault === resetConnection.name;
-    const [first, ...rest] = isExact ? [...losses, needs] : [needs, ...losses];
-    return { kind: 'fault', summary: `Cause: a fault. ${first}`, notes: [...rest, ...effects()] };
-  }
+  if (table.keys.size === 0 && interrupted.length > 0)
+    notes.unshift(`The fault came after ${listed(interrupted, (access) => table.mention(access))}.`);
+  return { kind: 'fault', summary: `Cause: a fault. ${first}`, notes };
+}
+
+function openFinding(trials: Trials, remaining: readonly Pair[], usual: Trial | undefined, table: Table): Finding {
+  const { original } = trials;
+  const { order } = original;
   const summary = `No pair of statements was shown to cause this failure${trials.isExhausted ? ', but not every pair was tried' : ''}.`;
   const notes = [
     ...describeControls(trials, original, table),
-    ...describeRemaining(order, search.remainingPairs(), table),
-    ...effects(),
+    ...describeRemaining(order, remaining, table),
+    ...describeFacts(original, usual, table),
+    ...(usual === undefined ? [] : describeOtherWrites(order, usual.order, [...table.keys], table)),
+    ...describeIdleTransactions(original, table),
     ...(usual === undefined ? [] : describeRepeatedValues(trials.narrate(original), trials.narrate(usual))),
   ];
   return { kind: 'unknown', summary, notes };
@@ -151,7 +185,7 @@ function describePair(order: Order, pair: Pair, table: Table): string {
   const write = statementBehind(order, commit, access);
   const names = sharedNames(access, commit);
   const firstUse = ({ work }: Access): number =>
-    order.accessesOf(work).find(({ touches }) => touches.some(({ name }) => names.includes(name)))?.started?.order ??
+    order.accessesOf(work).find(({ touches }) => touches.some(({ name }) => names.includes(name)))?.sent.order ??
     Infinity;
   for (const { work } of [access, commit].sort((a, b) => firstUse(a) - firstUse(b))) table.nameOf(work);
   table.mark(commit, statementBehind(order, access, commit));
@@ -160,7 +194,7 @@ function describePair(order: Order, pair: Pair, table: Table): string {
   const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
   const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;
   const committed = write !== commit || (hasStarted && !pair.sees) ? ' was committed' : '';
-  return `Cause: a race on ${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
+  return `Cause: a race on ${access.touches.some(({ kind }) => kind === 'key') ? 'the key ' : ''}${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
 }
 
 function describeProof(original: Trial, { pair: { access }, failing, passing }: Proof, table: Table): string {

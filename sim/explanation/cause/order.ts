@@ -1,5 +1,6 @@
 import type { Access, AccessLog, Work } from '../../access/access.js';
 import { conflicts, isWrite } from '../../access/conflicts.js';
+import { withoutIds } from '../../faults/aiming/activity.js';
 
 /** Two conflicting accesses of different works, and their order in one run. */
 export interface Pair {
@@ -20,6 +21,7 @@ export class Order {
   private readonly byWork = new Map<string, Access[]>();
   private readonly leaders = new Map<Access, Access>();
   private readonly redisNodes = new Set<string>();
+  private routine: ReadonlySet<string> | undefined;
 
   constructor(readonly log: AccessLog) {
     this.byId = new Map(log.accesses.map((access) => [access.id, access]));
@@ -48,6 +50,12 @@ export class Order {
 
   accessesOf({ id }: Work): readonly Access[] {
     return this.byWork.get(id) ?? [];
+  }
+
+  /** Whether most kinds of request run this statement, as they do for authentication or logging. */
+  isRoutine({ shape }: Access): boolean {
+    this.routine ??= routineShapes(this.log);
+    return this.routine.has(shape);
   }
 
   isRedis(database: string): boolean {
@@ -128,6 +136,13 @@ export class Order {
     if (last === undefined) return false;
     return last.reply?.received === undefined || (last.work.kind === 'request' && last.work.ended === undefined);
   }
+}
+
+function routineShapes({ accesses }: AccessLog): ReadonlySet<string> {
+  const users = new Map<string, Set<string>>();
+  for (const { shape, work } of accesses) users.set(shape, (users.get(shape) ?? new Set()).add(withoutIds(work.label)));
+  const most = [...users.values()].reduce((count, { size }) => Math.max(count, size), 2);
+  return new Set([...users].flatMap(([shape, { size }]) => (size > 0.7 * most ? shape : [])));
 }
 
 /** The two accesses of a pair, the earlier one first. */

@@ -116,7 +116,8 @@ export class Table {
         `in a transaction that ${this.has(opener.work) ? this.nameOf(opener.work) : 'other work'} opened on this connection`,
       !transaction && this.hasOpenTransaction(access) && 'on another connection, outside the transaction',
     ];
-    const missing = started === undefined ? `(not received by ${database})` : '(no reply)';
+    const isOpen = this.log.sessions.some(({ id, ended }) => id === session && ended === undefined);
+    const missing = started ? '(no reply)' : isOpen ? '(still in flight)' : `(never reached ${database})`;
     const result = reply === undefined ? missing : `${reply.text}${reply.received ? '' : ' (reply not received)'}`;
     return [
       { kind: 'origin', text: caller?.place ?? `session ${session}` },

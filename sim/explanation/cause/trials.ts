@@ -17,6 +17,8 @@ export interface Trial {
   readonly violation: Violation | undefined;
   readonly order: Order;
   readonly messages: readonly Message[];
+  /** When the client of each connection last read from it. */
+  readonly lastReadUs: ReadonlyMap<string | undefined, number>;
   /** When each fault that started was active. */
   readonly faults: ReadonlyMap<string, { readonly startUs: number; readonly endUs: number }>;
   readonly endUs: number;
@@ -41,6 +43,10 @@ export class Trials {
     private readonly execute: ExecuteRun,
   ) {
     this.settleMs = settleMsOf(scenario, runCase.setup);
+  }
+
+  get original(): Trial {
+    return this.all[0]!;
   }
 
   get isExhausted(): boolean {
@@ -86,7 +92,18 @@ export class Trials {
       faults.set(record.name, { startUs, endUs: record.what === 'undo' ? record.atUs : endUs });
     }
     const messages = logActivities(activities, result.setup).filter(isWrite);
-    this.all.push({ plan, outcome, violation, order: new Order(result.accessLog), messages, faults, endUs });
+    const reads = activities.filter(({ type, isLast }) => type === 'socket:read' && isLast === true);
+    const lastReadUs = new Map(reads.map(({ connection, atUs }) => [connection, atUs]));
+    this.all.push({
+      plan,
+      lastReadUs,
+      outcome,
+      violation,
+      order: new Order(result.accessLog),
+      messages,
+      faults,
+      endUs,
+    });
     return this.all.at(-1);
   }
 
