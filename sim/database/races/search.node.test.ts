@@ -1,0 +1,71 @@
+import { describe, expect, it } from 'vitest';
+import { hasDatabases, serviceScenario } from '../database.fixture.js';
+import type { ScenarioDefinition } from '../../define-scenario.js';
+import { explore } from '../../hunt/explore.js';
+import { describeCoverage } from '../../usage/coverage.js';
+import { prepareRun } from '../../world/inputs/prepared-run.js';
+import { BUGS, HELPERS, SCHEMA, type Bug } from './bugs.fixture.js';
+import { runPlan, searchedRuns } from './search.fixture.js';
+
+function scenarioOf(bug: Bug, isFixed: boolean, options: Partial<ScenarioDefinition> = {}) {
+  const background = `const isFixed = ${isFixed}; ${HELPERS} ${bug.background ?? ''}`;
+  return serviceScenario({ ...bug, init: SCHEMA, background }, { ...(bug.needsFaults && { faults: {} }), ...options });
+}
+
+async function firstFailure(...args: Parameters<typeof searchedRuns>) {
+  for await (const run of searchedRuns(...args)) if (run.verdict === 'failed') return run;
+  return undefined;
+}
+
+const lostUpdate = BUGS['a lost update']!;
+
+describe.skipIf(!hasDatabases)('the search', () => {
+  describe.each(Object.entries(BUGS))('%s', (name, bug) => {
+    const isUsual = /shared connection|lock that expires|late commit|reply was lost/.test(name);
+
+    it('is found', { tags: isUsual ? [] : ['long'] }, async () => {
+      const failure = await firstFailure(scenarioOf(bug, false));
+      process.stderr.write(
+        `${name}: ${failure?.seed} of ${failure?.trials.length} ${JSON.stringify(failure?.trial)}\n`,
+      ); //DEBUG
+      expect(failure?.violations[0]!.message).toMatch(/AssertionError|deadlock detected|did not finish|fetch failed/);
+      expect(failure!.plan.faults).not.toEqual([]);
+    });
+
+    it('passes once it is fixed', { tags: ['long'] }, async () => {
+      const failure = await firstFailure(scenarioOf(bug, true), { hasSpares: true });
+      expect(failure && [failure.trial, failure.violations]).toBeUndefined();
+    });
+  });
+
+  it('gives a seed the same run whichever seeds ran before, and its plan repeats it', async () => {
+    const scenario = scenarioOf(lostUpdate, false);
+    const { seed, plan, fingerprint } = (await firstFailure(scenario, { first: 1_020 }))!;
+    const { failure } = await explore({ ...scenario }, { seeds: { first: seed, last: seed } });
+    expect(failure!.result).toMatchObject({ plan, fingerprint });
+    expect(await runPlan(scenario, seed, plan)).toMatchObject({ fingerprint });
+  });
+
+  it.each([[{ faults: 'none' }], [{ faults: { faults: ['hold'] } }], [{ faults: { scripted: () => [] } }]] as const)(
+    'leaves the plans of %j alone',
+    (options) => {
+      expect(prepareRun(scenarioOf(lostUpdate, false, options), { seed: 2 }).plan.processes).not.toHaveProperty(
+        'searches',
+      );
+    },
+  );
+
+  it.each([
+    [
+      BUGS['a stale value in a cache in memory']!,
+      {},
+      /^tried 1 of 2 orders with one interruption, between 2 requests\nleft 1 /,
+    ],
+    [lostUpdate, {}, /^found no conflicting statements between 2 requests/],
+    [{ ...lostUpdate, client: "await call('raise'); await call('raise');" }, {}, /^no two HTTP requests overlapped/],
+    [BUGS['a lock that expires']!, { faultMs: 2_000 }, /left out \d+ that faultMs .* expired after 4000 ms/],
+  ])('says what a pass covered (%#)', async (bug, options, text) => {
+    const { races } = await explore(scenarioOf(bug, true, options), { seeds: { first: 2, last: 2 } });
+    expect(describeCoverage(races!).join('\n')).toMatch(text);
+  });
+});
