@@ -57,7 +57,9 @@ export async function runInThreads(
   const startMs = performance.now();
   const { settings, others } = splitOptions(options);
   const scenario = await loadScenario(reference);
-  const prepared = await fromEventLoop(() => prepareHere(scenario, { params: reference.params, ...spec }, { calendar: createCalendar() }));
+  const prepared = await fromEventLoop(() =>
+    prepareHere(scenario, { params: reference.params, ...spec }, { calendar: createCalendar() }),
+  );
   const count = threadCount(options.threads, prepared.setup.nodes.length);
   const pool = options.pool ?? new ThreadPool();
   const threads = pool.acquire(count);

@@ -38,7 +38,7 @@ export function blockOf(seed: number): number {
 
 export class Block {
   private readonly firstSeed: number;
-  /** One seed in five stays random. With failures two do, because the search injects no crashes or partitions. */
+  /** One seed in five stays random. With failures two do, because the search injects only one at a time. */
   private readonly seeds: readonly number[];
   private found: { readonly trials: readonly (SeededTrial | undefined)[]; readonly facts: SearchFacts } | undefined;
 
@@ -131,7 +131,9 @@ export class Block {
   private optionsFor(setup: Setup): SearchOptions {
     const { scenario } = this;
     const { nodes } = setup;
-    const losesConnections = paletteOf(scenario, setup)!.entries.some(({ name }) => name === 'reset');
+    const { entries, maxDown } = paletteOf(scenario, setup)!;
+    const losesConnections = entries.some(({ name }) => name === 'reset');
+    const hasCrashes = maxDown > 0 && entries.some(({ name }) => name === 'crash');
     const usualMs = omitsDuration(scenario, 'faultMs') ? EXPIRY_MAX_MS[losesConnections ? 'failures' : 'delays'] : 0;
     return {
       clients: new Set(nodes.filter(({ role }) => role === 'client').map(({ id }) => id)),
@@ -140,6 +142,7 @@ export class Block {
       holdMaxMs: scenario.faultMs,
       expiryMaxMs: Math.max(scenario.faultMs, usualMs),
       losesConnections,
+      crashable: new Set(nodes.filter(({ role }) => hasCrashes && role === 'server').map(({ id }) => id)),
     };
   }
 }

@@ -1,8 +1,10 @@
 import type { PlannedFault } from '../faults/plan.js';
 import { TIER, type Candidate } from './candidate.js';
-import { expiriesOf, interruptionsAt, Place } from './interruptions.js';
+import { expiriesAt, expiriesOf } from './expiries.js';
+import { interruptionsAt } from './interruptions.js';
 import { lossesOf } from './losses.js';
 import { meetingsAt } from './meetings.js';
+import { Place } from './place.js';
 import { groupBy, type Timeline } from './timeline.js';
 import type { Workload } from './workload.js';
 
@@ -18,7 +20,7 @@ export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'
 
 /** Further repetitions of the same work count as the same order. A poller repeats itself for as long as the run lasts. */
 const REPEATS_MAX = Object.freeze({ request: 12, job: 4, background: 2 });
-/** After this many trials of one family, the next ones drop by a tier, so that a busy start-up cannot crowd out the requests. */
+/** After this many trials of one family, the next ones drop by a tier, so that a start-up or a queue cannot crowd out the requests. */
 const FAMILY_SHARE = 12;
 
 /** Derives the trials of a workload, most promising first. */
@@ -39,8 +41,8 @@ export function trialsOf(workload: Workload): readonly Trial[] {
       .slice(0, REPEATS_MAX[group[0]!.statement.work.kind])
       .map((candidate, repeat) => ({ ...candidate, rank: candidate.tier + 0.75 * repeat })),
   );
-  const families = groupBy(ranked.sort(byRank), ({ kind, statement: { work, endUs }, timeline }) =>
-    endUs < (timeline.requests[0]?.startUs ?? 0) ? 'start-up' : `${kind} ${work.kind === 'request'}`,
+  const families = groupBy(ranked.sort(byRank), ({ kind, statement: { work, database, endUs }, timeline }) =>
+    endUs < (timeline.requests[0]?.startUs ?? 0) ? 'start-up' : `${kind} ${work.kind} ${database}`,
   );
   const trials = [...families.values()].flatMap((family) =>
     family.map(({ kind, description, faults, rank, timeline, statement }, index) => ({
@@ -69,7 +71,7 @@ function candidatesOf(timeline: Timeline, workload: Workload): readonly Candidat
     .flatMap((statement) =>
       workload.rivalsOf(statement, timeline).flatMap((rivals) => {
         const place = new Place(workload, timeline, statement, rivals);
-        return [...interruptionsAt(place), ...meetingsAt(place)];
+        return [...interruptionsAt(place), ...meetingsAt(place), ...expiriesAt(place)];
       }),
     );
   if (timeline !== workload.timelines[0]) return orders;

@@ -20,6 +20,8 @@ export interface SearchOptions {
   readonly holdMaxMs: number;
   readonly expiryMaxMs: number;
   readonly losesConnections: boolean;
+  /** The nodes that may crash. */
+  readonly crashable: ReadonlySet<NodeId>;
 }
 
 /** Other work that can run while a statement is held. */
@@ -204,11 +206,12 @@ function isUnawaited({ work, chain, index, endUs, message }: Statement): boolean
   return nextUs < endUs || (chain[index - 1]?.endUs ?? 0) > message.atUs;
 }
 
-/** A statement and those after it, until its work repeats it. */
-export function roundOf({ chain, index, shape }: Statement): readonly Statement[] {
+/** A statement and those after it, until its work pauses or its background loop repeats it. */
+export function roundOf({ chain, index, shape, work }: Statement): readonly Statement[] {
   const rest = chain.slice(index, index + NEARBY_STATEMENTS);
   const end = rest.findIndex(
-    (one, n) => n > 0 && (one.shape === shape || one.endUs > rest[n - 1]!.endUs + SLEEP_MAX_US),
+    (one, n) =>
+      n > 0 && ((work.kind === 'background' && one.shape === shape) || one.endUs > rest[n - 1]!.endUs + SLEEP_MAX_US),
   );
   return end < 0 ? rest : rest.slice(0, end);
 }

@@ -4,7 +4,7 @@ import type { Usage } from './usage.js';
 export interface RaceCoverage {
   /** The orders in which one request, job or background task is interrupted at a conflict. */
   readonly orders: { readonly tried: number; readonly total: number };
-  /** The writes and notifications at which a connection can be lost. There are none without the fault `reset`. */
+  /** The places at which a reset or a crash can end a connection. There are none without the fault `reset`. */
   readonly lostConnections: { readonly tried: number; readonly total: number };
   /** How many HTTP requests of the clients can overlap with another. */
   readonly requests: number;
@@ -64,7 +64,8 @@ export function describeCoverage({ orders, lostConnections, requests, ruledOut, 
   const lines: string[] = [];
   if (orders.total > 0) lines.push(`${share(orders, 'order')} with one interruption${between}`);
   else if (requests > 0) lines.push(`found no conflicting statements${between.slice(1)} that overlap`);
-  if (requests === 0) lines.push('no two HTTP requests overlapped; to test races between them, send them with Promise.all');
+  if (requests === 0)
+    lines.push('no two HTTP requests overlapped; to test races between them, send them with Promise.all');
   if (lostConnections.total > 0) lines.push(share(lostConnections, 'lost connection'));
   const open = orders.total - orders.tried + lostConnections.total - lostConnections.tried - ruledOut;
   if (ruledOut > 0) lines.push(`left out ${ruledOut} that faultMs or maxFaults rules out, such as ${left[0]}`);

@@ -81,6 +81,18 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     }`,
     client: both('locked') + counts(2),
   },
+  "a late release of another request's lock": {
+    hasRedis: true,
+    routes: `async locked(id) {
+      if (!(await redis.set('lock', id, 'PX', 2000, 'NX'))) return;
+      const startMs = Date.now();
+      await get(1);
+      assert((await redis.get('lock')) === id || Date.now() - startMs > 1500, 'AssertionError');
+      await get(2);
+      await (isFixed ? redis.eval("return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])", 1, 'lock', id) : redis.del('lock'));
+    }`,
+    client: both('locked'),
+  },
   'a key that expires between two commands': {
     hasRedis: true,
     routes: `fill: () => redis.set('page', 'text', 'EX', 4),
@@ -110,7 +122,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'a request in the middle of a later flush': {
     routes: 'count: () => add(2, 1)',
-    background: `setInterval(async () => { const n = await get(2); if (n !== 0) await add(1, n), await (isFixed ? add(2, -n) : set(2, 0)); }, 2000);`,
+    background: `every(2000, async () => { const n = await get(2); if (n !== 0) await add(1, n), await (isFixed ? add(2, -n) : set(2, 0)); });`,
     client: `await call('count'); await call('count'); await sleep(9000); ${counts(2)}`,
   },
   'a poller that skips a late commit': {
@@ -130,6 +142,14 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     needsFaults: true,
     routes: 'pay: () => transaction((run) => (isFixed ? set : add)(1, 1, run))',
     client: `await call('pay').catch(() => call('pay')); ${counts(1)}`,
+  },
+  'a crash between two writes': {
+    needsFaults: true,
+    routes: `async move() {
+      if (isFixed) return query('update counters set n = 1');
+      for (const id of [1, 2]) await set(id, 1).catch(() => set(id, 1));
+    }`,
+    client: `await call('move').catch(() => sleep(2000)); assert.equal(await call('get', 1), await call('get', 2));`,
   },
   'a notification that nobody hears': {
     needsFaults: true,

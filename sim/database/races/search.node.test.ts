@@ -25,9 +25,6 @@ describe.skipIf(!hasDatabases)('the search', () => {
 
     it('is found', { tags: isUsual ? [] : ['long'] }, async () => {
       const failure = await firstFailure(scenarioOf(bug, false));
-      process.stderr.write(
-        `${name}: ${failure?.seed} of ${failure?.trials.length} ${JSON.stringify(failure?.trial)}\n`,
-      ); //DEBUG
       expect(failure?.violations[0]!.message).toMatch(/AssertionError|deadlock detected|did not finish|fetch failed/);
       expect(failure!.plan.faults).not.toEqual([]);
     });

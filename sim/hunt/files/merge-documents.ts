@@ -50,7 +50,9 @@ const document = z.object({
   missing: z.array(z.string()),
   ruledOut: expectations.shape.ruledOut.optional(),
   warnings: names.optional(),
-  races: z.object({ orders: tried, lostConnections: tried, requests: wholeNumber, ruledOut: wholeNumber, left: names }).optional(),
+  races: z
+    .object({ orders: tried, lostConnections: tried, requests: wholeNumber, ruledOut: wholeNumber, left: names })
+    .optional(),
   usage: z.object({ expected: expectations, facts: names }).optional(),
   census: z.object({ runs: wholeNumber, sightings: wholeNumber, once: z.string(), more: z.string() }).optional(),
   ending: z.enum(['finished', 'stopped-at-failure', 'interrupted', 'time-budget']),

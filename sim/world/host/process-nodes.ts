@@ -13,7 +13,10 @@ export function processNodes({ programs }: Scenario, { nodes }: Setup): Readonly
 }
 
 /** The kind of database that a node runs, if any. */
-export function databaseOf(scenario: Pick<Scenario, 'programs'>, node: Omit<NodePlan, 'role'>): DatabaseKind | undefined {
+export function databaseOf(
+  scenario: Pick<Scenario, 'programs'>,
+  node: Omit<NodePlan, 'role'>,
+): DatabaseKind | undefined {
   return databaseDefinitionOf(scenario, node)?.database;
 }
 
@@ -24,7 +27,8 @@ export function databaseDefinitionOf(
   try {
     return programs[program]!(id, copyPlain(params))
       .map(({ definition }) => definition)
-      .filter(needsMachine).find(({ database }) => database !== undefined);
+      .filter(needsMachine)
+      .find(({ database }) => database !== undefined);
   } catch {
     // The run reports the error when it starts the node.
     return undefined;
