@@ -87,7 +87,7 @@ export class CoverageSearch implements RoundStrategy {
     else this.mutants++;
     const spec =
       parent === undefined
-        ? specOfSeed(freshStrategy, scenario, number, params)
+        ? this.withoutSearch(specOfSeed(freshStrategy, scenario, number, params))
         : this.mutate(parent.spec, number, random);
     const replacesParent = random.between(0, REPLACES_PARENT_ONE_IN - 1) === 0;
     this.running.set(number, { spec, parent: replacesParent ? parent : undefined });
@@ -125,6 +125,12 @@ export class CoverageSearch implements RoundStrategy {
     if (kind === 8) return { ...spec, setup: borrowWorkload(spec.setup, this.setupOf(number)) };
     const workload = mutateWorkload(spec.setup.workload, scenario.faultMs, random);
     return { ...spec, setup: { ...spec.setup, workload } };
+  }
+
+  /** Mutations start from the seed's random plan, so the search for races must not replace it. */
+  private withoutSearch(spec: RunSpec): RunSpec {
+    const { plan } = this.drawn(spec);
+    return plan.processes === undefined ? spec : { ...spec, plan };
   }
 
   private splice(spec: DrawnSpec, random: Random): DrawnSpec {
