@@ -25,6 +25,8 @@ export interface RunSettings {
   readonly narrate?: boolean | undefined;
   /** @internal Fill in `RunResult.accessLog`. This does not affect the run. */
   readonly keepAccesses?: boolean | undefined;
+  /** @internal Counts all accesses as background work, which saves following every promise. */
+  readonly omitOwners?: boolean | undefined;
   /** Collect the abstract protocol states that the run reaches. */
   readonly countStates?: boolean | undefined;
   /**

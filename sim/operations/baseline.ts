@@ -99,13 +99,15 @@ export class Baseline {
       const second = await this.run(varied, kind);
       // A new boot repeats the random values of the previous one, which would then look like constants.
       used.push(second, ...(this.lab.trialsOfBoot === 1 ? [await this.run(varied, kind)] : []));
-      noise.learn(allRows(used.at(-2)!), allRows(used.at(-1)!), true);
+      if (this.lab.trialsOfBoot > 1) noise.learn(allRows(used.at(-2)!), allRows(used.at(-1)!), true);
       if (used.every((run) => this.areSame(first, run))) return { runs: used, needsFreshBoots: false, unstable: [] };
     }
     const runs = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')] as const;
     noise.learn(allRows(runs[0]), allRows(runs[1]), false);
     const unstable = [...byName(this.comparison.differences(runs[0].rows, runs[1].rows)).keys()];
-    return { runs, needsFreshBoots: used.some((run) => !this.areSame(runs[0], run)), unstable };
+    const needsFreshBoots = used.some((run) => !this.areSame(runs[0], run));
+    if (needsFreshBoots) this.lab.retire();
+    return { runs, needsFreshBoots, unstable };
   }
 
   /** Whether these operations still do on the current boot what they did at first. */

@@ -52,7 +52,11 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
       latencyMs: { min: LATENCY_MS, max: LATENCY_MS },
     },
     setup: () => ({ nodes, epochMs: EPOCH_MS }),
-    properties: { always: { 'matches-a-serial-order': savedFinding } },
+    properties: {
+      always: { 'matches-a-serial-order': savedFinding },
+      sometimes: { 'trial-ended': () => ({ watches: ['trial-ended'], observe: () => true }) },
+    },
+    endsWhen: 'trial-ended',
   });
 }
 

@@ -103,6 +103,7 @@ export class OperationSearch implements SearchResult {
       this.lab.retire();
     }
     await this.confirm(check, (await this.examine(check, 'fresh'))!);
+    this.lab.retire();
   }
 
   /** Returns undefined if a serial order has stopped repeating. */
@@ -147,33 +148,41 @@ export class OperationSearch implements SearchResult {
     if (suspects.length > 0 && this.baseline.accepted.hasFinding(check.name))
       return Boolean(this.acceptedFindings.add(check.name));
     let isConfirmed = true;
-    for (const {
-      run: { trial },
-      kind,
-    } of suspects) {
-      const serial = await this.runAll(check.orders(trial.isAcross ?? false), 'fresh');
-      const suspect = suspectOf(check, await this.baseline.run(trial, 'recorded'), serial);
-      if (suspect !== undefined) await this.report(suspect);
-      isConfirmed &&= suspect?.kind === kind || kind === 'response';
+    for (const suspect of suspects) {
+      const { trial } = suspect.run;
+      const run = await this.baseline.run(trial, 'recorded');
+      const result = await this.endRecording({ ...suspect, run });
+      // The serial orders come last, so that the next check can use their boot.
+      const confirmed = suspectOf(check, run, await this.runAll(check.orders(trial.isAcross ?? false), 'fresh'));
+      if (confirmed !== undefined) await this.report(confirmed, result);
+      isConfirmed &&= confirmed?.kind === suspect.kind || suspect.kind === 'response';
     }
     return isConfirmed;
   }
 
   private async reportError(name: string, { trial, failure }: TrialRun): Promise<void> {
     const run = await this.baseline.run(trial, 'recorded');
-    await this.report({ name, isAtomic: false, run: { ...run, failure: run.failure ?? failure }, ...ERROR });
+    const suspect = { name, isAtomic: false, run: { ...run, failure: run.failure ?? failure }, ...ERROR };
+    await this.report(suspect, await this.endRecording(suspect));
   }
 
   /** The suspect's run must be the latest, on a recorded boot. */
-  private async report(suspect: Suspect): Promise<void> {
+  private endRecording(suspect: Suspect): Promise<RunResult> {
     const { comparison, accepted } = this.baseline;
-    const message = summaryOf(suspect);
-    if (this.findings.some(({ summary }) => summary === message)) return;
     const rows = allRows(suspect.run);
     const [digest, noise] = [comparison.digest(rows), comparison.noise.save(rows)];
-    const result = await this.lab.fail({ type: 'trial-ended', message, digest, noise, ignored: accepted.entries });
-    const commands = await this.host.keep(suspect.name, result);
-    this.findings.push(describeFinding(suspect, result.accessLog, commands));
+    return this.lab.fail({
+      type: 'trial-ended',
+      message: summaryOf(suspect),
+      digest,
+      noise,
+      ignored: accepted.entries,
+    });
+  }
+
+  private async report(suspect: Suspect, result: RunResult): Promise<void> {
+    if (this.findings.some(({ summary }) => summary === summaryOf(suspect))) return;
+    this.findings.push(describeFinding(suspect, result.accessLog, await this.host.keep(suspect.name, result)));
   }
 
   private async runAll(trials: readonly Trial[], kind: BootKind): Promise<TrialRun[]> {

@@ -95,7 +95,8 @@ export class SimulatedProcess implements Process {
       globals.object[Symbol.for('orrery.leftover')] = this.leftover = new LeftoverWork(this, this.tracer.checks);
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
-    this.origins = system.host.narratesAccesses() ? new (loadOrigins().Origins)(this) : undefined;
+    this.origins =
+      system.host.narratesAccesses() && !system.host.omitsOwners ? new (loadOrigins().Origins)(this) : undefined;
     keepWarm(this);
     trackProcess(this, { place: () => this.tracer.lastPlace(), abandon: () => this.abandon() });
   }

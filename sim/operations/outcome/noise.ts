@@ -1,4 +1,5 @@
 import type { Row } from '../../database/changes/change-log.js';
+import { groupBy } from '../../search/timeline.js';
 import { flatten, type Field, type FlatRow } from './fields.js';
 
 /** What a `Noise` knows, as plain data. */
@@ -87,11 +88,8 @@ export class Noise {
   }
 
   private addedByPath(rows: readonly Row[]): ReadonlyMap<string, readonly Field[]> {
-    const groups = new Map<string, Field[]>();
     const added = rows.flatMap((row) => Array.from({ length: row.count }, () => row));
-    for (const field of this.fieldsOf(added))
-      (groups.get(field.path) ?? groups.set(field.path, []).get(field.path)!).push(field);
-    return groups;
+    return groupBy(this.fieldsOf(added), ({ path }) => path);
   }
 
   private fieldsOf(rows: readonly Row[]): readonly Field[] {

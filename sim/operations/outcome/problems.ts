@@ -1,4 +1,5 @@
 // Decides whether the outcome of a trial is allowed.
+import { groupBy } from '../../search/timeline.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
 
@@ -80,9 +81,7 @@ export function changedColumns(differences: readonly Difference[]): readonly str
 }
 
 export function byName(differences: readonly Difference[]): ReadonlyMap<string, readonly Difference[]> {
-  const groups = new Map<string, Difference[]>();
-  for (const one of differences) (groups.get(one.name) ?? groups.set(one.name, []).get(one.name)!).push(one);
-  return groups;
+  return groupBy(differences, ({ name }) => name);
 }
 
 function match(comparison: Comparison, { rows }: Outcome, nearest: Reference): Match {

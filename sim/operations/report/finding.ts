@@ -58,7 +58,7 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
     data: `Race on ${tablesOf(differences)}`,
     expiring: 'Race on expiring keys',
     response: 'Responses that no serial order gives',
-    'half-finished': `Half-finished write to ${tablesOf(differences)}`,
+    'half-finished': `Half-finished write${place && ` at ${place}`}`,
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
   };
@@ -74,7 +74,7 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
     isFailure: isFailure(suspect),
     summary: summaryOf(suspect),
     cause: headings[kind],
-    place,
+    place: kind === 'half-finished' || kind === 'response' ? '' : place,
     details,
   };
 }

@@ -73,7 +73,9 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
     if (!shown.has(access)) return [];
     const note = access === marked && noteOf(trial, 'this');
     const comment = [lineOf(access), note].filter(Boolean).join(', ');
-    const text = access.text.replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
+    const text = access.text
+      .replace(/(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1')
+      .replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
     const cells = [comment && `-- ${comment}`, ...wrapped(text, width - 1), `→ ${access.reply?.text ?? 'no reply'}`];
     return cells
       .filter(Boolean)

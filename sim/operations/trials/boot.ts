@@ -44,7 +44,7 @@ export class Boot {
     this.run = new SteeredRun(
       { ...scenario, properties },
       { seed: SEED, setup },
-      { keepAccesses: true, keepTrace: isRecorded, narrate: isRecorded },
+      { keepAccesses: true, omitOwners: !isRecorded, keepTrace: isRecorded, narrate: isRecorded },
       { calendar: createCalendar(), machineRandom: (_name, own) => this.randoms[this.randoms.push(own) - 1]! },
       (activity) => this.note(activity),
     );

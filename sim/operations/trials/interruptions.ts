@@ -1,6 +1,8 @@
 // Derives the places at which to interrupt an operation from its serial runs.
 import type { Access } from '../../access/access.js';
 import { conflicts, isWrite } from '../../access/conflicts.js';
+import { CLIENT } from '../../process/inline-client/servers-scenario.js';
+import { groupBy } from '../../search/timeline.js';
 import type { Interruption, Place, TrialRun } from './trial.js';
 
 /** A message of an operation, with the statements in it. A request to another server has none. */
@@ -23,7 +25,7 @@ export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Read
   const endUs = (spans[slot + 1]?.startMs ?? Infinity) * 1000;
   const carried = messages.map((): Access[] => []);
   for (const access of accesses) {
-    const isIdle = access.work.kind === 'background' && polls.has(access.shape) && access.reply?.isEmpty !== false;
+    const isIdle = polls.has(access.shape) && access.reply?.isEmpty !== false;
     if (isIdle || access.sent.atUs >= endUs) continue;
     const index = messages.findLastIndex(
       ({ connection, offset }) => connection === access.connection && offset <= access.offset,
@@ -78,7 +80,7 @@ export function cutsOf(steps: readonly Step[], alwaysCrashes: boolean): readonly
     const lost = { kind: 'reset', place } as const;
     const last = accesses.at(-1);
     if (last?.transaction !== undefined && last.transaction.last !== last.id) return [lost];
-    const isFromServer = last?.work.node !== 'client';
+    const isFromServer = last?.work.node !== CLIENT;
     return [
       lost,
       { ...lost, place: { ...place, isReply: true } },
@@ -107,11 +109,7 @@ function readsOtherRows({ accesses }: Step): boolean {
 }
 
 function withoutMiddleRounds(steps: readonly Step[]): readonly Step[] {
-  const rounds = new Map<string, Step[]>();
-  for (const step of steps) {
-    const shape = step.accesses[0]?.shape ?? step.place.subject;
-    (rounds.get(shape) ?? rounds.set(shape, []).get(shape)!).push(step);
-  }
+  const rounds = groupBy(steps, ({ accesses, place }) => accesses[0]?.shape ?? place.subject);
   const skipped = new Set([...rounds.values()].flatMap((all) => all.slice(ROUNDS_AT_EACH_END, -ROUNDS_AT_EACH_END)));
   return steps.filter((step) => !skipped.has(step));
 }

@@ -90,7 +90,7 @@ export class Lab {
     this.boot = new Boot(this.scenario, kind === 'recorded');
     const failure = this.boot.prepare(this.healMs, isVaried);
     const lifeMs = Math.max(BOOT_MAX.ms, 10 * this.healMs);
-    this.usableUntilMs = kind === 'used' && failure === undefined ? this.boot.run.nowMs + lifeMs : 0;
+    this.usableUntilMs = kind !== 'recorded' && failure === undefined ? this.boot.run.nowMs + lifeMs : 0;
     return failure;
   }
 }

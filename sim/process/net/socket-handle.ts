@@ -100,7 +100,7 @@ export class SocketHandle implements EndpointOwner {
   narrate(event: SocketRecord['event'], details?: Pick<SocketRecord, 'bytes' | 'code'>): void {
     const { process, endpoint, label } = this;
     const { system, origins } = process;
-    if (!(system.isNarrated || origins) || endpoint === undefined) return;
+    if (!(system.isNarrated || system.host.narratesAccesses()) || endpoint === undefined) return;
     const { side } = endpoint.connection;
     const record: SocketRecord = { type: 'process-socket', event, connection: label, side, ...details };
     if (system.isNarrated && (event === 'write' || event === 'end' || event === 'close'))

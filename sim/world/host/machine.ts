@@ -133,6 +133,8 @@ export interface MachineHost {
   readonly narratesOnlyAccesses: boolean;
   /** Whether the run has a database, and narrates the accesses to it. */
   narratesAccesses(): boolean;
+  /** See `RunSettings.omitOwners`. */
+  readonly omitsOwners: boolean;
   /** This node's entry in `RunSpec.recordings`. */
   readonly recording: DatabaseRecording | undefined;
   databaseAt(node: NodeId): DatabaseKind | undefined;

@@ -66,6 +66,7 @@ type MachineFact =
   | 'isTraced'
   | 'narratesOnlyAccesses'
   | 'narratesAccesses'
+  | 'omitsOwners'
   | 'recording'
   | 'databaseAt';
 
@@ -83,6 +84,7 @@ export function machineFacts(world: NodeWorld, { id, role }: NodePlan): Pick<Mac
     narratesAccesses: () =>
       (world.isNarrated || world.settings.keepAccesses === true) &&
       world.nodes.some((node) => world.databaseAt(node.id)),
+    omitsOwners: world.settings.omitOwners === true,
     recording: world.recordings?.[id],
     databaseAt: world.databaseAt,
   };
