@@ -226,11 +226,12 @@ async function describeArtifact(failed: FailedTest, folder: string): Promise<rea
   try {
     const file = relative(process.cwd(), await keepFailedTest(folder, failed));
     if (failed.finding !== undefined) return [`npx orrery ui ${quoted(file)}`];
+    if (failed.cause !== undefined) return [`  explain: npx orrery explain ${quoted(file)}`];
     // `orrery explain` and `orrery ui` need a run that finishes and violates a property. For a run that hangs
     // (`run-ends`), suggest only `orrery replay`.
     const [violation] = failed.failure.result.violations;
     const isExplainable = violation !== undefined && violation.property !== 'run-ends';
-    const verbs = failed.cause ? ['explain'] : isExplainable ? ['replay', 'explain', 'ui'] : ['replay'];
+    const verbs = isExplainable ? ['replay', 'explain', 'ui'] : ['replay'];
     return [`  artifact: ${file}`, ...verbs.map((verb) => `  ${verb}: npx orrery ${verb} ${quoted(file)}`)];
   } catch (error) {
     return [
@@ -325,7 +326,8 @@ async function findCause(
 async function describeCause({ scenario, failure, shrunk }: FailedTest, cause: Cause): Promise<readonly string[]> {
   const { causeLines } = await import('../sim/explanation/format/cause-text.js');
   const result = { ...(shrunk?.bestResult ?? failure.result), seed: failure.result.seed };
-  return [...describe(scenario, { ...failure, result }, undefined), ...causeLines(cause).map((line) => `  ${line}`)];
+  const [title, assertion, ...rest] = describe(scenario, { ...failure, result }, undefined);
+  return [`${title}: ${assertion!.trimStart()}`, ...rest, ...causeLines(cause).map((line) => `  ${line}`)];
 }
 
 const STORY_WIDTH = 160;

@@ -13,7 +13,7 @@ interface Failure {
   readonly target: Violation;
 }
 
-const NOTE_EVERY_MS = 5000;
+const NOTE_EVERY_MS = 10_000;
 
 /** Takes the cause of a run with a database from the artifact if that holds the same run, or else finds it. */
 export async function causeOfRun(

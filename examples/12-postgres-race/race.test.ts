@@ -28,12 +28,12 @@ describe.skipIf(!hasDatabases)('shop.spec.ts', () => {
   test('shows the cause that the README quotes on one screen, and passes with the fixed server', () => {
     expect(failures[0]).toContain(/^Cause: .*/m.exec(read('../../README.md'))![0]);
     expect(failures[0].match(/SELECT stock FROM items +→ 1 row: \(stock = 1\)/g)).toHaveLength(2);
-    expect(failures[0].split('\n').length).toBeLessThanOrEqual(12);
+    expect(failures[0].split('\n').length).toBeLessThanOrEqual(10);
     expect(failures[1]).toBe('');
   });
 
   test.skipIf(findBrowser() === undefined)('the debugger leads from a statement to its source line', async () => {
-    run('dist/cli/main.js', 'ui', /artifact: (\S+)/.exec(failures[0])![1], '--html', 'run.html');
+    run('dist/cli/main.js', 'ui', /orrery explain (\S+)/.exec(failures[0])![1], '--html', 'run.html');
     const browser = await launchChromium();
     onTestFinished(() => browser.close());
     const page = await newPage(browser);

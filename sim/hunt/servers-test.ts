@@ -5,6 +5,7 @@ import { countSeeds } from './seed-range.js';
 import { SeedThreads } from './spare-cores/seed-threads.js';
 
 const PROGRESS_INTERVAL_MS = 5_000;
+const LATER_INTERVAL_MS = 20_000;
 
 /** Runs the seeds of one `simulateServers` test, and shows its progress. */
 export class ServersTest {
@@ -38,9 +39,12 @@ export class ServersTest {
 
 /** Returns a function that prints a line, unless the test has just started or has just printed one. */
 export function progressPrinter(name: string): (status: string) => void {
+  let intervalMs = PROGRESS_INTERVAL_MS;
   let shownAtMs = performance.now();
   return (status) => {
-    if (performance.now() - shownAtMs < PROGRESS_INTERVAL_MS) return;
+    if (performance.now() - shownAtMs < intervalMs) return;
+    // These lines must not push a failure off the screen.
+    intervalMs = LATER_INTERVAL_MS;
     shownAtMs = performance.now();
     // Vitest holds back the console's output while this thread is busy.
     process.stderr.write(`${name}: ${status}\n`);

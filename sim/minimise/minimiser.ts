@@ -118,9 +118,14 @@ export class Minimiser {
     const cut = this.best;
     yield* this.tryOneFaultOf(cut);
     yield* this.reduceFully();
-    if (!this.isCostly) yield* this.tryOtherRuns(original, cut);
+    if (!this.keepsSeed) yield* this.tryOtherRuns(original, cut);
     this.phase = 'done';
     return true;
+  }
+
+  /** A plan in which requests take turns was derived from one observed run, and does not fit other seeds. */
+  private get keepsSeed(): boolean {
+    return this.isCostly || this.best.plan.processes?.order !== undefined;
   }
 
   private get isCostly(): boolean {
@@ -148,7 +153,7 @@ export class Minimiser {
   /** Most failures need at most one fault, so trying that first saves most of the candidate runs. */
   private *tryOneFaultOf(cut: RunCase): Search<void> {
     const { faults } = cut.plan;
-    if (faults.length < MANY_FAULTS || this.isCostly) return;
+    if (faults.length < MANY_FAULTS || this.keepsSeed) return;
     this.phase = 'faults';
     yield* this.tryEach(cut, [[], ...singles(faults)], ONE_FAULT_SEEDS);
   }
@@ -242,7 +247,7 @@ export class Minimiser {
    */
   private *stillFailsWith(candidate: RunCase, kept: number, of: number): Search<boolean> {
     if (yield* this.stillFails(candidate)) return true;
-    if ((of - kept) * BOLD_PARTS < of || this.isCostly) return false;
+    if ((of - kept) * BOLD_PARTS < of || this.keepsSeed) return false;
     const others = kept === 0 ? SEEDS_FOR_NOTHING : OTHER_SEEDS;
     for (let n = 1; n <= others; n++) {
       if (yield* this.stillFails({ ...candidate, seed: candidate.seed + n })) return true;

@@ -31,6 +31,22 @@ export function describeErrors(order: Order, passing: Order | undefined, table: 
     .map((access) => `${table.mention(access)} failed with ${access.reply!.text}`);
 }
 
+/** The first statement that ran in another request's transaction, as happens after `pool.query('BEGIN')`. */
+export function describeSharedTransaction({ log: { accesses } }: Order, table: Table): readonly string[] {
+  const openers = new Map<string | undefined, Access>();
+  for (const access of accesses) {
+    const { id, work, transaction } = access;
+    if (work.kind !== 'request') continue;
+    if (transaction?.first === id) openers.set(id, access);
+    const opener = openers.get(transaction?.first);
+    if (opener === undefined || opener.work.id === work.id) continue;
+    return [
+      `${table.mention(access)} ran inside the transaction of ${table.mention(opener)}, because both requests used the same connection.`,
+    ];
+  }
+  return [];
+}
+
 /** A key that expired while the work that set it was still running, and that other work then used. */
 export function describeExpiry(order: Order, table: Table): readonly string[] {
   for (const access of order.log.accesses) {

@@ -8,6 +8,8 @@ import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
 import type { Trial, Trials } from './trials.js';
 
+/** If a failure seems to need more faults than this, it needs their timing. */
+const FAULTS_MAX = 3;
 const MENTIONS_MAX = 2;
 const STATEMENT_LENGTH_MAX = 160;
 
@@ -26,7 +28,14 @@ export function findNeededFaults(trials: Trials, original: Trial): readonly Plan
   let kept = original.plan.faults.filter(({ name }) => original.faults.has(name));
   const without = (fault: PlannedFault): PlannedFault[] => kept.filter((other) => other !== fault);
   for (const fault of kept) if (!isDelay(fault) && outcomeWith(without(fault)) === 'fails') kept = without(fault);
-  return kept.filter((fault) => !isDelay(fault) && outcomeWith(without(fault)) === 'passes');
+  const harmful = kept.filter((fault) => !isDelay(fault));
+  return harmful.length > FAULTS_MAX ? [] : harmful.filter((fault) => outcomeWith(without(fault)) === 'passes');
+}
+
+/** Any fault shifts the timing, and can expose a race that way. Then it is not enough while requests take turns. */
+export function areSufficient(trials: Trials, faults: readonly PlannedFault[]): boolean {
+  const { plan } = trials.original;
+  return trials.run({ ...plan, faults, processes: { order: 0, ...plan.processes } })?.outcome === 'fails';
 }
 
 export function describeFault(planned: PlannedFault, { faults }: Trial): string {

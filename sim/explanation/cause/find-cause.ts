@@ -8,8 +8,9 @@ import type { Scenario } from '../../scenario.js';
 import { cut } from '../format/short-value.js';
 import type { ExecuteRun } from '../what-if/no-return.js';
 import { addContext } from './context.js';
-import { describeErrors, describeExpiry, describeUnheard } from './facts.js';
+import { describeErrors, describeExpiry, describeSharedTransaction, describeUnheard } from './facts.js';
 import {
+  areSufficient,
   describeFault,
   describeLosses,
   describeOtherWrites,
@@ -61,15 +62,25 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
   // A wait counts only if every failing run has one, and no passing run.
   const wait = findWait(original);
   if (wait !== undefined && trials.which('fails').every(findWait) && !trials.which('passes').some(findWait))
-    return { kind: wait.kind, summary: wait.describe(table), notes: alsoFaults() };
+    return {
+      kind: wait.kind,
+      summary: wait.describe(table),
+      notes: [...describeSharedTransaction(order, table), ...alsoFaults()],
+    };
 
+  const isFaultEnough = faults.length > 0 && areSufficient(trials, faults);
   const hasRequests = order.log.works.some(({ kind }) => kind === 'request');
-  if ((usual === undefined && hasRequests) || (faults.length > 0 && lostAccesses(order).length > 0))
-    trials.limitTo(FEW_RUNS);
+  if ((usual === undefined && hasRequests) || isFaultEnough) trials.limitTo(FEW_RUNS);
   const search = new RaceSearch(trials, original);
   const proof = search.findProof();
   if (proof === undefined) {
-    if (faults.length > 0) return faultFinding(trials, faults, usual!, table);
+    if (faults.length > 0) {
+      const [first, ...notes] = describeFaults(trials, faults, usual!, table);
+      if (isFaultEnough) return { kind: 'fault', summary: `Cause: a fault. ${first}`, notes };
+      const summary =
+        'This run needs a fault to fail, but also its timing. No pair of statements was shown to be the cause.';
+      return { kind: 'fault', summary, notes: [first!, ...notes] };
+    }
     return openFinding(trials, search.remainingPairs(), usual, table);
   }
   const summary = describePair(order, proof.pair, table);
@@ -86,15 +97,16 @@ function describeFacts(original: Trial, passing: Trial | undefined, table: Table
     ...describeUnheard(original, passing, table),
     ...describeErrors(original.order, passing?.order, table),
     ...describeExpiry(original.order, table),
+    ...describeSharedTransaction(original.order, table),
   ];
 }
 
-function faultFinding(
+function describeFaults(
   { original, settleMs }: Trials,
   faults: readonly PlannedFault[],
   passing: Trial,
   table: Table,
-): Finding {
+): readonly string[] {
   const { order } = original;
   const interrupted = interruptedAccesses(original, faults, settleMs * 1000);
   const direct = [...describeLosses(order, table), ...describeUnheard(original, passing, table)];
@@ -112,11 +124,12 @@ function faultFinding(
     ...describeErrors(order, passing.order, table),
     ...describeOtherWrites(order, passing.order, interrupted, table),
     ...describeExpiry(order, table),
+    ...describeSharedTransaction(order, table),
     ...describeIdleTransactions(original, table),
   ];
   if (table.keys.size === 0 && interrupted.length > 0)
     notes.unshift(`The fault came after ${listed(interrupted, (access) => table.mention(access))}.`);
-  return { kind: 'fault', summary: `Cause: a fault. ${first}`, notes };
+  return [first!, ...notes];
 }
 
 function openFinding(trials: Trials, remaining: readonly Pair[], usual: Trial | undefined, table: Table): Finding {
