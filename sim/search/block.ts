@@ -24,6 +24,8 @@ const ORDERS_MAX = 6;
 const WORKLOADS_MAX = 3;
 /** A longer wait would make the clients of correct programs time out. With failures, a pause can last 40 s anyway. */
 const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
+/** Which of every five seeds stay random. The search injects one failure at a time, and none of a script's. */
+const RANDOM_PLACES = Object.freeze({ delays: [0], failures: [0, 2], scripted: [0, 1, 2, 4] });
 const NO_ACCESSES = Object.freeze({ accesses: [], works: [], sessions: [] });
 
 interface SeededTrial extends Trial {
@@ -38,7 +40,7 @@ export function blockOf(seed: number): number {
 
 export class Block {
   private readonly firstSeed: number;
-  /** One seed in five stays random. With failures two do, because the search injects only one at a time. */
+  /** The seeds that the search may plan. */
   private readonly seeds: readonly number[];
   private found: { readonly trials: readonly (SeededTrial | undefined)[]; readonly facts: SearchFacts } | undefined;
 
@@ -48,7 +50,8 @@ export class Block {
     private readonly index: number,
   ) {
     this.firstSeed = index * BLOCK_SEEDS + 1;
-    const random = this.optionsFor(this.setupOf(this.firstSeed)).losesConnections ? [0, 2] : [0];
+    const { losesConnections } = this.optionsFor(this.setupOf(this.firstSeed));
+    const random = RANDOM_PLACES[isScripted(scenario) ? 'scripted' : losesConnections ? 'failures' : 'delays'];
     const all = Array.from({ length: BLOCK_SEEDS }, (_, place) => this.firstSeed + place);
     this.seeds = all.filter((_, place) => !random.includes(place % 5));
   }
@@ -134,17 +137,23 @@ export class Block {
     const { entries, maxDown } = paletteOf(scenario, setup)!;
     const losesConnections = entries.some(({ name }) => name === 'reset');
     const hasCrashes = maxDown > 0 && entries.some(({ name }) => name === 'crash');
+    // A script's fault phase spans the whole workload, and says nothing about the length of a delay.
+    const holdMaxMs = Math.min(scenario.faultMs, isScripted(scenario) ? EXPIRY_MAX_MS.delays : Infinity);
     const usualMs = omitsDuration(scenario, 'faultMs') ? EXPIRY_MAX_MS[losesConnections ? 'failures' : 'delays'] : 0;
     return {
       clients: new Set(nodes.filter(({ role }) => role === 'client').map(({ id }) => id)),
       pipelined: new Set(nodes.filter((node) => databaseOf(scenario, node) === 'redis').map(({ id }) => id)),
       settleMs: settleMsOf(scenario, setup),
-      holdMaxMs: scenario.faultMs,
-      expiryMaxMs: Math.max(scenario.faultMs, usualMs),
+      holdMaxMs,
+      expiryMaxMs: Math.max(holdMaxMs, usualMs),
       losesConnections,
       crashable: new Set(nodes.filter(({ role }) => hasCrashes && role === 'server').map(({ id }) => id)),
     };
   }
+}
+
+function isScripted({ faults }: Scenario): boolean {
+  return faults !== 'none' && faults.scripted !== undefined;
 }
 
 function planOf(faults: FaultPlan['faults'], order: number, seedOffset: number): FaultPlan {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
+import { withoutIds } from '../faults/aiming/activity.js';
 import {
   countUpTo,
   groupBy,
@@ -48,7 +49,7 @@ export const NEARBY_STATEMENTS = 100;
 const SLEEP_MAX_US = 1_000_000;
 
 export function nameOf({ work, request }: Statement): string {
-  return work.kind === 'request' ? (request?.route ?? 'a request') : work.label;
+  return work.kind === 'request' ? (request?.route ?? 'a request') : withoutIds(work.label);
 }
 
 /** What the observed runs of one workload show together. A request often takes another path when it runs second. */

@@ -64,8 +64,8 @@ export function describeCoverage({ orders, lostConnections, requests, ruledOut, 
   const lines: string[] = [];
   if (orders.total > 0) lines.push(`${share(orders, 'order')} with one interruption${between}`);
   else if (requests > 0) lines.push(`found no conflicting statements${between.slice(1)} that overlap`);
-  if (requests === 0)
-    lines.push('no two HTTP requests overlapped; to test races between them, send them with Promise.all');
+  const consequence = orders.total > 0 ? 'only jobs and background work could race' : 'no race was tested';
+  if (requests === 0) lines.push(`no two requests overlapped, so ${consequence}`);
   if (lostConnections.total > 0) lines.push(share(lostConnections, 'lost connection'));
   const open = orders.total - orders.tried + lostConnections.total - lostConnections.tried - ruledOut;
   if (ruledOut > 0) lines.push(`left out ${ruledOut} that faultMs or maxFaults rules out, such as ${left[0]}`);

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { sized } from '../../checks/vitest/long-run.fixture.js';
 import { hasDatabases } from '../../sim/database/database.fixture.js';
 import { postgres } from '../../sim/database/databases.js';
+import { searchedRuns } from '../../sim/database/races/search.fixture.js';
 import { simulate } from '../../sim/process/simulate.fixture.js';
 import type { HandlerSimulation } from './options.js';
 import { application, huntSeeds, scenarioOf } from './simulate.fixture.js';
@@ -38,6 +39,22 @@ test.skipIf(!hasDatabases)('a statement belongs to the attempt that sent it', as
   expect(result.accessLog.accesses).toMatchObject([
     { work: { kind: 'job', label: expect.stringMatching(/^attempt 1 of/) } },
   ]);
+});
+
+test.skipIf(!hasDatabases)('the search interrupts one attempt with another', { tags: 'long' }, async () => {
+  const racy = application(`import pg from 'pg';
+    const pool = new pg.Pool({ host: 'db', user: 'postgres' });
+    scheduler.handle('charge', async () => {
+      if ((await pool.query('table charges')).rowCount === 0) await pool.query('insert into charges values (1)');
+    });`);
+  const scenario = scenarioOf(racy, {
+    services: { db: postgres({ init: 'create table charges (id int)' }) },
+    submit: [{ task: 'charge' }, { task: 'charge' }],
+    check: ({ query }) => assert.equal(query('db', 'table charges').length, 1, 'charged twice'),
+  });
+  for await (const { verdict, plan } of searchedRuns(scenario))
+    if (verdict === 'failed' && plan.faults.length > 0) return;
+  expect.unreachable();
 });
 
 test.skipIf(!hasDatabases)('a failover loses the write of a run that has succeeded', { tags: 'long' }, async () => {

@@ -59,7 +59,7 @@ describe.skipIf(!hasDatabases)('the search', () => {
       /^tried 1 of 2 orders with one interruption, between 2 requests\nleft 1 /,
     ],
     [lostUpdate, {}, /^found no conflicting statements between 2 requests/],
-    [{ ...lostUpdate, client: "await call('raise'); await call('raise');" }, {}, /^no two HTTP requests overlapped/],
+    [{ ...lostUpdate, client: "await call('raise'); await call('raise');" }, {}, /^no two requests overlapped/],
     [BUGS['a lock that expires']!, { faultMs: 2_000 }, /left out \d+ that faultMs .* expired after 4000 ms/],
   ])('says what a pass covered (%#)', async (bug, options, text) => {
     const { races } = await explore(scenarioOf(bug, true, options), { seeds: { first: 2, last: 2 } });

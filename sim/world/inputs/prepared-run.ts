@@ -2,8 +2,8 @@ import { isNodeId, nodeOf, type NodeId } from '../../../runtime/actor/address.js
 import { findNotPlain } from '../../../runtime/schema/data.js';
 import { randomStream } from '../../../runtime/random.js';
 import { validateLogOptions } from '../../../runtime/storage/index.js';
-import { DELAY_FAULTS } from '../../define-scenario.js';
 import { drawSetup } from '../../draw-setup.js';
+import { allowsSearch } from '../../faults/aiming/process-plan.js';
 import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
 import { drawPlan } from '../../faults/swarm.js';
 import { InvalidPlan, readPlan } from '../../faults/validate-plan.js';
@@ -98,12 +98,10 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
   };
 }
 
-/** The search for races is for plain seeds of scenarios that have a database and leave the faults to the simulator. */
+/** The search for races is for plain seeds of scenarios that have a database. */
 function generatePlan(scenario: Scenario, setup: Setup, spec: RunSpec): FaultPlan {
   const plan = drawPlan(scenario, setup, spec.seed);
-  if (plan.processes?.aimsFaults !== true || scenario.faults === 'none') return plan;
-  const { faults: kinds = DELAY_FAULTS, scripted } = scenario.faults;
-  if (kinds.join() !== DELAY_FAULTS.join() || (scripted ?? spec.setup ?? spec.arrivals ?? spec.phases)) return plan;
+  if (!plan.processes || !allowsSearch(scenario) || (spec.setup ?? spec.arrivals ?? spec.phases)) return plan;
   if (!setup.nodes.some((node) => databaseOf(scenario, node))) return plan;
   return { ...plan, processes: { ...plan.processes, searches: true } };
 }
