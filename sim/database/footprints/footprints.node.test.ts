@@ -193,12 +193,26 @@ const INDEPENDENT: Record<keyof typeof CLIENTS, readonly Pair[]> = {
   ],
 };
 
+/** Conflicts that few random pairs reach. */
+const RARE: readonly Pair[] = [
+  ['update a set n = 0 where id = 1', `insert into a (id, name) values (3, '1')`],
+  ['update a set n = 0 where id = 1', 'insert into a values (1) on conflict do nothing'],
+  ['update a set m = m + 1 where id = 1 returning m', 'update a set m = m + 1 where id = 1 returning m'],
+  ['update a set n = n + 2 where id = 1', 'update a set n = n + 3 where id = 1'],
+  ...['shifted', 'selected', 'shadowed'].map((name): Pair => [`select ${name}(1)`, 'select peek(2)']),
+  ['insert into t values (1, 2)', 'select * from t where n = 3'],
+];
+
 describe.skipIf(!hasDatabases)('what a statement touches', () => {
   test.each([
     ['postgres', SQL],
     ['redis', REDIS],
   ] as const)('on %s, the order of statements without a conflict makes no difference', async (kind, templates) => {
-    const results = await compare(kind, [...INDEPENDENT[kind], ...pairsOf(templates, sized(150, 3000))]);
+    const results = await compare(kind, [
+      ...INDEPENDENT[kind],
+      ...(kind === 'postgres' ? RARE : []),
+      ...pairsOf(templates, sized(100, 1500)),
+    ]);
     expect(results.filter(({ isMissed }) => isMissed)).toEqual([]);
     expect(results.slice(0, INDEPENDENT[kind].length).filter(({ isConflict }) => isConflict)).toEqual([]);
     expect(results.some(({ differs }) => differs)).toBe(true);

@@ -30,6 +30,7 @@ const NOTHING: Bindings = new Map();
 export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
   isCheckedAtCommit = false;
+  mayClash: boolean;
   /** The first table that is read with `SKIP LOCKED`. */
   queue: string | undefined;
   private readonly visited = new Set<string>();
@@ -39,7 +40,9 @@ export class SqlAnalysis implements Analysis {
   constructor(
     readonly schema: Schema,
     private readonly result?: Result,
-  ) {}
+  ) {
+    this.mayClash = result === undefined;
+  }
 
   add(touch: Touch): void {
     this.touches.push(touch);
@@ -163,6 +166,7 @@ export class SqlAnalysis implements Analysis {
 
   private insert(node: Sql.InsertStmt, outer: Scope): void {
     const { relation, cols, selectStmt, onConflictClause: conflict, withClause, ...rest } = node;
+    this.mayClash ||= conflict?.action === 'ONCONFLICT_NOTHING';
     const around = this.scopeWith(withClause, outer);
     const query = selectStmt && 'SelectStmt' in selectStmt ? selectStmt.SelectStmt : undefined;
     const given = query ? this.select(query, around) : [];

@@ -20,6 +20,8 @@ export interface Change {
 export interface Analysis {
   readonly schema: Schema;
   isCheckedAtCommit: boolean;
+  /** Whether a new row may have met an existing one with the same key. */
+  readonly mayClash: boolean;
   add(touch: Touch): void;
   /** Returns false if this has been asked before, which ends recursion. */
   isNew(...key: unknown[]): boolean;
@@ -100,7 +102,8 @@ function addConstraints(analysis: Analysis, change: Change, member: Relation, af
     const columns = [...equal, ...analysis.expressions(table, key.others)];
     if (!isChanged(columns) || equal.some((name) => fresh.includes(name))) continue;
     analysis.isCheckedAtCommit ||= key.isDeferrable;
-    analysis.add(touchOf(table, 'share', renamed(after, equal, equal), columns));
+    // A duplicate waits for any change to the existing row.
+    analysis.add(touchOf(table, 'share', renamed(after, equal, equal), analysis.mayClash ? undefined : columns));
   }
   for (const key of member.foreignKeys) {
     const [columns, parent] = [columnNames(member, key.columns), analysis.schema.tables.get(key.target)!];
