@@ -62,7 +62,7 @@ function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
 /** Observed runs are identical until their orders first differ, so they suggest the same faults for that part. */
 function keyOf({ order, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
   const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
-  return JSON.stringify([atUs, atUs >= (firstChoice?.startUs ?? Infinity) && order, faults]);
+  return JSON.stringify([atUs >= (firstChoice?.startUs ?? Infinity) && order, faults]);
 }
 
 function candidatesOf(timeline: Timeline, workload: Workload): readonly Candidate[] {

@@ -154,10 +154,12 @@ export class Workload {
     const { atUs } = statement.message;
     const fromUs = atUs + (after?.forMs ?? 0) * 1000;
     const first = countUpTo(statements, ({ message }) => message.atUs, fromUs - 1);
-    const needsNoTurn = ({ work, request }: Statement): boolean =>
-      work.id === statement.work.id
-        ? isUnawaited(statement)
-        : request === undefined || (after === undefined && request.startUs <= atUs);
+    const needsNoTurn = ({ work, request, index }: Statement): boolean => {
+      if (work.id === statement.work.id) return isUnawaited(statement);
+      // The poll that found a job would also have come without it.
+      if (request === undefined || (work.kind === 'job' && index === 0)) return true;
+      return after === undefined && request.startUs <= atUs;
+    };
     const others = statements
       .slice(first, first + 4 * NEARBY_STATEMENTS)
       .filter((other) => other !== statement && other.message.atUs < atUs + holdMaxMs * 1000)

@@ -120,7 +120,7 @@ it.skipIf(!hasDatabases)('reaches every outcome that one interruption can have',
     [['read', 'r'], ['noise'], ['read', 'y'], ['write', 'x']],
   ];
   await fc.assert(property, {
-    numRuns: Number(process.env.RUNS ?? sized(2, 40)),
+    numRuns: sized(2, 40),
     examples: [[writeSkew]],
     endOnFailure: true,
   });
