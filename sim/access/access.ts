@@ -107,7 +107,7 @@ export interface Transaction {
 /** Some data that an access may have used. */
 export interface Touch {
   /** A `lock` is an advisory lock. `anything` stands for a statement that could not be analysed. */
-  readonly kind: 'table' | 'key' | 'channel' | 'lock' | 'anything';
+  readonly kind: 'table' | 'key' | 'channel' | 'lock' | 'setting' | 'anything';
   /** A table has its schema, unless that is `public`. */
   readonly name: string;
   /** Whether it covers all names that start with `name`. */

@@ -100,9 +100,9 @@ describe.skipIf(!hasDatabases)('the accesses of a run', () => {
     const { accesses } = await run(`
       const db = await connect();
       load('http').createServer((_, response) => response.end(void setInterval(() => db.query('select'), 300))).listen(80);
-      await fetch('http://localhost');
+      await fetch('http://localhost?api_key=1&n=2');
       await sleep(800);`);
-    expect(accesses.map(({ work }) => work.kind)).toEqual(['request', 'background']);
+    expect(accesses.map(({ work }) => work.label)).toEqual(['GET /?api_key=***&n=2', 'background work']);
   });
 
   test('show who waits for a lock and for the pool at the end', async () => {

@@ -8,6 +8,8 @@ import { addTransactions, type Footprint, type Mutable } from './transactions.js
 import { displayed, hostsOf } from './wire/exchange.js';
 import { Numbering, Works, type Owned } from './works.js';
 
+const SECRET_PARAMETER = /([?&][\w-]{0,40}(?:token|key|secret|pass|auth|sig)[\w-]{0,40}=)[^&]*/gi;
+
 interface Request {
   readonly work: Mutable<Work>;
   readonly isHttp: boolean;
@@ -130,7 +132,9 @@ export class AccessRecorder {
       return void this.requests.set(`${node} ${id}`, { work, isHttp: false, issued: id });
     }
     const inbound = this.inbound.get(connection) ?? {};
-    const shown = displayed(label ?? `message from ${hostsOf(connection).client}`);
+    const shown = displayed(
+      label?.replaceAll(SECRET_PARAMETER, '$1***') ?? `message from ${hostsOf(connection).client}`,
+    );
     const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
     const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
     [inbound.request, inbound.lastIssued] = [isStream ? undefined : request, request.issued];

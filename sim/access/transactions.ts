@@ -8,11 +8,16 @@ export interface Footprint extends Pick<Access, 'touches' | 'expiry'> {
   /** The queue from which it tries to take a job. */
   readonly queue?: string;
   readonly control?: 'begin' | 'commit' | 'rollback' | 'watch' | 'unwatch';
+  /** Whether it released its advisory lock, or failed to get it. */
+  readonly lacksLock?: boolean;
   /** Whether its transaction reads from the snapshot of its first statement. */
   readonly hasSnapshot?: boolean;
   /** Whether the commit can fail because of what the transaction has read. */
   readonly isCheckedAtCommit?: boolean;
 }
+
+/** Each search reads the whole run, so only the last waits get one. */
+const HOLDER_SEARCHES_MAX = 50;
 
 export type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
@@ -48,7 +53,8 @@ export function addTransactions(entries: readonly Entry[]): void {
     open.set(session, members);
   }
   for (const members of open.values()) if (members.length > 0) complete(members, undefined);
-  for (const entry of entries) if (entry.access.wait && !entry.access.wait.holder) findHolder(entry.access, entries);
+  const unexplained = entries.filter(({ access: { wait } }) => wait && !wait.holder);
+  for (const { access } of unexplained.slice(-HOLDER_SEARCHES_MAX)) findHolder(access, entries);
 }
 
 function complete(members: readonly Entry[], last: Entry | undefined): void {
@@ -85,7 +91,7 @@ function complete(members: readonly Entry[], last: Entry | undefined): void {
 function asLock(touch: Touch, _index: number, all: readonly Touch[]): readonly Touch[] {
   // A new row blocks others only through a unique key.
   const isFree = touch.mode === 'insert' && !all.some(({ name, mode }) => name === touch.name && mode === 'share');
-  if (isFree || touch.kind === 'channel') return [];
+  if (isFree || touch.kind === 'channel' || touch.kind === 'setting') return [];
   return [touch.mode === 'share' ? touch : { ...touch, mode: 'lock' }];
 }
 
@@ -99,7 +105,7 @@ function outcomeOf(last: Entry | undefined, { connection }: Call): Transaction['
 function findHolder(waiter: Mutable<Access>, entries: readonly Entry[]): void {
   const until = waiter.reply?.sent.order ?? Infinity;
   const holders = new Map<string, 'transaction' | 'session'>();
-  for (const { access, call } of entries) {
+  for (const { access, call, footprint } of entries) {
     const { session, database, transaction, reply, touches, id } = access;
     if (session === waiter.session || database !== waiter.database || (reply?.sent.order ?? Infinity) >= until)
       continue;
@@ -107,7 +113,8 @@ function findHolder(waiter: Mutable<Access>, entries: readonly Entry[]): void {
     const locks = touches.filter(
       (one) => one.mode !== 'read' && waiter.touches.some((own) => touchesConflict(one, own)),
     );
-    if (transaction?.last === id) {
+    if (footprint.lacksLock && locks.some(({ kind }) => kind === 'lock')) holders.delete(session);
+    else if (transaction?.last === id) {
       if (holders.get(session) === 'transaction') holders.delete(session);
     } else if (transaction && locks.length > 0) holders.set(session, holders.get(session) ?? 'transaction');
     else if (locks.some(({ kind }) => kind === 'lock')) holders.set(session, 'session');

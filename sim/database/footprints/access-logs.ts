@@ -9,6 +9,7 @@ import type { DatabaseFacts } from '../../world/host/machine.js';
 import { Schema, type Catalog } from './catalog.js';
 import { RedisFootprints } from './redis-footprints.js';
 import { SqlAnalysis } from './sql-analysis.js';
+import { AMBIENT_SETTINGS, setting } from './sql-built-ins.js';
 import { anything } from './sql-changes.js';
 import { parseSql, walk } from './sql-parser.js';
 import { fromWire, Scope } from './sql-scope.js';
@@ -31,6 +32,8 @@ export class AccessLogs {
   private readonly schemas = new WeakMap<Catalog, Schema>();
   /** The isolation levels that sessions have made their default. */
   private readonly isolations = new WeakMap<Call['connection'], string>();
+  /** The ambient settings that any session has changed. */
+  private readonly ambient = new Set<string>();
 
   take(records: readonly ObservedRecord[], databases: ReadonlyMap<string, DatabaseFacts>): AccessLog {
     this.recorder ??= new AccessRecorder(new Set(databases.keys()));
@@ -73,11 +76,16 @@ export class AccessLogs {
     }
     const control = last && 'TransactionStmt' in last ? CONTROLS[last.TransactionStmt.kind!] : undefined;
     const isolation = this.isolationOf(settings, call) ?? [catalog.isolation, ...login.values()].join();
-    const { touches, queue, isCheckedAtCommit } = analysis;
+    const { touches, queue, isCheckedAtCommit, calls } = analysis;
+    for (const { kind, name } of touches)
+      if (kind === 'setting' && AMBIENT_SETTINGS.includes(name)) this.ambient.add(name);
+    if (touches.some(({ kind }) => kind === 'table')) touches.push(...setting('read', [...this.ambient]));
+    const isRefused = [...calls].some((name) => name.startsWith('pg_try_')) && returned?.get(0)?.join() === 'f';
     return {
       touches: distinct(touches),
       ...(control && { control }),
       ...(queue !== undefined && { queue }),
+      lacksLock: isRefused || [...calls].some((name) => name.startsWith('pg_advisory_unlock')),
       hasSnapshot: STRICT_ISOLATION.test(isolation),
       isCheckedAtCommit: isCheckedAtCommit || /serializable/i.test(isolation),
     };

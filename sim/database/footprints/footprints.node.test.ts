@@ -234,6 +234,14 @@ describe.skipIf(!hasDatabases)('what a statement touches', () => {
       [`select ${'1+'.repeat(50_000)}1`, 'write anything'],
       ['create table late (n int)', 'write anything'],
       ['insert into late values (1)', 'insert late'],
+      [`set local app.a = 1; set timezone = 'UTC'; select set_config('app.b', '1', true)`, ''],
+      [
+        `set app.a = 1; select set_config('app.b', current_setting('app.a'), false)`,
+        'write app.a,read app.a,write app.b',
+      ],
+      [`select nextval('log_id_seq'), lastval()`, 'write a sequence,read anything'],
+      ['set search_path = public', 'write search_path'],
+      ['table t', 'read t,read search_path'],
     ];
     const { accesses } = await observe(
       'postgres',

@@ -109,7 +109,7 @@ function lifetimeMs(name: string, args: readonly string[], wallMs: number): numb
 function scriptFootprint(source: string | undefined, [, count, ...rest]: readonly string[], wallMs: number): Footprint {
   if (source === undefined) return { touches: [named('anything', 'write')] };
   const [keys, values] = [rest.slice(0, Number(count)), rest.slice(Number(count))];
-  if (source.includes('local rcall = redis.call') && keys[0]?.includes(':')) return bullFootprint(source, keys[0]);
+  if (source.includes('local rcall = redis.call') && keys[0]?.includes(':')) return bullFootprint(source, keys);
   const valuesOf = (expression: string): readonly string[] => {
     const text = expression.trim().replace(/^to(?:number|string)\(([^()]*)\)$/, '$1');
     const [, table, index] = /^(KEYS|ARGV)\[(\w+)\]$/.exec(text) ?? [];
@@ -151,14 +151,16 @@ function definitionOf(name: string, source: string): string {
 }
 
 /** The scripts of Bull and BullMQ compute their keys, and keep them under one prefix. A flow spans several queues. */
-function bullFootprint(source: string, key: string): Footprint {
+function bullFootprint(source: string, keys: readonly string[]): Footprint {
+  const key = keys[0]!;
+  const prefixes = [...new Set(keys.filter(Boolean).map((each) => each.replace(/:[^]*/, ':')))];
   const names = Array.from(source.matchAll(/\b(?:rcall|redis\.p?call)\(\s*(?:['"](\w+))?/g), ([, name = '']) =>
     name.toLowerCase(),
   );
   const mode = names.every((name) => exists(name) && hasFlag(name, 'readonly')) ? 'read' : 'write';
   const kinds = names.includes('publish') ? (['key', 'channel'] as const) : (['key'] as const);
   return {
-    touches: kinds.map((kind) => matching(kind, mode, key.slice(0, key.indexOf(':') + 1))),
+    touches: kinds.flatMap((kind) => prefixes.map((prefix) => matching(kind, mode, prefix))),
     ...(names.includes('rpoplpush') && { queue: utf8(key.slice(0, key.lastIndexOf(':'))) }),
   };
 }

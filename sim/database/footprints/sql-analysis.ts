@@ -2,10 +2,11 @@ import type * as Sql from 'libpg-query';
 import type { Touch } from '../../access/access.js';
 import type { SqlCommand } from '../../access/wire/exchange.js';
 import type { Routine, Schema, Table } from './catalog.js';
+import { builtInTouches, named, setting } from './sql-built-ins.js';
 import { addChange, anything, hasSideEffects, keyColumns, touchOf, type Analysis } from './sql-changes.js';
 import { namesOf, parseSql, walk } from './sql-parser.js';
 import { bodyOf, optionOf } from './sql-routines.js';
-import { canonical, fromWire, NULL, Scope, Source, union, type Bindings, type Values } from './sql-scope.js';
+import { fromWire, Scope, Source, union, type Bindings, type Values } from './sql-scope.js';
 
 /** What the server replied to a statement. */
 export interface Result {
@@ -16,10 +17,7 @@ export interface Result {
 
 /** These statements touch only what the statements and expressions inside them touch. */
 const TRANSPARENT =
-  /^(Transaction|Variable(Set|Show)|ConstraintsSet|Explain|DeclareCursor|Fetch|ClosePortal|Deallocate|Return|Vacuum|CheckPoint)Stmt$/;
-/** Built-in functions that run a query, or use data outside of tables. */
-const OPAQUE_FUNCTION =
-  /^(lo_|lo(read|write)$|dblink|crosstab|connectby$|setval$|ts_stat$|pg_(terminate|cancel)_backend$)|_to_xml/;
+  /^(Transaction|ConstraintsSet|Explain|DeclareCursor|Fetch|ClosePortal|Deallocate|Return|Vacuum|CheckPoint)Stmt$/;
 const FRESH_DEFAULT = /^\(*(\w+\.)?(nextval|gen_random_uuid|uuid_generate_v[14]|uuidv[47])\([^()]*\)+(::\w+)?$/;
 /** A statement that leads to more changes and calls than this counts as touching anything. */
 const VISITS_MAX = 1000;
@@ -31,6 +29,8 @@ export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
   isCheckedAtCommit = false;
   mayClash: boolean;
+  /** The names of the functions that it calls. */
+  readonly calls = new Set<string>();
   /** The first table that is read with `SKIP LOCKED`. */
   queue: string | undefined;
   private readonly visited = new Set<string>();
@@ -44,8 +44,8 @@ export class SqlAnalysis implements Analysis {
     this.mayClash = result === undefined;
   }
 
-  add(touch: Touch): void {
-    this.touches.push(touch);
+  add(...touches: Touch[]): void {
+    this.touches.push(...touches);
   }
 
   isNew(...key: unknown[]): boolean {
@@ -101,10 +101,13 @@ export class SqlAnalysis implements Analysis {
     else if ('DeleteStmt' in node) this.modify(node.DeleteStmt, scope);
     else if ('MergeStmt' in node) this.merge(node.MergeStmt, scope);
     else if ('CallStmt' in node) this.call(node.CallStmt.funccall!, scope);
-    else if ('NotifyStmt' in node) this.named('channel', 'write', fromWire(node.NotifyStmt.conditionname));
-    else if ('ListenStmt' in node) this.named('channel', 'read', fromWire(node.ListenStmt.conditionname));
-    else if ('UnlistenStmt' in node) this.named('channel', 'read', fromWire(node.UnlistenStmt.conditionname));
-    else if ('DiscardStmt' in node) this.named('lock', 'lock', undefined);
+    else if ('NotifyStmt' in node) this.add(...named('channel', 'write', fromWire(node.NotifyStmt.conditionname)));
+    else if ('ListenStmt' in node) this.add(...named('channel', 'read', fromWire(node.ListenStmt.conditionname)));
+    else if ('UnlistenStmt' in node) this.add(...named('channel', 'read', fromWire(node.UnlistenStmt.conditionname)));
+    else if ('DiscardStmt' in node) this.add(...named('lock', 'lock', undefined));
+    else if ('VariableShowStmt' in node) this.add(...setting('read', fromWire(node.VariableShowStmt.name)));
+    else if ('VariableSetStmt' in node)
+      this.add(...setting('write', node.VariableSetStmt.is_local ? [] : fromWire(node.VariableSetStmt.name)));
     else if ('DoStmt' in node) {
       const [source = '', language = 'plpgsql'] = ['as', 'language'].map((name) => optionOf(node.DoStmt.args, name));
       this.run({ language, definition: `DO '${source.replaceAll("'", "''")}'`, isVolatile: true }, NOTHING);
@@ -205,6 +208,8 @@ export class SqlAnalysis implements Analysis {
   }
 
   private defaultOf(expression: string): Values {
+    // Which of two new rows gets the lower id is not a conflict.
+    if (FRESH_DEFAULT.test(expression)) return undefined;
     const [node] = parseSql(`SELECT ${expression}`) ?? [];
     return node && 'SelectStmt' in node ? this.select(node.SelectStmt, new Scope(NOTHING))[0] : undefined;
   }
@@ -334,20 +339,11 @@ export class SqlAnalysis implements Analysis {
 
   private call({ funcname, args = [], ...rest }: Sql.FuncCall, scope: Scope): void {
     const [name = '', schema] = namesOf(funcname).reverse();
+    this.calls.add(name);
     this.visit([args, rest], scope);
     const given = new Map(args.map((arg, index) => [`$${index + 1}`, scope.valuesOf(arg)]));
     for (const routine of this.schema.routinesNamed(name, schema)) this.run(routine, given);
-    if (name === 'pg_notify') this.named('channel', 'write', given.get('$1'));
-    else if (OPAQUE_FUNCTION.test(name)) this.add(anything('write'));
-    else if (/^pg_(try_)?advisory_/.test(name)) {
-      const key = lockKey(args, scope);
-      this.named('lock', name.endsWith('_shared') ? 'share' : 'lock', key ? [`advisory lock ${key}`] : undefined);
-    }
-  }
-
-  private named(kind: 'channel' | 'lock', mode: Touch['mode'], names: Values): void {
-    if (names === undefined) this.add({ kind, name: kind === 'lock' ? 'advisory lock' : '', isPrefix: true, mode });
-    for (const name of names ?? []) if (name !== NULL) this.add({ kind, name, mode });
+    this.add(...builtInTouches(name, args, scope));
   }
 }
 
@@ -376,16 +372,4 @@ function addsConstant({ name, val, indirection }: Sql.ResTarget): boolean {
     namesOf(lexpr.ColumnRef.fields).at(-1) === name &&
     ('A_Const' in rexpr || 'ParamRef' in rexpr)
   );
-}
-
-/** The text of the key of an advisory lock, if it is a constant or the hash of one. */
-function lockKey(args: readonly Sql.Node[], scope: Scope): string | undefined {
-  const parts = args.map((arg) => {
-    const name = 'FuncCall' in arg ? namesOf(arg.FuncCall.funcname).at(-1)! : '';
-    const inner =
-      'FuncCall' in arg && name.startsWith('hashtext') ? lockKey(arg.FuncCall.args ?? [], scope) : undefined;
-    const values = inner === undefined ? scope.valuesOf(arg)?.map(canonical) : [`${name}(${inner})`];
-    return values?.length === 1 ? values[0] : undefined;
-  });
-  return parts.includes(undefined) ? undefined : parts.join(', ');
 }
