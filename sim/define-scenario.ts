@@ -54,9 +54,16 @@ export const DELAY_FAULTS: readonly string[] = Object.freeze([
   'hold',
 ]);
 
+/** Marks a list of faults that is one of Orrery's defaults, and not the user's choice. */
+export const IS_DEFAULT = Symbol.for('orrery.defaultFaults');
+
+export function defaultFaults(kinds: readonly string[]): readonly string[] {
+  return Object.freeze(Object.defineProperty([...kinds], IS_DEFAULT, { value: true }));
+}
+
 /** These faults expose races without raising false alarms, because no request fails and no state is lost. */
 const DELAYS: SwarmOptions = Object.freeze({
-  faults: DELAY_FAULTS,
+  faults: defaultFaults(DELAY_FAULTS),
   maxDown: 1,
 });
 

@@ -8,7 +8,7 @@ import { paletteOf } from '../faults/palette.js';
 import type { FaultPlan } from '../faults/plan.js';
 import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
-import { trialName, type SearchFacts } from '../usage/coverage.js';
+import { lastNames, trialName, type SearchFacts } from '../usage/coverage.js';
 import { databaseOf } from '../world/host/process-nodes.js';
 import type { Observe, SearchedSeed } from '../world/inputs/searched-run.js';
 import type { RunHooks } from '../world/run-hooks.js';
@@ -69,10 +69,12 @@ export class Block {
     const { scenario, firstSeed, seeds } = this;
     const trials: SeededTrial[] = [];
     const requests: string[] = [];
+    let hasStatements = false;
     for (let seed = firstSeed; seed < firstSeed + WORKLOADS_MAX; seed++) {
       const { workload, isRandom } = this.observeWorkload(seed, observe);
       requests.push(...workload.concurrentRequests);
-      for (const trial of named(trialsOf(workload), seed)) trials.push(trial);
+      hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
+      for (const trial of named(trialsOf(workload), seed, isRandom)) trials.push(trial);
       if (!isRandom || trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2) break;
     }
     const { maxFaults } = paletteOf(scenario, this.setupOf(firstSeed))!;
@@ -81,7 +83,12 @@ export class Block {
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
     return {
       trials: this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank)),
-      facts: { requests, trials: namesOf(trials), impossible: namesOf(trials.filter((one) => !isPossible(one))) },
+      facts: {
+        hasStatements,
+        requests,
+        trials: lastNames(namesOf(trials)),
+        impossible: namesOf(trials.filter((one) => !isPossible(one))),
+      },
     };
   }
 
@@ -92,7 +99,10 @@ export class Block {
     const portion = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
       list.slice(0, size).map((_, n) => list[(Math.abs(this.index) * size + n) % list.length]!);
     if (counted.length <= length) {
-      const spares = portion(trials.slice(counted.length), Math.floor((length - counted.length) / 2));
+      const spares = portion(
+        trials.filter(({ isSpare }) => isSpare),
+        Math.floor((length - counted.length) / 2),
+      );
       return [...counted, ...spares.flatMap((spare) => [undefined, spare])];
     }
     const kept = Math.min(0.75 * length, counted.filter(({ rank }) => rank < TIER.third + 1).length);
@@ -103,7 +113,8 @@ export class Block {
     const setup = this.setupOf(seed);
     const options = this.optionsFor(setup);
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
-    let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== textOf(setup));
+    const text = textOf(setup);
+    let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
     const machineRandom: RunHooks['machineRandom'] = (name, own) => {
       if (![...options.clients].some((id) => name === `${id}/machine/Math.random`)) return own;
       const uint32 = (): number => {
@@ -160,8 +171,13 @@ function planOf(faults: FaultPlan['faults'], order: number, seedOffset: number):
   return { faults, processes: { version: 2, order, seedOffset } };
 }
 
-function named(trials: readonly Trial[], seed: number): readonly SeededTrial[] {
-  return [...groupBy(trials, ({ description }) => description).values()].flatMap((namesakes) =>
-    namesakes.map((trial, n) => ({ ...trial, seed, name: trial.rank < TIER.spare ? trialName(trial, n) : undefined })),
-  );
+/** The same description means another trial in another workload. */
+function named(trials: readonly Trial[], seed: number, isRandom: boolean): readonly SeededTrial[] {
+  const counts = new Map<string, number>();
+  return trials.map((trial) => {
+    if (trial.isSpare === true) return { ...trial, seed, name: undefined };
+    const number = (counts.get(trial.description) ?? 0) + 1;
+    counts.set(trial.description, number);
+    return { ...trial, seed, name: trialName(trial, isRandom ? seed : 0, number) };
+  });
 }

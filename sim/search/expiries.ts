@@ -35,15 +35,15 @@ function lockExpiries(place: Place, before: readonly Statement[]): readonly Cand
     Math.max(0, afterMs - (place.gap.atUs - lock.sent.atUs) / 1000) + workload.options.settleMs,
   );
   const how = `held before % until a key has expired after ${afterMs} ms, and then`;
-  if (afterMs > workload.options.expiryMaxMs) return [place.candidate(`${how} for`, TIER.first, undefined)];
-  const whole = place.candidate(`${how} for`, TIER.first, place.hold(place.gap, { aloneMs }));
+  if (afterMs > workload.options.expiryMaxMs) return [place.candidate(`${how} while & can run`, TIER.first, undefined)];
+  const whole = place.candidate(`${how} while & can run`, TIER.first, place.hold(place.gap, { aloneMs }));
   // A late release can free the lock that the rival has taken since.
   const usesLock = (one: Statement): boolean => usesKey(one, key);
   const locked = rivals.last.slice(rivals.last.findIndex(usesLock) + 1, rivals.last.findLastIndex(usesLock));
   const inside = locked.find((one) => isWrite(one) && since.some((own) => conflicts(own, one))) ?? locked[0];
   if (!usesLock(statement) || inside === undefined) return [whole];
   const faults = place.handOver(place.earlier.at(-1)!, inside, { aloneMs });
-  return [whole, place.candidate(`${how} in the middle of`, TIER.first, faults)];
+  return [whole, place.candidate(`${how} in the middle of &`, TIER.first, faults)];
 }
 
 /** A lease in a row has no lifetime that the search can read, so work that has claimed a row with a time waits as long as it may. */
@@ -59,7 +59,9 @@ function stalls(place: Place, before: readonly Statement[]): readonly Candidate[
   const aloneMs = Math.floor(Math.min(holdMaxMs, leftMs > 0 ? leftMs / 2 : Infinity) - rivals.forMs);
   if (aloneMs < 1) return [];
   const faults = place.hold(place.gap, { aloneMs });
-  return [place.candidate('held before % until a lease may have expired, and then for', TIER.second, faults)];
+  return [
+    place.candidate('held before % until a lease may have expired, and then while & can run', TIER.second, faults),
+  ];
 }
 
 function storesTime({ accesses }: Statement): boolean {

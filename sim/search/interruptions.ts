@@ -6,7 +6,7 @@ import { isVisible, type Place } from './place.js';
 export function interruptionsAt(place: Place): readonly Candidate[] {
   const { statement, rivals, workload, earlier } = place;
   const { request, reply, work } = statement;
-  const spare = place.candidate('held before % for', TIER.spare, place.hold(statement.message), 'spare');
+  const spare = place.candidate('held before % while & can run', TIER.spare, place.hold(statement.message), 'spare');
   // State in memory and paths that no observed run took can conflict too.
   const spares = work.kind === 'request' ? [spare] : [];
   if (!place.isConflict) return spares;
@@ -22,8 +22,12 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
   const tier = isSplit ? TIER.first : TIER.second;
   const replyTier = isWrite(statement) || rivals.params.requests === undefined ? TIER.third : TIER.second;
   return [
-    isSerial ? spare : place.candidate('held before % for', tier, place.hold(place.gap), before.at(-1)?.shape),
+    isSerial
+      ? spare
+      : place.candidate('held before % while & can run', tier, place.hold(place.gap), before.at(-1)?.shape),
     // The application may keep the result in memory, or pass it on to another service.
-    ...(reply && isVisible(statement) ? [place.candidate('held after % for', replyTier, place.hold(reply))] : []),
+    ...(reply && isVisible(statement)
+      ? [place.candidate('held after % while & can run', replyTier, place.hold(reply))]
+      : []),
   ];
 }

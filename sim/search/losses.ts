@@ -1,6 +1,6 @@
 // The places at which a lost connection can leave work half done, or make a caller repeat it.
 import { isWrite } from '../access/conflicts.js';
-import { isWrite as isMessage, resetFault, type Message } from '../faults/ordering/messages.js';
+import { isMessage, resetFault, type Message } from '../faults/ordering/messages.js';
 import type { PlannedFault } from '../faults/plan.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import { foundNothing, isVisible } from './place.js';

@@ -30,7 +30,7 @@ function simultaneousWrites(place: Place): readonly Candidate[] {
   };
   const other = rivals.last.find((one) => one.work.id !== statement.work.id && isWrite(one) && conflicts(reads, one));
   if (other === undefined) return [];
-  return [place.candidate('sending % at the same time as', TIER.first, barrier(place, [statement, other]))];
+  return [place.candidate('sending % at the same time as &', TIER.first, barrier(place, [statement, other]))];
 }
 
 /** The statement after which a request asks the pool for a second connection, although it needs its first one again. */
@@ -48,7 +48,7 @@ function nestedSessions(place: Place): readonly Candidate[] {
   const others = rivals.requests.flatMap(({ statements }) => statements.find(isBeforeSecondSession) ?? []);
   if (others.length < rivals.requests.length) return [];
   return [
-    place.candidate('keeping a connection at % together with', TIER.first, barrier(place, [statement, ...others])),
+    place.candidate('keeping a connection at % together with &', TIER.first, barrier(place, [statement, ...others])),
   ];
 }
 
@@ -67,7 +67,7 @@ function betweenCommands(place: Place): readonly Candidate[] {
     .filter((one) => conflicts(statement, one))
     .map((one) => {
       const faults = place.handOver(earlier.at(-1)!, one);
-      return place.candidate('sending % between two commands of', TIER.first, faults, one.shape);
+      return place.candidate('sending % between two commands of &', TIER.first, faults, one.shape);
     });
 }
 
@@ -86,6 +86,6 @@ function insideLaterWork(place: Place): readonly Candidate[] {
     const isBehind = place.isShared(statement) && one.message.connection === statement.message.connection;
     const later = isBehind ? (one.chain[one.index - 1] ?? one) : one;
     const faults = place.handOver(held, later);
-    return place.candidate('sending % in the middle of', TIER.second, faults, one.shape);
+    return place.candidate('sending % in the middle of &', TIER.second, faults, one.shape);
   });
 }

@@ -8,6 +8,8 @@ import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from '
 /** A statement at which its work can be held, and the work that would run meanwhile. */
 export class Place {
   readonly isConflict: boolean;
+  /** Whether the longest hold gives the rivals time to send their conflicting statements. */
+  private readonly isReachable: boolean;
   /** The earlier statements of the same work, without the earlier rounds of a poll. */
   readonly earlier: readonly Statement[];
 
@@ -19,6 +21,9 @@ export class Place {
   ) {
     const { chain, index, work, shape } = statement;
     this.isConflict = this.conflictsWithRivals(statement);
+    const limitUs = rivals.fromUs + workload.options.holdMaxMs * 1000;
+    const needed = rivals.last.filter((one) => one.work.id === rivals.last[0]!.work.id && !workload.isRoutine(one));
+    this.isReachable = !needed.some((one) => one.message.atUs > limitUs && conflicts(statement, one));
     const earlier = chain.slice(Math.max(0, index - NEARBY_STATEMENTS), index);
     const isPoll = (one: Statement): boolean => work.kind === 'background' && one.shape === shape && !isWrite(one);
     this.earlier = earlier.slice(earlier.findLastIndex(isPoll) + 1);
@@ -47,7 +52,7 @@ export class Place {
     return stop?.reply ?? statement.message;
   }
 
-  /** @param how Describes it, with `%` for the statement. */
+  /** @param how Describes it, with `%` for the statement and `&` for the rivals. */
   candidate(how: string, tier: number, faults: Candidate['faults'], detail = ''): Candidate {
     const { statement, rivals, workload } = this;
     const isEmpty = statement.work.kind !== 'request' && [this.earlier.at(-1), statement].map(foundNothing);
@@ -59,11 +64,11 @@ export class Place {
       ![statement.request, ...rivals.requests].some((one) => concurrentRequests.has(one?.id ?? ''));
     return {
       kind: 'order',
-      description: `${nameOf(statement)} ${how.replace('%', () => shortName(statement))} ${rivals.names}`,
+      description: `${nameOf(statement)} ${how.replace(/[%&]/g, (sign) => (sign === '%' ? shortName(statement) : rivals.names))}`,
       group: JSON.stringify([how, statement.shape, detail, isEmpty, nameOf(statement), rivals.names]),
-      tier: tier + (isRoutine ? TIER.second : 0) + (Number(isAside) + Math.max(0, rivals.requests.length - 1)) / 2,
+      tier: tier + (isRoutine ? TIER.second : 0) + (Number(isAside) + rivals.requests.slice(1, 4).length) / 2,
       statement,
-      faults,
+      faults: this.isReachable ? faults : undefined,
     };
   }
 

@@ -1,7 +1,7 @@
 // Joins the accesses of an observed run with the messages that carried them, and with the clients' requests.
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Access, AccessLog, Touch, Work } from '../access/access.js';
-import { isWrite, type LoggedActivity, type Message } from '../faults/ordering/messages.js';
+import { isMessage, type LoggedActivity, type Message } from '../faults/ordering/messages.js';
 import { inCallOrder } from '../faults/ordering/request-queue.js';
 
 /** A run in which the requests took turns, and nothing was interrupted. */
@@ -75,7 +75,7 @@ export function countUpTo<T>(items: readonly T[], valueOf: (item: T) => number, 
 
 export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Timeline {
   const requests = requestsOf(run.activities, clients);
-  const writes = groupBy(run.activities.filter(isWrite), ({ type, connection }) => `${type} ${connection}`);
+  const writes = groupBy(run.activities.filter(isMessage), ({ type, connection }) => `${type} ${connection}`);
   const messageAt = (type: string, connection: string, offset: number): Message | undefined => {
     const messages = writes.get(`${type} ${connection}`) ?? [];
     return messages[countUpTo(messages, (message) => message.offset, offset) - 1];
@@ -112,7 +112,7 @@ export function requestsOf(activities: readonly LoggedActivity[], clients: Reado
     const all = reads.get(`${node} ${connection}`) ?? [];
     return (all[countUpTo(all, (read) => read.atUs, atUs)] ?? activities.at(-1)!).atUs;
   };
-  const messages = activities.filter(isWrite).filter(({ call, at }) => call !== undefined && clients.has(at.node));
+  const messages = activities.filter(isMessage).filter(({ call, at }) => call !== undefined && clients.has(at.node));
   const routes = groupBy(messages.sort(inCallOrder), ({ subject, peer }) => subject.slice(peer.length + 2, -1));
   const requests = [...routes]
     .flatMap(([route, calls]) =>

@@ -14,19 +14,21 @@ export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'
   readonly order: number;
   /** Lower ranks are tried first. See `TIER`. */
   readonly rank: number;
+  readonly isSpare?: boolean;
   /** When its first fault starts, at the latest. */
   readonly atUs: number;
 }
 
-/** Further repetitions of the same work count as the same order. A poller repeats itself for as long as the run lasts. */
-const REPEATS_MAX = Object.freeze({ request: 12, job: 4, background: 2 });
+/** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
+const POLLS_MAX = 2;
 /** After this many trials of one family, the next ones drop by a tier, so that a start-up or a queue cannot crowd out the requests. */
 const FAMILY_SHARE = 12;
 
 /** Derives the trials of a workload, most promising first. */
 export function trialsOf(workload: Workload): readonly Trial[] {
+  const seen = new Set<string>();
   const all = workload.timelines.flatMap((timeline) =>
-    candidatesOf(timeline, workload).map((candidate) => ({ ...candidate, timeline })),
+    candidatesOf(timeline, workload, seen).map((candidate) => ({ ...candidate, timeline })),
   );
   const distinct = groupBy(
     all.sort((a, b) => a.tier - b.tier),
@@ -37,22 +39,29 @@ export function trialsOf(workload: Workload): readonly Trial[] {
     ({ group }) => group,
   );
   const ranked = [...groups.values()].flatMap((group) =>
-    group
-      .slice(0, REPEATS_MAX[group[0]!.statement.work.kind])
-      .map((candidate, repeat) => ({ ...candidate, rank: candidate.tier + 0.75 * repeat })),
+    withoutRepeatedPolls(group).map((candidate, repeat) => ({ ...candidate, rank: candidate.tier + 0.75 * repeat })),
   );
   const families = groupBy(ranked.sort(byRank), ({ kind, statement: { work, database, endUs }, timeline }) =>
     endUs < (timeline.requests[0]?.startUs ?? 0) ? 'start-up' : `${kind} ${work.kind} ${database}`,
   );
   const trials = [...families.values()].flatMap((family) =>
-    family.map(({ kind, description, faults, rank, timeline, statement }, index) => ({
+    family.map(({ kind, description, faults, rank, tier, timeline, statement }, index) => ({
       ...{ kind, description, faults, order: timeline.order, atUs: statement.endUs },
-      rank: rank + Math.min(TIER.spare / 2, index / FAMILY_SHARE),
+      rank: rank + index / FAMILY_SHARE,
+      isSpare: tier >= TIER.spare,
     })),
   );
   const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
   const serial = { kind: 'order', description: 'one request at a time', faults: [], rank: -1, atUs: 0 } as const;
   return [...failed.map(({ order }) => ({ ...serial, order })), ...trials.sort(byRank)];
+}
+
+function withoutRepeatedPolls<T extends Candidate>(group: readonly T[]): readonly T[] {
+  if (group[0]!.statement.work.kind !== 'background') return group;
+  const rounds = groupBy(group, ({ statement: { chain, index } }) =>
+    [chain[index - 1], chain[index]].map((one) => one?.accesses[0]!.reply?.text).join(),
+  );
+  return [...rounds.values()].flatMap((alike) => alike.slice(0, POLLS_MAX));
 }
 
 function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
@@ -65,7 +74,8 @@ function keyOf({ order, requests }: Timeline, atUs: number, faults: readonly Pla
   return JSON.stringify([atUs >= (firstChoice?.startUs ?? Infinity) && order, faults]);
 }
 
-function candidatesOf(timeline: Timeline, workload: Workload): readonly Candidate[] {
+/** @param seen The groups of the candidates that need no rival. Only the first run that has a group supplies it. */
+function candidatesOf(timeline: Timeline, workload: Workload, seen: Set<string>): readonly Candidate[] {
   const orders = timeline.statements
     .filter((statement) => !workload.isIdleWait(statement))
     .flatMap((statement) =>
@@ -74,7 +84,8 @@ function candidatesOf(timeline: Timeline, workload: Workload): readonly Candidat
         return [...interruptionsAt(place), ...meetingsAt(place), ...expiriesAt(place)];
       }),
     );
-  if (timeline !== workload.timelines[0]) return orders;
   const losses = workload.options.losesConnections ? lossesOf(timeline, workload) : [];
-  return [...orders, ...expiriesOf(timeline, workload), ...losses];
+  const fresh = [...expiriesOf(timeline, workload), ...losses].filter(({ group }) => !seen.has(group));
+  for (const { group } of fresh) seen.add(group);
+  return [...orders, ...fresh];
 }

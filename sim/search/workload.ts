@@ -36,12 +36,14 @@ export interface Rivals {
   readonly added: readonly Statement[];
   /** The last rival's statements in this run. */
   readonly last: readonly Statement[];
+  /** The times of `last` minus this give their times since the start of the hold. */
+  readonly fromUs: number;
   /** A hold with these values lasts until they have ended or blocked. */
   readonly forMs: number;
   readonly params: { readonly quietMs: number; readonly requests?: number; readonly aloneMs?: number };
 }
 
-/** At most this many requests run during one interruption. */
+/** Up to this many requests run during one interruption. More run only to reach the first one that conflicts. */
 const REQUESTS_MAX = 4;
 /** How far the search looks from a statement, so that its cost stays linear. */
 export const NEARBY_STATEMENTS = 100;
@@ -119,7 +121,12 @@ export class Workload {
       list.map((_, index) => this.turnsOf(statement, list.slice(0, index + 1), running));
     const isInRequest = work.kind === 'request' && request !== undefined;
     const concurrent = isInRequest ? next.filter((other) => this.overlap(request, other)) : [];
-    if (isInRequest && !isUnawaited(statement)) return prefixes(concurrent, 0);
+    if (isInRequest && !isUnawaited(statement)) {
+      const batch = requests.slice(started, started + NEARBY_STATEMENTS).filter((one) => one.batch === request.batch);
+      const first = batch.findIndex(({ id }) => this.footprints.get(id)!.some((one) => conflicts(statement, one)));
+      const distant = first < REQUESTS_MAX ? [] : [this.turnsOf(statement, batch.slice(0, first + 1), 0)];
+      return [...prefixes(concurrent, 0), ...distant];
+    }
     const end = next.findIndex((other) => this.waitsForBackground(other));
     const running = Number((requests[started - 1]?.endUs ?? 0) > message.atUs);
     return [...prefixes(concurrent, 0), ...prefixes(end < 0 ? next : next.slice(0, end), running)];
@@ -135,7 +142,11 @@ export class Workload {
     const paces = requests.map(({ route }) => this.paces.get(route)!);
     const untilSentMs = Math.max(0, requests.at(-1)!.message.atUs - message.atUs) / 1000;
     return {
-      names: requests.map(({ route }) => route).join(' and '),
+      names:
+        requests.length > 2
+          ? `${requests.length - 1} requests and ${requests.at(-1)!.route}`
+          : requests.map(({ route }) => route).join(' and '),
+      fromUs: requests.at(-1)!.startUs - Math.max(untilSentMs * 1000, requests.at(-1)!.startUs - requests[0]!.startUs),
       requests,
       statements: requests.flatMap(({ id }) => this.footprints.get(id)!),
       added: this.footprints.get(requests.at(-1)!.id)!,
@@ -153,6 +164,8 @@ export class Workload {
     const { settleMs, holdMaxMs } = this.options;
     const { atUs } = statement.message;
     const fromUs = atUs + (after?.forMs ?? 0) * 1000;
+    // A poll that a request cannot wait for is still listed, so that a pass reports it.
+    const untilUs = statement.work.kind === 'request' ? Infinity : atUs + holdMaxMs * 1000;
     const first = countUpTo(statements, ({ message }) => message.atUs, fromUs - 1);
     const needsNoTurn = ({ work, request, index }: Statement): boolean => {
       if (work.id === statement.work.id) return isUnawaited(statement);
@@ -162,7 +175,7 @@ export class Workload {
     };
     const others = statements
       .slice(first, first + 4 * NEARBY_STATEMENTS)
-      .filter((other) => other !== statement && other.message.atUs < atUs + holdMaxMs * 1000)
+      .filter((other) => other !== statement && other.message.atUs < untilUs)
       .filter((other) => needsNoTurn(other) && !this.isIdleWait(other) && conflicts(statement, other));
     const firstOfWorks = [...groupBy(others, ({ work }) => work.id).values()].map(([other]) => other!);
     return [...groupBy(firstOfWorks, ({ work, shape }) => `${work.node} ${shape}`).values()].map(([other]) => {
@@ -174,6 +187,7 @@ export class Workload {
         statements: round,
         added: round,
         last: round,
+        fromUs: atUs,
         forMs,
         params: after === undefined ? { quietMs: forMs, aloneMs: forMs } : { quietMs: after.params.quietMs },
       };

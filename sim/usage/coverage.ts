@@ -10,13 +10,15 @@ export interface RaceCoverage {
   readonly requests: number;
   /** How many of the untried cases `faultMs` or `maxFaults` rules out. */
   readonly ruledOut: number;
-  /** Describes up to 100 of the cases that were not tried. */
+  /** Describes up to 100 of the cases that were not tried, starting with those that are ruled out. */
   readonly left: readonly string[];
 }
 
 /** What the search knew when it planned a seed. Trials are given by `trialName`. */
 export interface SearchFacts {
   readonly requests: readonly string[];
+  readonly hasStatements: boolean;
+  /** Only their `lastNames`. */
   readonly trials: readonly string[];
   readonly impossible: readonly string[];
   /** The seed's own. */
@@ -26,12 +28,26 @@ export interface SearchFacts {
 const LEFT_MAX = 100;
 
 /** Blocks of seeds give the same trial the same name, so that it counts once. */
-export function trialName(trial: { readonly kind: string; readonly description: string }, repeat: number): string {
-  return `${trial.kind}\n${trial.description}\n${repeat}`;
+export function trialName(trial: { kind: string; description: string }, workload: number, number: number): string {
+  return [trial.kind, trial.description, workload, number].join('\n');
+}
+
+function numberOf(name: string): number {
+  return Number(name.slice(name.lastIndexOf('\n')));
+}
+
+function seriesOf(name: string): string {
+  return name.slice(0, name.lastIndexOf('\n'));
+}
+
+/** Of the names that differ only in their number, keeps the last. It stands for all, because a long test has thousands. */
+export function lastNames(names: readonly string[]): readonly string[] {
+  const sorted = names.toSorted((a, b) => numberOf(a) - numberOf(b));
+  return [...new Map(sorted.map((name) => [seriesOf(name), name])).values()];
 }
 
 export function recordSearch(usage: Usage, facts: SearchFacts, wasInjected: boolean): void {
-  usage.addNames('search', ['observed']);
+  usage.addNames('search', [facts.hasStatements ? 'statements' : 'nothing']);
   usage.addNames('concurrent-request', facts.requests);
   usage.addNames('trial', facts.trials);
   usage.addNames('impossible-trial', facts.impossible);
@@ -41,20 +57,30 @@ export function recordSearch(usage: Usage, facts: SearchFacts, wasInjected: bool
 /** Returns undefined if no seed took part in the search. */
 export function coverageOf(usage: Usage): RaceCoverage | undefined {
   if (usage.names('search').length === 0) return undefined;
-  const [trials, tried] = [usage.names('trial'), new Set(usage.names('tried'))];
+  const tried = new Set(usage.names('tried'));
+  const trials = lastNames(usage.names('trial')).flatMap((last) =>
+    Array.from({ length: numberOf(last) }, (_, index) => `${seriesOf(last)}\n${index + 1}`),
+  );
   const count = (kind: string): RaceCoverage['orders'] => {
     const all = trials.filter((name) => name.startsWith(kind));
     return { tried: all.filter((name) => tried.has(name)).length, total: all.length };
   };
   const impossible = usage.names('impossible-trial').filter((name) => !tried.has(name));
-  const left = [...impossible, ...trials.filter((name) => !tried.has(name))].map((name) => name.split('\n')[1] ?? '');
+  const isImpossible = new Set(impossible);
+  const open = trials.filter((name) => !tried.has(name) && !isImpossible.has(name));
+  const describe = (names: readonly string[]): string[] =>
+    [...new Set(names.map((name) => name.split('\n')[1] ?? ''))].slice(0, LEFT_MAX / 2);
   return {
     orders: count('order'),
     lostConnections: count('loss'),
     requests: usage.names('concurrent-request').length,
     ruledOut: impossible.length,
-    left: [...new Set(left)].slice(0, LEFT_MAX),
+    left: [...describe(impossible), ...describe(open)],
   };
+}
+
+export function warningsOfSearch(usage: Usage): readonly string[] {
+  return usage.names('search').join() === 'nothing' ? ['the search for races saw no statement reach a database'] : [];
 }
 
 export function describeCoverage({ orders, lostConnections, requests, ruledOut, left }: RaceCoverage): string[] {
@@ -63,12 +89,12 @@ export function describeCoverage({ orders, lostConnections, requests, ruledOut, 
   const between = requests === 0 ? '' : `, between ${requests} requests`;
   const lines: string[] = [];
   if (orders.total > 0) lines.push(`${share(orders, 'order')} with one interruption${between}`);
-  else if (requests > 0) lines.push(`found no conflicting statements${between.slice(1)} that overlap`);
-  const consequence = orders.total > 0 ? 'only jobs and background work could race' : 'no race was tested';
-  if (requests === 0) lines.push(`no two requests overlapped, so ${consequence}`);
+  else if (requests > 0) lines.push(`found no conflicting statements between ${requests} concurrent requests`);
+  const consequence = orders.total > 0 ? 'these orders are between other work' : 'no race was tested';
+  if (requests === 0) lines.push(`no two requests overlapped over HTTP/1, so ${consequence}`);
   if (lostConnections.total > 0) lines.push(share(lostConnections, 'lost connection'));
   const open = orders.total - orders.tried + lostConnections.total - lostConnections.tried - ruledOut;
-  if (ruledOut > 0) lines.push(`left out ${ruledOut} that faultMs or maxFaults rules out, such as ${left[0]}`);
+  if (ruledOut > 0) lines.push(`skipped ${ruledOut} that would need a larger faultMs or maxFaults, such as ${left[0]}`);
   if (open > 0) lines.push(`left ${open} for further seeds, such as ${left.at(-1)}`);
   return lines;
 }

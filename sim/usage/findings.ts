@@ -1,5 +1,5 @@
 import { nearest } from '../../runtime/parsing/did-you-mean.js';
-import { coverageOf, type RaceCoverage } from './coverage.js';
+import { coverageOf, warningsOfSearch, type RaceCoverage } from './coverage.js';
 import type { Expectations, RuledOutFault } from './expectations.js';
 import type { NameKind, PropertyFact, Usage } from './usage.js';
 

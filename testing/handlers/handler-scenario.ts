@@ -12,7 +12,7 @@ import { pickOne } from '../../sim/faults/draws.js';
 import { nodeProcess, type NodeProcessOptions } from '../../sim/process/node-process.js';
 import type { NodePlan, Scenario, SwarmOptions, WorkItem } from '../../sim/scenario.js';
 import { isDatabase } from '../../sim/world/host/machine.js';
-import { DEFAULT_SCRIPT } from '../../sim/faults/aiming/process-plan.js';
+import { defaultFaults } from '../../sim/define-scenario.js';
 import { UsageError } from '../../terminal/usage-error.js';
 import { timeMsOf } from '../clock/settings.js';
 import { applicationProcess } from './application.js';
@@ -124,8 +124,7 @@ function faultsOf(
   const { faults = HANDLER_FAULTS, maxFaults = 3 } = options;
   if (maxFaults === 0) return 'none';
   return {
-    ...(options.faults === undefined && { [DEFAULT_SCRIPT]: true }),
-    faults: [],
+    faults: options.faults === undefined ? defaultFaults([]) : [],
     maxDown: Math.max(1, Math.floor((workerCount - 1) / 2)),
     scripted: (_setup, random) => [
       ...drawHandlerFaults(random, faults, maxFaults, databases),

@@ -29,6 +29,15 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     routes: RAISE,
     client: `await Promise.all([call('raise'), sleep(700).then(() => call('raise'))]);${counts(2)}`,
   },
+  'slow requests beside a standby that waits for a lock': {
+    routes: `${RAISE}, slow: () => sleep(100).then(routes.raise)`,
+    background: `for (const _ of 'ab') (await connect()).query('select pg_advisory_lock(1)');`,
+    client: both('slow') + counts(2),
+  },
+  'two requests that are far apart among ten': {
+    routes: `${RAISE}, pick: (n) => (n % 5 === 0 ? routes.raise() : get(2))`,
+    client: `await Promise.all(Array.from({ length: 10 }, (_, n) => call('pick', n)));${counts(2)}`,
+  },
   'a workload that only some seeds draw': {
     routes: RAISE,
     client: `const isRace = Math.random() < 0.7;

@@ -58,9 +58,15 @@ describe.skipIf(!hasDatabases)('the search', () => {
       {},
       /^tried 1 of 2 orders with one interruption, between 2 requests\nleft 1 /,
     ],
-    [lostUpdate, {}, /^found no conflicting statements between 2 requests/],
+    [
+      { ...lostUpdate, routes: 'raise: async (n) => [await sleep((n - 1) * 3500), await get(1), await add(1, 1)]' },
+      {},
+      /skipped/,
+    ],
+    [{ ...lostUpdate, routes: 'raise: () => set(1, 2)', client: lostUpdate.client.repeat(15) }, {}, /^tried 1 of 30 /],
+    [lostUpdate, {}, /^found no conflicting statements between 2 concurrent requests/],
     [{ ...lostUpdate, client: "await call('raise'); await call('raise');" }, {}, /^no two requests overlapped/],
-    [BUGS['a lock that expires']!, { faultMs: 2_000 }, /left out \d+ that faultMs .* expired after 4000 ms/],
+    [BUGS['a lock that expires']!, { faultMs: 2_000 }, /skipped \d+ .* larger faultMs .* expired after 4000 ms/],
   ])('says what a pass covered (%#)', async (bug, options, text) => {
     const { races } = await explore(scenarioOf(bug, true, options), { seeds: { first: 2, last: 2 } });
     expect(describeCoverage(races!).join('\n')).toMatch(text);

@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
-import { isWrite, logActivities, settleMsOf, type Message } from '../../faults/ordering/messages.js';
+import { isMessage, logActivities, settleMsOf, type Message } from '../../faults/ordering/messages.js';
 import type { FaultPlan } from '../../faults/plan.js';
 import { findTarget, type RunCase, type TargetViolation } from '../../minimise/run-case.js';
 import type { Violation } from '../../properties/property.js';
@@ -91,7 +91,7 @@ export class Trials {
       const startUs = faults.get(record.name)?.startUs ?? record.atUs;
       faults.set(record.name, { startUs, endUs: record.what === 'undo' ? record.atUs : endUs });
     }
-    const messages = logActivities(activities, result.setup).filter(isWrite);
+    const messages = logActivities(activities, result.setup).filter(isMessage);
     const reads = activities.filter(({ type, isLast }) => type === 'socket:read' && isLast === true);
     const lastReadUs = new Map(reads.map(({ connection, atUs }) => [connection, atUs]));
     this.all.push({

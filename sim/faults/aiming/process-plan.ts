@@ -1,6 +1,6 @@
 import { randomStream } from '../../../runtime/random.js';
 import { copyPlain } from '../../../runtime/schema/data.js';
-import { DELAY_FAULTS } from '../../define-scenario.js';
+import { IS_DEFAULT } from '../../define-scenario.js';
 import type { Scenario } from '../../scenario.js';
 import type { NodePlan, Setup } from '../../setup.js';
 import { needsMachine } from '../../world/host/machine.js';
@@ -40,14 +40,10 @@ export function processPlanOf(scenario: Scenario, setup: Setup): Pick<FaultPlan,
   return { processes: { version: 2, ...(isQuiet ? { slow: ALWAYS_SLOW } : { slow: SLOW_KINDS, aimsFaults: true }) } };
 }
 
-/** Marks the `faults` of a scenario whose script is one of Orrery's defaults, and not the user's choice. */
-export const DEFAULT_SCRIPT = Symbol.for('orrery.defaultScript');
-
 /** Whether the user has left the choice of faults to the simulator, so that the search for races may make it. */
 export function allowsSearch({ faults }: Scenario): boolean {
   if (faults === 'none' || faults.maxFaults === 0) return false;
-  if (faults.scripted !== undefined) return DEFAULT_SCRIPT in faults;
-  return (faults.faults ?? DELAY_FAULTS).join() === DELAY_FAULTS.join();
+  return faults.faults === undefined ? faults.scripted === undefined : IS_DEFAULT in faults.faults;
 }
 
 /** Faults at random times rarely meet a process at work, so two seeds in three leave their budget to aimed faults. */

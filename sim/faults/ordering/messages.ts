@@ -34,7 +34,7 @@ export type HoldParams = {
   readonly aloneMs?: number;
 };
 
-export function isWrite<T extends PlacedActivity>(activity: T): activity is T & Write {
+export function isMessage<T extends PlacedActivity>(activity: T): activity is T & Write {
   return activity.offset !== undefined;
 }
 

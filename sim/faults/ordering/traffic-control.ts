@@ -3,7 +3,7 @@ import type { PlacedActivity } from '../aiming/activity.js';
 import type { FaultLedger } from '../fault-ledger.js';
 import type { DueFault } from '../fault-schedule.js';
 import { isForMessage, resetConnection } from '../kinds/database.js';
-import { countKey, isWrite, type HoldParams, type Write } from './messages.js';
+import { countKey, isMessage, type HoldParams, type Write } from './messages.js';
 import { RequestQueue, WAIT_MAX_US } from './request-queue.js';
 
 /** Busy pollers are never silent, so work also counts as settled after this many times the usual silence. */
@@ -21,6 +21,8 @@ interface Hold {
   releaseUs: number;
   /** Whether more data waits behind the message. */
   hasFollower: boolean;
+  /** The connections that have started to wait for a lock since the hold began. */
+  readonly lockWaits: Set<string>;
 }
 
 /** Carries out `hold-message` and `reset-connection`, and lets the clients' requests take turns. See decision 0098. */
@@ -36,7 +38,6 @@ export class TrafficControl {
   /** By connection. A message is listed once for each reason to withhold it. */
   private readonly withheld = new Map<string, Write[]>();
   private readonly counts = new Map<string, { readonly count: number; readonly atUs: number }>();
-  private readonly lockWaits = new Set<string>();
   private activeUs = 0;
   /** When a turn last began or ended. */
   private turnUs = 0;
@@ -66,13 +67,14 @@ export class TrafficControl {
     this.counts.set(key, { count: (this.counts.get(key)?.count ?? 0) + 1, atUs });
     if (connection !== undefined) {
       this.activeUs = Math.max(this.activeUs, atUs);
-      if (type === 'lock:wait') this.lockWaits.add(connection);
-      else if (type === 'socket:response') this.lockWaits.delete(connection);
+      for (const hold of this.holds.values()) {
+        if (type === 'lock:wait') hold.lockWaits.add(connection);
+        else if (type === 'socket:response') hold.lockWaits.delete(connection);
+        hold.hasFollower ||= type === 'socket:request' && connection === hold.message.connection;
+      }
       if (role === 'client' && activity.peer !== id) this.noteClient(activity, connection);
     }
     for (const [fault, message] of this.armed) this.armed.set(fault, message ?? this.messageFor(fault, activity));
-    for (const hold of this.holds.values())
-      hold.hasFollower ||= type === 'socket:request' && connection === hold.message.connection;
     if (this.isBusy || this.armed.size > 0) this.dueUs = Math.min(this.dueUs, nextUs);
   }
 
@@ -116,7 +118,7 @@ export class TrafficControl {
     if (activity.isLast === true && queue.end(connection)) {
       this.turnUs = activity.atUs;
       for (const hold of this.holds.values()) hold.turns++;
-    } else if (activity.call !== undefined && isWrite(activity)) {
+    } else if (activity.call !== undefined && isMessage(activity)) {
       if (queue.waitingSinceUs === Infinity) this.turnUs = activity.atUs;
       if (queue.add(activity, this.order !== undefined)) this.withhold(activity);
     }
@@ -130,7 +132,7 @@ export class TrafficControl {
   }
 
   private messageFor({ target }: DueFault, activity: PlacedActivity): Write | undefined {
-    return isWrite(activity) && target.nodes.includes(this.receiverOf(activity)) ? activity : undefined;
+    return isMessage(activity) && target.nodes.includes(this.receiverOf(activity)) ? activity : undefined;
   }
 
   private inject(fault: DueFault, message: Write, nowUs: number): void {
@@ -143,7 +145,7 @@ export class TrafficControl {
     const params: HoldParams = fault.planned.params;
     const aloneUntilUs = nowUs + (params.aloneMs ?? 0) * 1000;
     if (aloneUntilUs > nowUs) this.aloneUntilUs = aloneUntilUs;
-    const start = { turns: 0, releaseUs: Infinity, hasFollower: false };
+    const start = { turns: 0, releaseUs: Infinity, hasFollower: false, lockWaits: new Set<string>() };
     this.holds.set(fault, { message, params, aloneUntilUs, suspended: this.queue.suspend(), ...start });
     this.turnUs = nowUs;
     this.withhold(message);
@@ -155,7 +157,7 @@ export class TrafficControl {
     if (awaited !== undefined && awaited.count >= until!.occurrence)
       hold.releaseUs = Math.min(hold.releaseUs, awaited.atUs + lingerMs * 1000);
     if (nowUs >= hold.releaseUs || !this.ledger.active.includes(fault)) return true;
-    if (nowUs < hold.aloneUntilUs) return this.lockWaits.size > 0 && this.areOthersBlocked(hold, nowUs);
+    if (nowUs < hold.aloneUntilUs) return hold.lockWaits.size > 0 && this.areOthersBlocked(hold, nowUs);
     if (this.areOthersBlocked(hold, nowUs)) {
       if (this.queue.waitingSinceUs === Infinity) return true;
       const blocked = this.queue.suspend();
@@ -166,10 +168,10 @@ export class TrafficControl {
   }
 
   /** A wait for a pool or a mutex does not show on the wire, so a long silence counts too. */
-  private areOthersBlocked({ params: { quietMs }, hasFollower }: Hold, nowUs: number): boolean {
+  private areOthersBlocked({ params: { quietMs }, hasFollower, lockWaits }: Hold, nowUs: number): boolean {
     if (quietMs === undefined) return false;
     const silentUs = nowUs - this.activeUs;
-    if ((hasFollower || this.lockWaits.size > 0) && silentUs >= this.settleUs) return true;
+    if ((hasFollower || lockWaits.size > 0) && silentUs >= this.settleUs) return true;
     return (this.queue.isRunning || this.order === undefined) && silentUs >= quietMs * 1000;
   }
 

@@ -4,7 +4,7 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { Random } from '../../../runtime/ports.js';
 import type { ChangeRequest } from '../../database/changes/change-tracker.js';
 import { drawSetup } from '../../draw-setup.js';
-import { isWrite, type LoggedActivity, type Message } from '../../faults/ordering/messages.js';
+import { isMessage, type LoggedActivity, type Message } from '../../faults/ordering/messages.js';
 import { CLIENT } from '../../process/inline-client/servers-scenario.js';
 import { PROCESS_ACTOR } from '../../process/messages.js';
 import type { RunResult } from '../../run.js';
@@ -108,7 +108,7 @@ export class Boot {
   }
 
   private note(activity: LoggedActivity): void {
-    if (!isWrite(activity)) return;
+    if (!isMessage(activity)) return;
     const ends = [activity.at.node, activity.peer];
     // An operation may also use a database directly.
     if (!ends.includes(CLIENT) || ends.some((node) => this.databases.includes(node))) this.onMessage?.(activity);
