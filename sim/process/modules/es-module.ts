@@ -65,6 +65,8 @@ export class EsModule implements Importable {
   private completion: Promise<void> | undefined;
   private readonly getters = new Map<string, () => unknown>();
   private links: readonly Link[] = [];
+  /** The values that each link got last. */
+  private linked: (readonly unknown[])[] = [];
   private readonly dependencies: Importable[] = [];
   private readonly listeners: (() => void)[] = [];
   private ownNamespace: object | undefined;
@@ -139,6 +141,7 @@ export class EsModule implements Importable {
   start(getters: readonly Getter[], links: readonly Link[]): boolean {
     for (const [name, get] of getters) this.getters.set(name, get);
     this.links = links;
+    this.linked = [];
     // A module that failed for lack of an addon starts a second time.
     this.status = 'importing';
     this.dependencies.length = 0;
@@ -218,7 +221,13 @@ export class EsModule implements Importable {
 
   private link(index: number): void {
     const dependency = this.dependencies[index]!;
-    this.links[index]!(this.requests[index]!.imported.map((name) => valueOf(dependency, name)));
+    const { imported, reexported, reexportsAll } = this.requests[index]!;
+    const values = imported.map((name) => valueOf(dependency, name));
+    const isSame = this.linked[index]?.every((value, place) => Object.is(value, values[place]));
+    // Otherwise each change would travel along every path through a cycle of modules.
+    if (isSame && reexported.length === 0 && !reexportsAll) return;
+    this.linked[index] = values;
+    this.links[index]!(values);
     // This module may export what it has just imported.
     this.changed();
   }
