@@ -39,7 +39,7 @@ export function summaryOf({ name, kind, run, differences }: Suspect): string {
   const texts = {
     data: `no serial order leaves this in ${tables}`,
     expiring: `no serial order leaves this in ${tables}, but it expires within ${EXPIRING_MS_MAX / 60_000} minutes`,
-    response: 'the data is right, but no serial order gives these responses',
+    response: 'a serial order leaves the same data, but gives other responses',
     'half-finished': `it had neither its whole effect nor none, in ${tables}`,
     repeated: `it did not have its effect exactly once, in ${tables}`,
     error: run.failure,
@@ -57,7 +57,10 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
   const headings = {
     data: `Race on ${tablesOf(differences)}`,
     expiring: 'Race on expiring keys',
-    response: 'Responses that no serial order gives',
+    response:
+      nearest && hasRefusal(nearest) && !hasRefusal(run)
+        ? 'Both requests succeeded, where the serial order refuses one'
+        : 'Responses that no serial order gives',
     'half-finished': `Half-finished write${place && ` at ${place}`}`,
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
@@ -65,7 +68,7 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
   const details = [
     ...(nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : []),
     ...rowLines(differences),
-    ...(kind === 'response' ? [] : statementLines(run, accesses, new Set(differences.map(({ row }) => row.name)))),
+    ...statementLines(run, accesses, new Set(differences.map(({ row }) => row.name))),
     ...commands,
   ];
   return {
@@ -77,6 +80,10 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
     place: kind === 'half-finished' || kind === 'response' ? '' : place,
     details,
   };
+}
+
+function hasRefusal({ results }: Outcome): boolean {
+  return results.some(({ isRefused }) => isRefused);
 }
 
 function tablesOf(differences: readonly Difference[]): string {
