@@ -55,7 +55,11 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
     access === marked ? 0 : access.touches.some(({ name }) => tables.has(name)) ? 1 : 2;
   const candidates = accesses.filter((access) => access === marked || (!isIdlePoll(access) && matters(access)));
 
-  const shown = new Set(candidates.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, STATEMENTS_MAX));
+  const onTables = candidates.filter((access) => rankOf(access) < 2).length;
+  // If not all fit, two reads and two writes of the wrong rows say more by themselves.
+  const count =
+    candidates.length > STATEMENTS_MAX && onTables >= 4 ? Math.min(onTables, STATEMENTS_MAX) : STATEMENTS_MAX;
+  const shown = new Set(candidates.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, count));
   if (shown.size === 0) return [];
 
   const width = (COLUMN_WIDTH * 2) / spans.length;
