@@ -4,7 +4,7 @@
  * .npmignore files, because an incremental build needs them. So are the empty modules of files that have only types.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -27,13 +27,15 @@ function unusedEmptyModules(): ReadonlySet<string> {
   return new Set(empty.filter((file) => !imported.has(file)));
 }
 
-function reachableDeclarations(): ReadonlySet<string> {
+function readEntryPoints(): readonly string[] {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     exports: Record<string, string | { types: string }>;
   };
-  const files = new Set(
-    Object.values(exports).flatMap((entry) => (typeof entry === 'string' ? [] : join(root, entry.types))),
-  );
+  return Object.values(exports).flatMap((entry) => (typeof entry === 'string' ? [] : join(root, entry.types)));
+}
+
+function reachableDeclarations(): ReadonlySet<string> {
+  const files = new Set(entryPoints);
   for (const file of files) {
     const code = readFileSync(file, 'utf8').replace(DOC_COMMENT, '');
     for (const [, module] of code.matchAll(RELATIVE_IMPORT)) files.add(join(dirname(file), `${module}.d.ts`));
@@ -53,15 +55,29 @@ function ignore(folder: string, isUnused: (path: string) => boolean): void {
   writeFileSync(join(folder, '.npmignore'), ignored);
 }
 
-const reachable = reachableDeclarations();
-for (const file of reachable) {
-  const copy = join(dist, 'commonjs', relative(dist, file));
-  mkdirSync(dirname(copy), { recursive: true });
-  // Indentation is half of the declarations of the message schemas.
-  writeFileSync(
-    copy,
-    readFileSync(file, 'utf8').replace(/^( {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
-  );
+/** All copies but the entry points share one folder, because 130 more folders would take half a megabyte on disk. */
+function copyOf(file: string): string {
+  const path = relative(dist, file);
+  return join(dist, 'commonjs', entryPoints.includes(file) ? path : path.replaceAll(sep, '.'));
 }
+
+function copyForCommonJs(file: string): void {
+  const folder = dirname(copyOf(file));
+  const code = readFileSync(file, 'utf8')
+    .replace(RELATIVE_IMPORT, (statement, module: string) => {
+      const imported = join(dirname(file), `${module}.d.ts`);
+      const path = relative(folder, copyOf(imported)).replaceAll(sep, '/').slice(0, -'.d.ts'.length);
+      // An example in a doc comment can have imports too.
+      return reachable.has(imported) ? statement.replace(module, `./${path}`) : statement;
+    })
+    // Indentation is half of the declarations of the message schemas.
+    .replace(/^( {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4));
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(copyOf(file), code);
+}
+
+const entryPoints = readEntryPoints();
+const reachable = reachableDeclarations();
+for (const file of reachable) copyForCommonJs(file);
 const empty = unusedEmptyModules();
 ignore(dist, (path) => (path.endsWith('.d.ts') ? !reachable.has(path) : empty.has(path)));
