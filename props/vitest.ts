@@ -226,7 +226,7 @@ async function describeArtifact(failed: FailedTest, folder: string): Promise<rea
   try {
     const file = relative(process.cwd(), await keepFailedTest(folder, failed));
     if (failed.finding !== undefined) return [`npx orrery ui ${quoted(file)}`];
-    if (failed.cause !== undefined) return [`  explain: npx orrery explain ${quoted(file)}`];
+    if (failed.cause !== undefined) return [`  ui or explain: npx orrery explain ${quoted(file)}`];
     // `orrery explain` and `orrery ui` need a run that finishes and violates a property. For a run that hangs
     // (`run-ends`), suggest only `orrery replay`.
     const [violation] = failed.failure.result.violations;

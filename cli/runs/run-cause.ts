@@ -11,13 +11,14 @@ interface Failure {
   readonly scenario: OpenedScenario;
   readonly artifact: Artifact | undefined;
   readonly target: Violation;
+  readonly retriesIfCutShort?: boolean;
 }
 
 const NOTE_EVERY_MS = 10_000;
 
 /** Takes the cause of a run with a database from the artifact if that holds the same run, or else finds it. */
 export async function causeOfRun(
-  { scenario, artifact, target }: Failure,
+  { scenario, artifact, target, retriesIfCutShort = false }: Failure,
   runCase: RunCase,
   fingerprint: string,
   output: Output,
@@ -30,8 +31,8 @@ export async function causeOfRun(
     output.note(`looking for the cause, run ${run}`);
   };
   const options = { budgetMs, maxSteps: artifact?.limits?.maxSteps, onRun };
-  return (
-    recordedCause(artifact, fingerprint, target.property) ??
-    causeOfFailure(await loadScenario(scenario.reference), runCase, target, options)
-  );
+  const recorded = recordedCause(artifact, fingerprint, target.property);
+  if (recorded !== undefined && !(recorded.isCutShort === true && retriesIfCutShort)) return recorded;
+  const found = await causeOfFailure(await loadScenario(scenario.reference), runCase, target, options);
+  return found !== undefined && found.isCutShort !== true ? found : (recorded ?? found);
 }

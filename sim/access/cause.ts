@@ -5,6 +5,8 @@ export interface Cause extends StatementTable {
   /** The property whose violation it explains. */
   readonly property: string;
   readonly kind: 'race' | 'deadlock' | 'lock' | 'pool' | 'fault' | 'unknown';
+  /** Set if the experiments ended early, for lack of time or of a server. */
+  readonly isCutShort?: boolean;
   /** The headline. */
   readonly summary: string;
   /** The result of the experiments, and other facts, in a sentence each. */

@@ -160,6 +160,7 @@ const lines = t.array(t.object({ kind: t.oneOf('origin', 'statement', 'wait', 'r
 const storedCause: Type<Cause> = t.object({
   property: t.string,
   kind: t.oneOf('race', 'deadlock', 'lock', 'pool', 'fault', 'unknown'),
+  isCutShort: t.optional(t.bool),
   summary: t.string,
   notes: t.array(t.string),
   titles: t.array(t.string),

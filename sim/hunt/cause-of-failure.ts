@@ -8,8 +8,11 @@ import { fromEventLoop } from '../process/microtasks.js';
 import type { Scenario } from '../scenario.js';
 import { databaseOf } from '../world/host/process-nodes.js';
 
+/** Aborting a process in the middle of a callback can crash Node, so only a run that hangs is aborted. */
+export const HANG_MS = 600_000;
+
 interface CauseOptions {
-  /** The wall-clock limit for all experiments. Default 120,000. */
+  /** No experiment starts after this much wall-clock time. Default 300,000. */
   readonly budgetMs?: number | undefined;
   readonly maxSteps?: number | undefined;
   /** Called before each run, with its number. */
@@ -24,7 +27,7 @@ export async function causeOfFailure(
   scenario: Scenario,
   runCase: RunCase,
   target: TargetViolation,
-  { budgetMs = 120_000, maxSteps, onRun }: CauseOptions = {},
+  { budgetMs = 300_000, maxSteps, onRun }: CauseOptions = {},
 ): Promise<Cause | undefined> {
   if (!runCase.setup.nodes.some((node) => databaseOf(scenario, node))) return undefined;
   const { findCause } = await import('../explanation/cause/find-cause.js');
@@ -33,11 +36,11 @@ export async function causeOfFailure(
   let runs = 0;
   return fromEventLoop(() =>
     findCause(scenario, runCase, target, (spec, options) => {
-      const leftMs = untilMs - performance.now();
-      if (leftMs <= 0) return undefined;
-      onRun?.(++runs);
+      if (runs > 0 && performance.now() >= untilMs) return undefined;
+      runs++;
+      onRun?.(runs);
       try {
-        const outcome = runWithin(placed, spec, { maxSteps, ...options }, leftMs, { abortsOnSigint: isMainThread });
+        const outcome = runWithin(placed, spec, { maxSteps, ...options }, HANG_MS, { abortsOnSigint: isMainThread });
         return typeof outcome === 'object' ? outcome.ended.result : undefined;
       } catch (error) {
         if (isInputError(error)) return undefined;

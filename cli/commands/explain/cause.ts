@@ -1,4 +1,5 @@
 import type { Cause } from '../../../sim/access/cause.js';
+import { HANG_MS } from '../../../sim/hunt/cause-of-failure.js';
 import type { MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { PlacedRun } from '../../../sim/placement/placed-run.js';
@@ -21,15 +22,12 @@ export interface Repetition {
 const CAUSE_SHARE = 0.8;
 
 /** Checks whether an artifact's databases can run here, and whether the code has changed since its cause was found. */
-export async function repeatArtifact(
-  { scenario, runCase, maxSteps }: FailingRun,
-  { untilMs }: Effort,
-): Promise<Repetition> {
+export async function repeatArtifact({ scenario, runCase, maxSteps }: FailingRun): Promise<Repetition> {
   const { recordings, ...live } = runCase;
   if (recordings === undefined) return { fingerprint: '' };
   const placed = PlacedRun.inline(await loadScenario(scenario.reference), false);
   const repeat = async (spec: RunSpec): Promise<Repetition> => {
-    const outcome = await fromEventLoop(() => runWithin(placed, spec, { maxSteps }, untilMs - performance.now()));
+    const outcome = await fromEventLoop(() => runWithin(placed, spec, { maxSteps }, HANG_MS, { abortsOnSigint: true }));
     return { fingerprint: typeof outcome === 'object' ? outcome.ended.result.fingerprint : '' };
   };
   try {
@@ -44,10 +42,11 @@ export async function repeatArtifact(
 export function causeToShow(
   { scenario, source, target, runCase }: FailingRun,
   small: MinimisedRun | undefined,
-  { fingerprint }: Repetition,
+  { fingerprint, whyNoServer }: Repetition,
   { output, untilMs }: Effort,
 ): Promise<Cause | undefined> {
-  const failure = { scenario, target, artifact: 'artifact' in source ? source.artifact : undefined };
+  const artifact = 'artifact' in source ? source.artifact : undefined;
+  const failure = { scenario, target, artifact, retriesIfCutShort: whyNoServer === undefined };
   const budgetMs = (untilMs - performance.now()) * CAUSE_SHARE;
   return causeOfRun(failure, small?.runCase ?? runCase, small?.result.fingerprint ?? fingerprint, output, budgetMs);
 }

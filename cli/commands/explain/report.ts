@@ -96,7 +96,7 @@ function describeSizes({ found, runCase, isSmall }: Explanation): string {
   );
 }
 
-function describeWithout(without: Explanation['withoutFault'], { runCase }: Explanation): string {
+function describeWithout(without: Explanation['withoutFault'], { runCase, traced }: Explanation): string {
   if (runCase.plan.faults.length === 0)
     return 'No fault is needed: the requests and the message timing alone cause this failure.';
   if (without === undefined) return 'No fault had started before the violation.';
@@ -105,7 +105,8 @@ function describeWithout(without: Explanation['withoutFault'], { runCase }: Expl
   const outcome = violation === undefined ? 'the run does not fail' : 'the run still fails';
   if (difference === undefined) return `Without ${fault}, ${outcome}. The traces are otherwise identical.`;
   // Between processes, the first difference is a TCP segment, which means nothing to the reader.
-  if (runCase.plan.processes !== undefined) return `Without ${fault}, ${outcome}.`;
+  if (runCase.plan.processes !== undefined)
+    return `Without ${traced.story.cause ? 'the fault ' : ''}${fault}, ${outcome}.`;
   const { step, atMs, first, second } = difference;
   const text = (record: typeof first): string => (record === undefined ? 'the run ends' : traceLine(record).text);
   const where = `Without ${fault}, ${outcome}. The runs with and without this fault first differ at ${step}, ${formatNumber(atMs)} ms.`;

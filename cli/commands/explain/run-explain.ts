@@ -37,7 +37,7 @@ export async function runExplain(what: string, flags: ExplainFlags): Promise<num
       const { isSmall } = failing;
       if (out !== undefined && isSmall)
         throw new UsageError(`--out does not apply, because ${what} is already minimised`);
-      const repetition = await repeatArtifact(failing, effort);
+      const repetition = await repeatArtifact(failing);
       const { whyNoServer } = repetition;
       const small = isSmall || whyNoServer !== undefined ? undefined : await minimiseRun(failing, effort);
       if (small === 'nondeterministic') return EXIT.nondeterminism;

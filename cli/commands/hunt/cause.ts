@@ -13,10 +13,11 @@ export async function addCause(
   scenario: OpenedScenario,
   output: Output,
   files: OutputFiles,
+  budgetMs: number | undefined,
 ): Promise<void> {
   const artifact = readArtifact(file);
   const failure = { scenario, artifact, target: artifact.violations[0]! };
-  const cause = await causeOfRun(failure, runSpecOf(artifact), artifact.fingerprint, output);
+  const cause = await causeOfRun(failure, runSpecOf(artifact), artifact.fingerprint, output, budgetMs);
   if (cause === undefined) return;
   files.write(file, () => formatArtifact({ ...artifact, cause }));
   output.print(`${scenario.name}, seed ${artifact.seed}:`);

@@ -99,6 +99,7 @@ class HuntSession {
   /** The paths of the failure files to minimise, keyed by scenario and property. */
   private readonly toMinimise = new Map<string, string>();
   private readonly needCause = new Map<string, { readonly artifact: string; readonly scenario: OpenedScenario }>();
+  private readonly startedMs = performance.now();
   private reported = 0;
   private written = 0;
   private readonly groupsReported = new Set<string>();
@@ -200,7 +201,14 @@ class HuntSession {
   async findCauses(signal: AbortSignal): Promise<void> {
     for (const { artifact, scenario } of [...this.needCause.values()].slice(0, CAUSES_MAX)) {
       if (signal.aborted) return;
-      await (await import('./cause.js')).addCause(artifact, scenario, this.output, this.files);
+      const { timeBudget } = this.flags;
+      const leftMs = timeBudget === undefined ? undefined : this.startedMs + timeBudget - performance.now();
+      try {
+        await (await import('./cause.js')).addCause(artifact, scenario, this.output, this.files, leftMs);
+      } catch (error) {
+        // The hunt's result and exit code stand without a cause.
+        this.output.note(`warning: the cause of ${artifact} was not found: ${String(error)}`);
+      }
     }
   }
 

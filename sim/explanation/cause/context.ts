@@ -22,13 +22,18 @@ export function addContext(table: Table, order: Order, showsWrites = false): voi
   const statements = keys.every(isEnd) ? keys : keys.filter((key) => !isEnd(key));
   const names = new Set(statements.flatMap(({ touches }) => touches.map(({ name }) => name)));
   const timeOf = ({ started, sent }: Access): number => (started ?? sent).order;
-  const [from, to] = [Math.min(...keys.map(timeOf)), Math.max(...keys.map(timeOf))];
+  const [from, to] = [Math.min(...keys.map((key) => timeOf(order.bodyOf(key)[0]!))), Math.max(...keys.map(timeOf))];
   const own = nearestFirst(table, order, keys);
   const others = accesses.filter(
     (one) => !table.has(one.work) && !isEnd(one) && statements.some((key) => conflicts(one, key)),
   );
   table.add(
     ...own.filter((one) => !isEnd(one) && one.touches.some(({ name }) => names.has(name))).slice(0, SAME_DATA_MAX),
+  );
+  table.add(
+    ...keys
+      .filter(({ database }) => order.isRedis(database))
+      .flatMap((key) => order.bodyOf(key).slice(0, SAME_DATA_MAX)),
   );
   // The write that follows a read usually acts on its result.
   for (const key of statements.filter((one) => !isWrite(one)))
@@ -38,12 +43,19 @@ export function addContext(table: Table, order: Order, showsWrites = false): voi
         .filter((one) => one.sent.order > key.sent.order && isWrite(one) && fileOf(one) === fileOf(key))
         .slice(0, 1),
     );
-  table.add(...others.filter((one) => isWrite(one) && timeOf(one) > from && timeOf(one) < to).slice(-2));
+  table.add(
+    ...others.filter((one) => isWrite(one) && timeOf(order.commitOf(one) ?? one) > from && timeOf(one) < to).slice(-2),
+  );
   table.add(...keys.flatMap((key) => (key.transaction ? [order.commitOf(key) ?? key, order.bodyOf(key)[0]!] : [])));
   const isNearby = (one: Access): boolean =>
     statements.some((key) => fileOf(key) === fileOf(one) && Math.abs(lineOf(key) - lineOf(one)) <= NEARBY_LINES);
   const rest = own.filter((one) => !order.isRoutine(one));
-  table.add(...rest.filter(isNearby), ...rest.filter((one) => isWrite(one) && showsWrites).slice(0, OTHER_WRITES_MAX));
+  // Routes that share a helper make its statements look routine.
+  const isShared = !showsWrites && statements.some((key) => order.isRoutine(key));
+  table.add(
+    ...(isShared ? own : rest).filter(isNearby),
+    ...rest.filter((one) => isWrite(one) && showsWrites).slice(0, OTHER_WRITES_MAX),
+  );
   // The last reader usually shows the damage.
   table.add(...others.filter((one) => !isWrite(one) && timeOf(one) > to && one.work.kind === 'request').slice(-1));
 }

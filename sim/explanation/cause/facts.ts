@@ -1,6 +1,6 @@
 // Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
 import type { Access, Moment } from '../../access/access.js';
-import { sharedNames } from '../../access/conflicts.js';
+import { isWrite, sharedNames } from '../../access/conflicts.js';
 import { hasCommitted } from './faults.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
@@ -47,11 +47,54 @@ export function describeSharedTransaction({ log: { accesses } }: Order, table: T
   return [];
 }
 
-/** A key that expired while the work that set it was still running, and that other work then used. */
+/** `WATCH` belongs to a connection, so any `EXEC` on that connection ends it. */
+export function describeSharedWatch({ log: { accesses } }: Order, table: Table): readonly string[] {
+  const watches = new Map<string, readonly Access[]>();
+  for (const access of accesses) {
+    const { session, text, work } = access;
+    if (/^watch /i.test(text)) watches.set(session, [...(watches.get(session) ?? []), access]);
+    if (!/^(exec|unwatch|discard)$/i.test(text)) continue;
+    const other = watches.get(session)?.find((watch) => watch.work.id !== work.id && table.has(watch.work));
+    if (other !== undefined)
+      return [`${table.mention(access)} also ended ${table.mention(other)}, because they share a connection.`];
+    watches.delete(session);
+  }
+  return [];
+}
+
+/** Two transactions that used `now()` in the same write, and committed in the opposite order of those times. */
+export function describeTimestamps(order: Order, table: Table): readonly string[] {
+  const writes = table.works
+    .flatMap((work) => order.accessesOf(work))
+    .filter(
+      (one) =>
+        one.transaction &&
+        hasCommitted(one) &&
+        isWrite(one) &&
+        /\b(now\(\)|current_timestamp)/i.test(one.text) &&
+        [...table.keys].some((key) => key.transaction?.first === one.transaction!.first),
+    );
+  const startOf = (access: Access | undefined): number => access?.started?.order ?? NaN;
+  for (const older of writes) {
+    const newer = writes.find(
+      (one) =>
+        one.shape === older.shape &&
+        startOf(order.commitOf(one)) < startOf(older) &&
+        startOf(order.bodyOf(one)[0]) > startOf(order.bodyOf(older)[0]),
+    );
+    if (newer !== undefined)
+      return [
+        `${table.mention(older)} ran after ${table.mention(newer)} but got an earlier now(), because its transaction started first.`,
+      ];
+  }
+  return [];
+}
+
+/** A key that expired while the work that set it was still running, or between two uses by one work. */
 export function describeExpiry(order: Order, table: Table): readonly string[] {
   for (const access of order.log.accesses) {
     const { expiry, started, work, reply, database } = access;
-    if (!expiry || !started || reply?.isEmpty !== false || !table.has(work)) continue;
+    if (!expiry || !started || reply?.isEmpty !== false) continue;
     const expiredUs = started.atUs + expiry.afterMs * 1000;
     const uses = order.log.accesses.filter(
       (one) =>
@@ -64,7 +107,13 @@ export function describeExpiry(order: Order, table: Table): readonly string[] {
       one.reply?.isEmpty === false && one.touches.some(({ mode }) => mode === 'write');
     const next = uses.find((one) => one.started!.atUs >= expiredUs || isChange(one));
     const endUs = order.accessesOf(work).at(-1)!.reply?.sent.atUs ?? Infinity;
-    if (next === undefined || next.started!.atUs < expiredUs || next.started!.atUs > endUs) continue;
+    if (next === undefined || next.started!.atUs < expiredUs) continue;
+    if (!table.has(work) || next.started!.atUs > endUs) {
+      const before = uses.findLast((one) => one.work.id === next.work.id && one.started!.atUs < expiredUs);
+      if (before === undefined || !table.has(next.work)) continue;
+      table.add(access);
+      return [`The key ${expiry.key} expired between ${table.mention(before)} and ${table.mention(next)}.`];
+    }
     return [
       `The key ${expiry.key} expired ${durationText(expiry.afterMs * 1000)} after ${table.mention(access)}, while ${table.nameOf(work)} was still running and before ${table.mention(next)}.`,
     ];

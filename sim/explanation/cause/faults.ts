@@ -35,7 +35,11 @@ export function findNeededFaults(trials: Trials, original: Trial): readonly Plan
 /** Any fault shifts the timing, and can expose a race that way. Then it is not enough while requests take turns. */
 export function areSufficient(trials: Trials, faults: readonly PlannedFault[]): boolean {
   const { plan } = trials.original;
-  return trials.run({ ...plan, faults, processes: { order: 0, ...plan.processes } })?.outcome === 'fails';
+  const serial = { ...plan, processes: { order: 0, ...plan.processes } };
+  return (
+    trials.run({ ...serial, faults })?.outcome === 'fails' &&
+    trials.run({ ...serial, faults: [] })?.outcome === 'passes'
+  );
 }
 
 export function describeFault(planned: PlannedFault, { faults }: Trial): string {
@@ -61,7 +65,7 @@ export function describeLosses(order: Order, table: Table): readonly string[] {
     if (access.started === undefined) return `The connection was lost before ${name} reached ${access.database}.`;
     if (order.commitOf(access) === access && isWrite(access) && hasCommitted(access))
       return `${name} took effect, but the connection was lost before the reply arrived.`;
-    return `The connection was lost during ${name}.`;
+    return `The connection ended during ${name}.`;
   });
 }
 
@@ -100,7 +104,9 @@ export function describeOtherWrites(
       );
       if (first === undefined || (failing.isRoutine(first) && !interrupted.includes(first))) return [];
       const later = writes.slice(writes.indexOf(first) + 1).filter(({ work }) => work.label === first.work.label);
-      const again = later.find(({ text }) => text === first.text) ?? later.find((write) => !passing.find(write));
+      const again =
+        later.find(({ text }) => text === first.text) ??
+        later.find((write) => !passing.find(write) && lostAccesses(failing).length > 0);
       return again === undefined ? [] : { first, again };
     })
     .sort(
@@ -112,12 +118,33 @@ export function describeOtherWrites(
     .map(({ first, again }) => `${table.mention(first)} was committed, and ${table.mention(again)} repeated it.`);
   const missing = [...usual]
     .filter(([shape, writes]) => writes.length > (own.get(shape)?.length ?? 0))
-    .flatMap(([, writes]) => writes.find((write) => !hasCommitted(failing.find(write))) ?? [])
+    .flatMap(([shape, writes]) => {
+      // Jobs are numbered as they come, so their text identifies them better than their id.
+      const texts = new Set(own.get(shape)?.map(({ text }) => text));
+      const absent = writes.filter(({ text }) => !texts.has(text));
+      return absent.length === 1 ? absent : (writes.find((write) => !hasCommitted(failing.find(write))) ?? []);
+    })
     .filter((write) => !passing.isRoutine(write) && (isInterrupted(write) || write.work.kind !== 'request'))
     .sort((a, b) => a.sent.order - b.sent.order)
     .slice(0, MENTIONS_MAX)
     .map(({ text }) => `Only the passing run commits ${cut(text, STATEMENT_LENGTH_MAX)}`);
   return [...repeated, ...missing];
+}
+
+/** Shows a write that was sent again after the application had stopped waiting for its reply, as it does on a timeout. */
+export function describeResentWrite(order: Order, table: Table): readonly string[] {
+  for (const first of lostAccesses(order).filter(
+    (access) => isWrite(access) && access.started && !access.transaction,
+  )) {
+    const again = order.log.accesses.find(
+      (one) => one !== first && one.text === first.text && one.sent.order > first.sent.order && hasCommitted(one),
+    );
+    if (again !== undefined)
+      return [
+        `${table.mention(first)} reached ${first.database}, but its reply was never read, and ${table.mention(again)} repeated it.`,
+      ];
+  }
+  return [];
 }
 
 export function hasCommitted(access: Access | undefined): boolean {

@@ -51,7 +51,7 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
     ['after', increment('t') + increment('visits')],
   ])('is the race that matters, not the harmless one %s it', async (_, body) => {
     expect(await causeOf(concurrently(body, 'sum === 4'))).toMatch(
-      /^Cause: a race on t\. .'s SELECT ran before .'s UPDATE\.\n.*gets 2 rows: \(n = 1\)/,
+      /^Cause: a race on t\. .'s SELECT ran before .'s UPDATE\.\n.*returns 2 rows: \(n = 1\)/,
     );
   });
 
@@ -92,6 +92,26 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
     expect(await causeOf(client, [loseReply('UPDATE visits')])).toMatch(
       /^Cause: a fault\. A's UPDATE took effect[^]*repeated it/,
     );
+  });
+
+  test('is not a lock for which a standby waits', async () => {
+    const client = `const [leader, standby] = [await connect(), await connect()];
+      await leader.query('select pg_advisory_lock(7)');
+      void standby.query('select pg_advisory_lock(7)');
+      await sleep(2000);
+      assert(false);`;
+    expect(await causeOf(client)).toMatch(/^No pair/);
+  });
+
+  test('comes with a write that was repeated after a timeout', async () => {
+    const client = `for (const query_timeout of [200, 2000]) {
+        const db = await connect({ query_timeout });
+        await db.outcome('update visits set n = n + 1 from pg_sleep(0.5)');
+        await db.end();
+        await sleep(1000);
+      }
+      assert.equal(await (await connect()).value('table visits'), 1);`;
+    expect(await causeOf(client)).toMatch(/reply was never read, and .'s UPDATE repeated it/);
   });
 
   test('comes with the notification that nobody heard', async () => {

@@ -8,12 +8,20 @@ import type { Scenario } from '../../scenario.js';
 import { cut } from '../format/short-value.js';
 import type { ExecuteRun } from '../what-if/no-return.js';
 import { addContext } from './context.js';
-import { describeErrors, describeExpiry, describeSharedTransaction, describeUnheard } from './facts.js';
+import {
+  describeErrors,
+  describeExpiry,
+  describeSharedTransaction,
+  describeSharedWatch,
+  describeTimestamps,
+  describeUnheard,
+} from './facts.js';
 import {
   areSufficient,
   describeFault,
   describeLosses,
   describeOtherWrites,
+  describeResentWrite,
   findNeededFaults,
   interruptedAccesses,
   isDelay,
@@ -21,7 +29,7 @@ import {
 } from './faults.js';
 import type { Order, Pair } from './order.js';
 import { hasOtherReply, RaceSearch, type Proof } from './race-search.js';
-import { Table } from './table.js';
+import { Table, verbOf } from './table.js';
 import { Trials, type Trial } from './trials.js';
 import { describeRepeatedValues } from './values.js';
 import { describeIdleTransactions, findWait } from './waits.js';
@@ -49,7 +57,7 @@ export function findCause(
   const table = new Table(original.order.log, trials.settleMs * 1000);
   const finding = investigate(trials, original, table);
   addContext(table, original.order, finding.kind === 'fault');
-  return { property: target.property, ...finding, ...table.finish() };
+  return { property: target.property, ...finding, ...(trials.isCutShort && { isCutShort: true }), ...table.finish() };
 }
 
 function investigate(trials: Trials, original: Trial, table: Table): Finding {
@@ -59,9 +67,8 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
   const faultList = listFaults(faults, original);
   const alsoFaults = (): readonly string[] =>
     faults.length === 0 ? [] : [`This run also needs a fault: ${faultList}.`, ...describeLosses(order, table)];
-  // A wait counts only if every failing run has one, and no passing run.
-  const wait = findWait(original);
-  if (wait !== undefined && trials.which('fails').every(findWait) && !trials.which('passes').some(findWait))
+  const wait = findWait(trials);
+  if (wait !== undefined)
     return {
       kind: wait.kind,
       summary: wait.describe(table),
@@ -78,7 +85,7 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
       const [first, ...notes] = describeFaults(trials, faults, usual!, table);
       if (isFaultEnough) return { kind: 'fault', summary: `Cause: a fault. ${first}`, notes };
       const summary =
-        'This run needs a fault to fail, but also its timing. No pair of statements was shown to be the cause.';
+        'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
       return { kind: 'fault', summary, notes: [first!, ...notes] };
     }
     return openFinding(trials, search.remainingPairs(), usual, table);
@@ -98,6 +105,8 @@ function describeFacts(original: Trial, passing: Trial | undefined, table: Table
     ...describeErrors(original.order, passing?.order, table),
     ...describeExpiry(original.order, table),
     ...describeSharedTransaction(original.order, table),
+    ...describeSharedWatch(original.order, table),
+    ...describeTimestamps(original.order, table),
   ];
 }
 
@@ -140,7 +149,10 @@ function openFinding(trials: Trials, remaining: readonly Pair[], usual: Trial | 
     ...describeControls(trials, original, table),
     ...describeRemaining(order, remaining, table),
     ...describeFacts(original, usual, table),
-    ...(usual === undefined ? [] : describeOtherWrites(order, usual.order, [...table.keys], table)),
+    ...describeResentWrite(order, table),
+    ...(usual === undefined || remaining.length > 0
+      ? []
+      : describeOtherWrites(order, usual.order, [...table.keys], table)),
     ...describeIdleTransactions(original, table),
     ...(usual === undefined ? [] : describeRepeatedValues(trials.narrate(original), trials.narrate(usual))),
   ];
@@ -210,12 +222,13 @@ function describePair(order: Order, pair: Pair, table: Table): string {
   return `Cause: a race on ${access.touches.some(({ kind }) => kind === 'key') ? 'the key ' : ''}${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
 }
 
-function describeProof(original: Trial, { pair: { access }, failing, passing }: Proof, table: Table): string {
+function describeProof(original: Trial, { pair: { access }, passing }: Proof, table: Table): string {
   const text = passing.order.find(access)!.reply?.text;
   const isVisible = hasOtherReply(access, original, passing) && text !== original.order.find(access)!.reply!.text;
-  const result = isVisible ? `, and ${table.nameOf(access.work)} gets ${cut(text!, RESULT_LENGTH_MAX)}` : '';
-  const run = failing === original ? 'the run' : 'a failing run';
-  return `With only these two in the other order, ${run} passes${result}.`;
+  const result = isVisible
+    ? `, and ${table.nameOf(access.work)}'s ${verbOf(access)} returns ${cut(text!, RESULT_LENGTH_MAX)}`
+    : '';
+  return `With only these two in the other order, the failure goes away${result}.`;
 }
 
 function describeRemaining(order: Order, pairs: readonly Pair[], table: Table): readonly string[] {
@@ -225,5 +238,5 @@ function describeRemaining(order: Order, pairs: readonly Pair[], table: Table): 
     ({ access, commit, sees }) =>
       `${table.mention(access)} ran ${sees ? 'after' : 'before'} ${table.mention(order.find(commit) ?? commit)}`,
   );
-  return [`Not ruled out, and reversed in a passing run: ${texts}.`];
+  return [`Possible causes (a passing run has the opposite order): ${texts}.`];
 }

@@ -21,6 +21,7 @@ export class Order {
   private readonly byWork = new Map<string, Access[]>();
   private readonly leaders = new Map<Access, Access>();
   private readonly redisNodes = new Set<string>();
+  private allPairs: readonly Pair[] | undefined;
   private routine: ReadonlySet<string> | undefined;
 
   constructor(readonly log: AccessLog) {
@@ -93,6 +94,10 @@ export class Order {
 
   /** The pairs for which `isWanted` holds. */
   pairs(isWanted: (pair: Omit<Pair, 'id'>) => boolean): readonly Pair[] {
+    return (this.allPairs ??= this.findPairs()).filter(isWanted);
+  }
+
+  private findPairs(): readonly Pair[] {
     const accesses = this.log.accesses.filter(({ touches }) => touches.length > 0);
     const commits = accesses.filter(
       (one) => this.commitOf(one) === one && one.touches.some(({ mode }) => mode !== 'read'),
@@ -102,8 +107,7 @@ export class Order {
       for (const access of accesses) {
         if (access.work.id === commit.work.id || !conflicts(access, commit)) continue;
         const sees = this.sees({ access, commit });
-        if (sees !== undefined && isWanted({ access, commit, sees }))
-          pairs.push({ id: `${access.id}\n${commit.id}`, access, commit, sees });
+        if (sees !== undefined) pairs.push({ id: `${access.id}\n${commit.id}`, access, commit, sees });
       }
     }
     return pairs;

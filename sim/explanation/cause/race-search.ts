@@ -23,6 +23,7 @@ const REACH = 4;
 export class RaceSearch {
   /** The failing run that the next experiment changes. It moves on, so that a race among three is reduced to two. */
   private base: Trial;
+  private readonly controls = new Map<string, Trial>();
   private readonly tried = new Set<string>();
   private readonly differences = new Map<string, readonly Pair[]>();
 
@@ -56,7 +57,11 @@ export class RaceSearch {
           (pair) => !this.isCleared(pair) && hasEffect({ pair, failing: this.original, passing }),
         ),
       );
-    return lists.sort((a, b) => a.length - b.length)[0] ?? [];
+    // Whether a work sees a commit is best shown by its first statement that could.
+    const seen = new Set<string>();
+    return (lists.sort((a, b) => a.length - b.length)[0] ?? [])
+      .sort((a, b) => a.access.sent.order - b.access.sent.order)
+      .filter(({ access, commit }) => seen.size < seen.add(`${access.work.id} ${commit.id}`).size);
   }
 
   /** The order of experiments decides their cost, and which cause is named if there are several. It proves nothing. */
@@ -68,6 +73,7 @@ export class RaceSearch {
         passing.some(
           (trial) => trial.order.sees(pair) === !pair.sees && hasOtherReply(pair.access, this.original, trial),
         ),
+      ({ access, commit }) => access.work.kind !== 'background' && commit.work.kind !== 'background',
       (pair) => !pair.sees,
       (pair) => !isWrite(pair.access),
       (pair) => pair.access.transaction?.last !== pair.access.id,
@@ -85,6 +91,12 @@ export class RaceSearch {
     for (let repairs = 0; repairs <= REPAIRS_MAX && trial?.order.sees(pair) === !pair.sees; repairs++) {
       if (trial.outcome === 'fails') this.base = trial;
       if (trial.outcome !== 'passes' || this.isCleared(pair)) break;
+      // The control moves everything but the pair, so it often differs from the passing run in nothing else.
+      if (repairs === 0 && this.proofFrom(pair, trial) === undefined) {
+        const control = delayReply(trials, this.base, pair);
+        if (control?.outcome === 'fails' && control.order.sees(pair) === pair.sees)
+          this.controls.set(pair.id, (this.base = control));
+      }
       const proof = this.proofFrom(pair, trial);
       if (proof !== undefined) return this.confirm(proof);
       const others = this.otherReversed(pair, this.base, trial).toSorted((a, b) => startOf(a) - startOf(b));
@@ -118,10 +130,10 @@ export class RaceSearch {
       .filter((one) => this.original.order.sees(one) === one.sees)
       .find((one) => hasEffect({ pair: one, failing, passing }));
     if (pair === undefined) return undefined;
-    const control = delayReply(this.trials, failing, pair);
-    if (control === undefined && this.trials.isExhausted) return undefined;
+    const control = this.controls.get(pair.id) ?? delayReply(this.trials, failing, pair);
+    if (control === undefined || control.outcome === 'inconclusive') return undefined;
     const isRefuted =
-      control?.outcome === 'passes' && this.reversed(failing, control).every((one) => this.isCleared(one));
+      control.outcome === 'passes' && this.reversed(failing, control).every((one) => this.isCleared(one));
     return isRefuted || this.isCleared(pair) ? undefined : { pair, failing, passing };
   }
 
@@ -155,10 +167,17 @@ export class RaceSearch {
     const { original } = this;
     const reachUs = REACH * this.trials.settleMs * 1000;
     const sentUs = new Map(original.order.log.works.map((work) => [work.id, requestOf(original, work)?.atUs]));
-    const spanOf = ({ work, sent, reply }: Access): readonly [number, number] => {
-      const doneUs = reply?.received?.atUs ?? Infinity;
+    const endedUs = new Map(original.order.log.sessions.map(({ id, ended }) => [id, ended?.atUs]));
+    const doneUsOf = ({ reply, session }: Access): number =>
+      (reply?.received ?? reply?.sent)?.atUs ?? endedUs.get(session) ?? Infinity;
+    const spanOf = (access: Access): readonly [number, number] => {
+      const { work, sent } = access;
+      const doneUs = doneUsOf(access);
       if (work.kind !== 'request') return [sent.atUs - reachUs, doneUs + reachUs];
-      return [sentUs.get(work.id) ?? work.started.atUs, Math.max(work.ended?.atUs ?? Infinity, doneUs)];
+      return [
+        sentUs.get(work.id) ?? work.started.atUs,
+        Math.max(work.ended?.atUs ?? doneUsOf(original.order.accessesOf(work).at(-1)!) + reachUs, doneUs),
+      ];
     };
     return original.order.pairs((pair) => {
       const [first, second] = inOrder(pair);

@@ -1,13 +1,19 @@
 import type { Access, AccessLog, Moment, Work } from '../../access/access.js';
 import type { StatementRow, StatementTable } from '../../access/cause.js';
+import { changesData } from '../../access/conflicts.js';
 import { cut } from '../format/short-value.js';
 
+const HIDDEN_TABLES_MAX = 3;
 const ROWS_MAX = 12;
 const COLUMNS_MAX = 4;
 const NAME_LENGTH_MAX = 60;
 
 function letterOf(column: number): string {
   return String.fromCharCode(65 + column);
+}
+
+export function verbOf({ text }: Access): string {
+  return cut(/^(?!with\b)\w+/i.exec(text)?.[0].toUpperCase() ?? 'statement', NAME_LENGTH_MAX);
 }
 
 export function durationText(us: number): string {
@@ -46,9 +52,9 @@ export class Table {
   /** Marks an access, and names it for a sentence, as in `A's UPDATE (server.js:12)`. */
   mention(access: Access): string {
     this.mark(access);
-    const { work, text, caller } = access;
+    const { work, caller } = access;
     const place = caller === undefined ? '' : ` (${caller.place.replace(/.*[\\/]/, '')})`;
-    return `${this.nameOf(work)}'s ${cut(/\w+/.exec(text)?.[0].toUpperCase() ?? 'statement', NAME_LENGTH_MAX)}${place}`;
+    return `${this.nameOf(work)}'s ${verbOf(access)}${place}`;
   }
 
   /** Shows these accesses as key statements. */
@@ -107,7 +113,16 @@ export class Table {
     const { caller, session, text, wait, started, reply, transaction, database } = access;
     const [delayUs, replyDelayUs] = delaysUsOf(access);
     const opener = transaction && this.log.accesses.find(({ id }) => id === transaction.first);
+    const hidden = access.touches.filter(
+      (touch) => touch.kind === 'table' && changesData(touch) && !text.toLowerCase().includes(touch.name.toLowerCase()),
+    );
+    const isCommit = /^(commit|end)\b/i.test(text);
     const waits = [
+      this.keys.has(access) &&
+        !isCommit &&
+        hidden.length > 0 &&
+        `may also write ${[...new Set(hidden.map(({ name }) => name))].slice(0, HIDDEN_TABLES_MAX).join(', ')} through a trigger, function or cascade`,
+      isCommit && reply && (opener ?? access) === access && 'no transaction was open on this connection',
       delayUs > this.usualUs && `delayed ${durationText(delayUs)}`,
       wait !== undefined && 'waits for a lock',
       replyDelayUs > this.usualUs && `reply delayed ${durationText(replyDelayUs)}`,

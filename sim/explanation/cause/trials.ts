@@ -27,18 +27,20 @@ export interface Trial {
 const RUNS_MAX = 60;
 const STEPS_MAX = 1_000_000;
 
-/** Repeats a failing run with other plans, and remembers the results. Its limits are counts, so the cause repeats too. */
+/** Repeats a failing run with other plans, and remembers the results. */
 export class Trials {
   readonly all: Trial[] = [];
   /** The longest time from one statement of a busy request to the next. */
   readonly settleMs: number;
+  /** Whether `execute` has refused a run. The other limits are counts, which give the same result on every machine. */
+  isCutShort = false;
   private runsLeft = RUNS_MAX;
   private stepsLeft = STEPS_MAX;
   private place: string | undefined;
 
   constructor(
     scenario: Scenario,
-    private readonly runCase: RunCase,
+    readonly runCase: RunCase,
     private readonly target: TargetViolation,
     private readonly execute: ExecuteRun,
   ) {
@@ -63,6 +65,7 @@ export class Trials {
 
   /** Repeats a run to record the application's lines. */
   narrate({ plan }: Trial): readonly ObservedRecord[] {
+    if (this.isCutShort) return [];
     return this.execute(this.wholeRun(plan), { narrate: true })?.narration ?? [];
   }
 
@@ -75,6 +78,7 @@ export class Trials {
     const onActivity = (activity: PlacedActivity): void => void activities.push(activity);
     const options = { keepAccesses: true, keepTrace: true, narrate: isOriginal, onActivity };
     const result = this.execute(isOriginal ? this.runCase : this.wholeRun(plan), options);
+    this.isCutShort ||= result === undefined;
     if (result?.accessLog === undefined) return void this.limitTo(0);
     this.runsLeft--;
     this.stepsLeft -= result.steps;

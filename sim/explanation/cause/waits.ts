@@ -1,12 +1,15 @@
 // Who waits for whom. These are observations of the failing run, so they need no experiment.
-import type { Access } from '../../access/access.js';
+import type { Access, Work } from '../../access/access.js';
 import { conflicts } from '../../access/conflicts.js';
 import type { Cause } from '../../access/cause.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
-import type { Trial } from './trials.js';
+import type { Trial, Trials } from './trials.js';
 
-export interface Wait {
+interface Wait {
+  /** The same for the same wait in another run. */
+  readonly id: string;
+  readonly waiter: Work;
   readonly kind: Extract<Cause['kind'], 'deadlock' | 'lock' | 'pool'>;
   describe(table: Table): string;
 }
@@ -18,24 +21,48 @@ const TIMEOUTS: readonly (string | undefined)[] = ['55P03', '57014'];
 const STUCK_US = 900_000;
 const MENTIONS_MAX = 3;
 
-/** Finds a wait that never ended, or that ended in an error without a successful retry. */
-export function findWait(trial: Trial): Wait | undefined {
+/** Finds a wait that goes with the failure. Background work may rightly wait forever, as a standby does for the leader's lock. */
+export function findWait(trials: Trials): Wait | undefined {
+  const [passing, failing] = [trials.which('passes').map(waitsOf), trials.which('fails').map(waitsOf)];
+  const { setup } = trials.runCase;
+  const isAwaited = ({ kind, node }: Work): boolean =>
+    kind !== 'background' ||
+    (trials.original.violation!.kind === 'eventually' &&
+      setup.nodes.some(({ id, role }) => id === node && role === 'client'));
+  return waitsOf(trials.original).find(
+    ({ id, kind, waiter }) =>
+      !passing.flat().some((wait) => wait.id === id) &&
+      failing.every((waits) => waits.some((wait) => wait.kind === kind)) &&
+      (passing.length > 0 || kind === 'deadlock' || isAwaited(waiter)),
+  );
+}
+
+/** The waits that never ended, or that ended in an error without a successful retry. */
+function waitsOf(trial: Trial): readonly Wait[] {
   const { order, endUs } = trial;
   const waiting = order.log.accesses.filter((access) => access.wait !== undefined && !isRetried(order, access));
-  const victim = waiting.findLast(({ reply }) => reply?.errorCode === DEADLOCK_DETECTED);
-  if (victim !== undefined) {
-    const describe = (table: Table): string =>
-      `Deadlock: ${describeChain(order, victim, table)}. PostgreSQL aborted ${table.nameOf(victim.work)}.`;
-    return { kind: 'deadlock', describe };
-  }
-  const stuck = waiting.find(({ reply, sent, session }) => {
-    const untilUs = order.log.sessions.find(({ id }) => id === session)?.ended?.atUs ?? endUs;
-    return reply?.received === undefined ? untilUs - sent.atUs >= STUCK_US : TIMEOUTS.includes(reply.errorCode);
-  });
-  return (
-    findPoolWait(trial) ??
-    (stuck && { kind: 'lock', describe: (table) => `Lock wait: ${describeChain(order, stuck, table)}.` })
-  );
+  const deadlocks = waiting
+    .filter(({ reply }) => reply?.errorCode === DEADLOCK_DETECTED)
+    .reverse()
+    .map((victim): Wait => ({
+      id: `deadlock ${victim.shape}`,
+      kind: 'deadlock',
+      waiter: victim.work,
+      describe: (table) =>
+        `Deadlock: ${describeChain(order, victim, table)}. PostgreSQL aborted ${table.nameOf(victim.work)}.`,
+    }));
+  const locks = waiting
+    .filter(({ reply, sent, session }) => {
+      const untilUs = order.log.sessions.find(({ id }) => id === session)?.ended?.atUs ?? endUs;
+      return reply?.received === undefined ? untilUs - sent.atUs >= STUCK_US : TIMEOUTS.includes(reply.errorCode);
+    })
+    .map((stuck): Wait => ({
+      id: `lock ${stuck.work.kind} ${stuck.shape}`,
+      kind: 'lock',
+      waiter: stuck.work,
+      describe: (table) => `Lock wait: ${describeChain(order, stuck, table)}.`,
+    }));
+  return [...deadlocks, findPoolWait(trial), ...locks].filter((wait) => wait !== undefined);
 }
 
 export function isRetried(order: Order, { work, shape, sent }: Access): boolean {
@@ -106,7 +133,7 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
     const open = `${first.node} has ${lastUses.length} open${uses.length === 0 ? '' : `: ${uses.join('; ')}`}`;
     return `Pool exhausted: ${names.join(' and ')} ${names.length === 1 ? 'waits' : 'wait'} for a connection. ${open}.`;
   };
-  return { kind: 'pool', describe };
+  return { id: 'pool', kind: 'pool', waiter: waiters.find(({ kind }) => kind !== 'background') ?? first, describe };
 }
 
 /** Only the pool of `pg` reports its waiters. An exhausted pool of another library shows as transactions that stay idle. */
