@@ -4,7 +4,10 @@ import { first, HttpError, isFixed, listen, requirePremiumPlan, route, transacti
 route('POST', '/pipelines', ({ body }) =>
   transaction(async (client) => {
     const pipeline = await first(client, 'INSERT INTO pipelines (branch) VALUES ($1) RETURNING id', [body.branch]);
-    await client.query('INSERT INTO steps (pipeline_id, name) SELECT $1, unnest($2::text[])', [pipeline.id, body.steps]);
+    await client.query('INSERT INTO steps (pipeline_id, name) SELECT $1, unnest($2::text[])', [
+      pipeline.id,
+      body.steps,
+    ]);
     return pipeline;
   }),
 );

@@ -17,7 +17,7 @@ simulateServers('parcel-labels', {
     );
 
     // Once no parcel is waiting, the worker has 20 seconds to finish the last label.
-    for (let idlePolls = 0; idlePolls <= 10; ) {
+    for (let idlePolls = 0; idlePolls <= 10;) {
       const { waiting, labels } = await ann.retry('GET', '/labels');
       if (labels.length === 2) return;
       if (waiting === 0) idlePolls++;

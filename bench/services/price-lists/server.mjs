@@ -26,7 +26,9 @@ route('POST', '/products/:sku/markdowns', async ({ user, params, body }) => {
 route('GET', '/products/:sku', ({ params }) => first(db, 'SELECT * FROM products WHERE sku = $1', [params.sku]));
 
 route('GET', '/products/:sku/quote', ({ params }) =>
-  first(db, 'SELECT cents, valid_from FROM price_history WHERE sku = $1 ORDER BY valid_from DESC LIMIT 1', [params.sku]),
+  first(db, 'SELECT cents, valid_from FROM price_history WHERE sku = $1 ORDER BY valid_from DESC LIMIT 1', [
+    params.sku,
+  ]),
 );
 
 listen();

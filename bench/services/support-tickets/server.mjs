@@ -22,7 +22,9 @@ route('POST', '/cleanups', async () => {
 
 route('GET', '/cleanups/:id', ({ params }) => first(db, 'SELECT done FROM cleanups WHERE id = $1', [params.id]));
 
-route('POST', '/tickets', ({ body }) => first(db, 'INSERT INTO tickets (subject) VALUES ($1) RETURNING id', [body.subject]));
+route('POST', '/tickets', ({ body }) =>
+  first(db, 'INSERT INTO tickets (subject) VALUES ($1) RETURNING id', [body.subject]),
+);
 
 route('POST', '/tickets/:id/attachments', async ({ params, body }) => {
   const { rowCount } = await db.query('UPDATE uploads SET ticket_id = $1 WHERE file = $2 AND ticket_id IS NULL', [
