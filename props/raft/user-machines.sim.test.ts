@@ -208,7 +208,15 @@ it('members that differ only at the end of a large Map are repaired, under fault
       state.set(`added ${id}`, calls++);
     };
     const first = stateMachine({ init: () => new Map(), commands: { add } });
-    const { replicas } = replicate({ seed, commands, programs: { first }, healMs: 100_000 });
+    // A comparison runs once a minute, and samples two fifths of this state.
+    const parameters = { heartbeatMs: 100, electionTimeoutMs: { min: 400, max: 800 } };
+    const { replicas } = replicate({
+      seed,
+      commands,
+      programs: { first },
+      healMs: sized(600_000, 1_800_000),
+      parameters,
+    });
     const ends = replicas.map(({ data }) => [...data].slice(250_000));
     expect(ends[0]).toHaveLength(commands.length);
     for (const end of ends) expect(end, `seed ${seed}`).toEqual(ends[0]);

@@ -13,20 +13,10 @@ import type { RaftParameters } from '../parameters.js';
 import { hasCommittedInTerm, REQUEST_WINDOW } from '../replication/commit.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
-import {
-  compareHashes,
-  isComparingLargeState,
-  isHashingLargeState,
-  newComparison,
-  onHashState,
-  reportHash,
-  requestHashes,
-  type Comparison,
-} from './comparison.js';
+import { compareHashes, onHashState, reportHash, requestHashes, type Comparison } from './comparison.js';
 import { findNondeterminism, signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { checkIntroduction, onFounders } from './founders.js';
 import { isProvisional, ownState } from './replica.js';
-import type { Hashers } from './state-hash.js';
 import { dropOldResults } from './stored-results.js';
 import { isCall } from './requests.js';
 import {
@@ -47,8 +37,8 @@ const upgradeMessages = messages('raft', {
   'get-founders': {},
   founders: { members: t.array(t.string), disk: t.string },
   /** A leader asks for the hash of the state after the entry `index`. */
-  'hash-state': { index: t.int },
-  'state-hashed': { index: t.int, hash: t.int, calls: t.array(t.string) },
+  'hash-state': { index: t.int, seed: t.int },
+  'state-hashed': { index: t.int, seed: t.int, hash: t.int, calls: t.array(t.string) },
 });
 type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 
@@ -58,19 +48,19 @@ interface MemberState extends RaftState {
 }
 
 const TIMER = 'upgrade';
-/** How often a member continues to replicate or hash its state. */
-const BUSY_POLL_MS = 5;
+/** How often the leader checks whether it can append the next part of its state. */
+const WRITING_POLL_MS = 5;
 
 /** Adds to a Raft actor what a `stateMachine` needs: upgrades, comparisons, the admission of commands, and a clean stop. */
 export function extendMember(raft: RaftActor, machine: AnyStateMachine, definition: AnyDefinition): RaftActor {
   const own = signatureOf(definition);
   const encoders: Encoders = new WeakMap();
-  const hashers: Hashers = new WeakMap();
   const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
   const extend = (state: RaftState): MemberState => {
     const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
     const upgrade: Upgrade = { first, confirmedMs: new Map(), differedAt: -1, writing: undefined, failure: undefined };
-    return Object.assign(state, { upgrade, comparison: newComparison() });
+    const comparison: Comparison = { nextAtMs: 0, index: 0, seed: 0, hashes: new Map(), named: new Set() };
+    return Object.assign(state, { upgrade, comparison });
   };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
     ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
@@ -86,12 +76,12 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
     on: {
       ...raft.on,
       propose(context, state, message) {
-        const refusal = findRefusal(turnOf(context, state), state, own, message);
+        const refusal = findRefusal(turnOf(context, state), state.upgrade, own, message);
         if (refusal === undefined) raft.on.propose!(context, state, message);
         else context.reply({ type: 'propose-failed', requestId: message.requestId, ...refusal });
       },
       'upgrade-due'(context, state) {
-        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), own, encoders, hashers);
+        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), own, encoders);
       },
       'confirm-definition'(context, _state, { signature }) {
         if (plainEqual(signature, own)) context.reply({ type: 'definition-confirmed' });
@@ -104,10 +94,10 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
       'get-founders': (context, { parameters, identity }) =>
         context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
       founders: (context, state, { members, disk }) => onFounders(turnOf(context, state), members, disk),
-      'hash-state': (context, state, { index }) => onHashState(turnOf(context, state), own, index),
-      'state-hashed'(context, state, { index, hash, calls }) {
+      'hash-state': (context, state, { index, seed }) => onHashState(turnOf(context, state), own, index, seed),
+      'state-hashed'(context, state, { index, seed, hash, calls }) {
         const sender = context.sender === context.self ? state.self : sendingMember(context, state);
-        if (sender === '' || index !== state.comparison.index) return;
+        if (sender === '' || index !== state.comparison.index || seed !== state.comparison.seed) return;
         state.comparison.hashes.set(sender, { hash, calls });
         compareHashes(turnOf(context, state), state.comparison, state.upgrade);
       },
@@ -117,13 +107,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
   return member as AnyActorDefinition as RaftActor;
 }
 
-function onUpgradeDue(
-  context: Context<MemberMessage>,
-  turn: RaftTurn,
-  own: Signature,
-  encoders: Encoders,
-  hashers: Hashers,
-): void {
+function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature, encoders: Encoders): void {
   const state = turn.state as MemberState;
   const { upgrade } = state;
   const isDue = isUpgradeDue(turn, upgrade, own);
@@ -139,12 +123,11 @@ function onUpgradeDue(
   const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
     warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
-  reportHash(turn, state.comparison, hashers);
+  reportHash(turn, state.comparison);
   if (!isDue) requestHashes(turn, state.comparison, own);
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
-  const isBusy = isDue || isHashingLargeState(state);
-  context.setTimer(TIMER, isBusy ? BUSY_POLL_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
+  context.setTimer(TIMER, isDue ? WRITING_POLL_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
 }
 
 /** Drops the entries before an upgrade, because later code, as on a new member, may be unable to replay them. */
@@ -171,7 +154,7 @@ type Refusal = Pick<RaftMessageOf<'propose-failed'>, 'error' | 'detail'>;
  */
 function findRefusal(
   turn: RaftTurn,
-  { upgrade, comparison }: MemberState,
+  upgrade: Upgrade,
   own: Signature,
   { requestId, command }: RaftMessageOf<'propose'>,
 ): Refusal | undefined {
@@ -185,7 +168,6 @@ function findRefusal(
   if (!hasCommittedInTerm(state) || agreed === null) return unavailable(`${state.self} has just become the leader`);
   if (isUpgradeDue(turn, upgrade, own))
     return unavailable(`the leader is replicating version ${own.version} of the state`);
-  if (isComparingLargeState(turn, comparison)) return unavailable('the members are comparing their states');
   if (!own.commands.includes(name)) return unavailable(`the leader ${state.self} has no command named ${name}`);
   if (!agreed.commands.includes(name)) {
     const missing = unconfirmedPeers(turn, upgrade).join(', ');

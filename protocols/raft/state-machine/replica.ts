@@ -6,7 +6,7 @@ import type { Applied, StateMachine } from '../machine.js';
 import type { AnyDefinition, Signature } from './definition.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
 import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome } from './requests.js';
-import { hashSmallState, newHashing, type Hashing } from './state-hash.js';
+import { hashIfRequested, newHashing, type Hashing } from './state-hash.js';
 
 /** One member's copy of a `stateMachine`. */
 export interface MachineReplica {
@@ -107,7 +107,7 @@ function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: 
   if (!Object.hasOwn(commands, name))
     throw new TypeError(`log entry ${index} calls the command ${name}, which this code lacks; deploy code that has it`);
   replica.parts = [];
-  hashSmallState(replica.hashing, replica.data, index - 1);
+  hashIfRequested(replica.hashing, replica.data, index - 1);
   replica.hashing.calls.add(name);
   const notices: Encoded[] = [];
   const notify = (notice: unknown): void => void notices.push(encode(notice, 'notice'));

@@ -1,23 +1,20 @@
 import { messageOfThrown } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { graphInSlices } from './graph.js';
+import { hashSample } from './state-sample.js';
 
-/** A state with more slices is large, and is hashed over several turns. One long turn could cause an election. */
-const SLICES_PER_TURN_MAX = 4;
+/** Hashing blocks the member, so it ends after this many slices. A longer pause could cause an election. */
+const SLICES_MAX = 4;
 
-/** A hash of what a snapshot would store of the user's state. */
+/** A hash of what a snapshot would store of the user's state. Beyond `SLICES_MAX`, it covers only a sample. */
 export interface StateHash {
   readonly hash: number;
   readonly bytes: number;
+  readonly isPartial: boolean;
   /** The commands and queries that ran since the hash before this one. */
   readonly calls: readonly string[];
   /** Why the state cannot be stored. The hash is incomplete then. */
   readonly error: string | undefined;
-}
-
-/** The leader's request for a hash of the state after the log entry `index`. */
-interface HashRequest {
-  readonly index: number;
 }
 
 /** What a replica keeps for comparisons with the other members. It is not replicated. */
@@ -25,58 +22,43 @@ export interface Hashing {
   /** The commands and queries that ran since `latest` was computed. Without any, the state is unchanged. */
   readonly calls: Set<string>;
   latest: StateHash | undefined;
-  isLarge: boolean;
-  request: HashRequest | undefined;
+  /** The log index at which the leader wants a hash. */
+  requestedIndex: number | undefined;
+  /** Chooses the sample of a large state for the requested hash. */
+  seed: number;
   /** The log index of `latest`, until it has been sent to the leader. */
   unreportedIndex: number | undefined;
 }
 
-/** The unfinished hashes of large states. They are kept outside the actor's state, which tools must be able to copy. */
-export type Hashers = WeakMap<HashRequest, Generator<void, void>>;
-
 export function newHashing(): Hashing {
-  return { calls: new Set(), latest: undefined, isLarge: false, request: undefined, unreportedIndex: undefined };
+  return { calls: new Set(), latest: undefined, requestedIndex: undefined, seed: 0, unreportedIndex: undefined };
+}
+
+export function requestHash(hashing: Hashing, index: number, seed: number): void {
+  Object.assign(hashing, { requestedIndex: index, seed, unreportedIndex: undefined });
 }
 
 /** Call this before each command too, because the state at the requested index is gone after the next command. */
-export function hashSmallState(hashing: Hashing, data: unknown, appliedIndex: number): void {
-  const { request, isLarge } = hashing;
-  if (request === undefined || isLarge || appliedIndex < request.index) return;
-  const hasher = fulfil(request, hashing, data);
-  for (let slices = 0; slices <= SLICES_PER_TURN_MAX; slices++) if (hasher.next().done === true) return;
-  hashing.isLarge = true;
+export function hashIfRequested(hashing: Hashing, data: unknown, appliedIndex: number): void {
+  const { requestedIndex, seed, latest, calls } = hashing;
+  if (requestedIndex === undefined || appliedIndex < requestedIndex) return;
+  if (latest === undefined || latest.isPartial || calls.size > 0) hashing.latest = hashOf(data, seed, [...calls]);
+  calls.clear();
+  Object.assign(hashing, { requestedIndex: undefined, unreportedIndex: requestedIndex });
 }
 
-/** Hashes one more slice of a large state. Drops the request if a later entry has been applied. */
-export function hashNextSlice(hashing: Hashing, data: unknown, appliedIndex: number, hashers: Hashers): void {
-  const { request } = hashing;
-  if (request === undefined || appliedIndex < request.index) return;
-  if (!hashers.has(request)) hashers.set(request, fulfil(request, hashing, data));
-  if (appliedIndex === request.index) hashers.get(request)!.next();
-  else hashing.request = undefined;
-}
-
-/** Brings `latest` up to date, and yields after each slice. */
-function* fulfil({ index }: HashRequest, hashing: Hashing, data: unknown): Generator<void, void> {
-  const calls = [...hashing.calls];
-  if (hashing.latest === undefined || calls.length > 0) {
-    // A query can run between two slices, and then counts for the next hash.
-    hashing.calls.clear();
-    hashing.latest = undefined;
-    const digest = new Digest();
-    let error: string | undefined;
-    let slices = 0;
-    try {
-      for (const slice of graphInSlices(data, 'state')) {
-        digest.plain(slice);
-        slices++;
-        yield;
-      }
-    } catch (thrown) {
-      error = messageOfThrown(thrown);
+function hashOf(data: unknown, seed: number, calls: readonly string[]): StateHash {
+  const digest = new Digest();
+  let error: string | undefined;
+  let slices = 0;
+  try {
+    for (const slice of graphInSlices(data, 'state')) {
+      digest.plain(slice);
+      if (++slices === SLICES_MAX) break;
     }
-    hashing.latest = { hash: digest.value(), bytes: digest.bytes, calls, error };
-    hashing.isLarge = slices > SLICES_PER_TURN_MAX;
+    if (slices === SLICES_MAX) hashSample(digest, data, seed);
+  } catch (thrown) {
+    error = messageOfThrown(thrown);
   }
-  Object.assign(hashing, { request: undefined, unreportedIndex: index });
+  return { hash: digest.value(), bytes: digest.bytes, isPartial: slices === SLICES_MAX, calls, error };
 }
