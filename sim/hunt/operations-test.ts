@@ -1,4 +1,5 @@
 import type { OperationsDefinition } from '../operations/definition.js';
+import { printable } from '../operations/report/finding.js';
 import { reportLines } from '../operations/report/report.js';
 import { operationsScenario } from '../operations/scenario.js';
 import { OperationSearch } from '../operations/search.js';
@@ -8,6 +9,7 @@ import type { FailedTest } from './test-artifact.js';
 
 /** The search stops before the test's timeout, which would discard the report. */
 const SHARE_OF_TIMEOUT = 0.95;
+const ESTIMATE_FROM_SHARE = 0.1;
 
 /**
  * Runs a `simulateServers` test that has operations.
@@ -21,21 +23,27 @@ export async function testOperations(
 ): Promise<{ readonly hasPassed: boolean; readonly report: string }> {
   const scenario = operationsScenario(place, definition);
   const showProgress = progressPrinter(scenario.name);
-  const deadlineMs = performance.now() + (timeoutMs || Infinity) * SHARE_OF_TIMEOUT;
+  const startMs = performance.now();
+  const deadlineMs = startMs + (timeoutMs || Infinity) * SHARE_OF_TIMEOUT;
   let timeout: Error | undefined;
   const search = new OperationSearch(scenario, definition, {
-    onProgress(status) {
+    announce: (line) => process.stderr.write(`${scenario.name}: ${printable(line)}\n`),
+    onProgress(status, shareDone) {
       if (performance.now() > deadlineMs)
         throw (timeout = new Error(`The test ran out of time at ${status}. Raise timeoutMs, which is ${timeoutMs}.`));
-      showProgress(status);
+      const leftMs = ((performance.now() - startMs) * (1 - shareDone)) / shareDone;
+      showProgress(
+        shareDone < ESTIMATE_FROM_SHARE ? status : `${status}, about ${Math.ceil(leftMs / 60_000)} min left`,
+      );
     },
-    keep(finding, result) {
+    keep(finding, result, cause) {
       const failure = { result, escapes: [] };
       return keep({
         ...place,
         scenario,
         failure,
         finding,
+        cause,
         reference: undefined,
         shrunk: undefined,
         isGuarded: true,

@@ -41,11 +41,10 @@ export async function keepFailedTest(folder: string, failed: FailedTest): Promis
   };
   const { seed, setup, plan, simulatedMs } = failure.result;
   if (failed.finding !== undefined)
-    return keepArtifact(
-      folder,
-      failed.finding.replace(/\W+/g, '-').slice(0, 80),
-      artifactOfRun(frame, failure.result, simulatedMs),
-    );
+    return keepArtifact(folder, failed.finding.replace(/\W+/g, '-').slice(0, 80), {
+      ...artifactOfRun(frame, failure.result, simulatedMs),
+      ...how,
+    });
   const params = frame.scenario.params;
   if (shrunk === undefined) {
     // Only a traced run records the replies of its databases.

@@ -2,7 +2,8 @@ import { AcceptList } from './outcome/accept-list.js';
 import { allRows } from './outcome/collector.js';
 import { Comparison } from './outcome/comparison.js';
 import { Noise } from './outcome/noise.js';
-import { byName, changedColumns } from './outcome/problems.js';
+import { byName, entriesFor } from './outcome/problems.js';
+import { EPOCH_MS } from './scenario.js';
 import type { BootKind, Lab } from './trials/lab.js';
 import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
 
@@ -11,9 +12,14 @@ export interface Repetition {
   readonly runs: readonly TrialRun[];
   /** Whether the order gives another outcome when the servers remember an earlier trial. */
   readonly needsFreshBoots: boolean;
+  /** The data that differs then. */
+  readonly drifting?: readonly string[];
   /** The tables and keys that differ even between fresh boots. */
   readonly unstable: readonly string[];
 }
+
+/** Long enough to see a job that runs every minute. */
+const IDLE_MS = 61_000;
 
 /** Learns what the servers do without concurrency, and which parts of that are noise. */
 export class Baseline {
@@ -21,8 +27,8 @@ export class Baseline {
   readonly comparison: Comparison;
   /** The shapes of the statements that idle servers send. */
   readonly polls = new Set<string>();
-  /** The tables and columns that idle servers change. */
-  readonly restless: string[] = [];
+  /** The tables and columns that idle servers change. A rare change has its table as the value. */
+  readonly periodic = new Map<string, string | undefined>();
   readonly alone = new Map<string, Repetition>();
   /** The operations that have succeeded in some trial. */
   readonly succeeded = new Set<string>();
@@ -63,16 +69,19 @@ export class Baseline {
   async watchIdleServers(): Promise<TrialRun> {
     const trial = { operations: [], waitsFully: true };
     const first = await this.run(trial, 'used');
-    for (const { shape } of first.accesses) this.polls.add(shape);
-    if (first.rows.length === 0) return first;
-    const second = await this.run(trial, 'used');
+    if (first.failure !== undefined) return first;
+    const second = await this.run({ ...trial, leastMs: IDLE_MS }, 'used');
+    for (const { shape } of [...first.accesses, ...second.accesses]) this.polls.add(shape);
     this.comparison.noise.learn(first.rows, second.rows, true);
+    const frequent = new Set(first.rows.map(({ name }) => name));
     for (const [name, rows] of byName(this.comparison.differences(second.rows, []))) {
-      const pattern = name.replace(/<\w+>/g, '*');
-      const columns = changedColumns(rows)?.map((label) => `${pattern}.${label.replace(/[.[].*/s, '')}`);
-      this.restless.push(...new Set(columns ?? [pattern]));
+      // Neither a sweeper nor a key without a prefix may exempt other data.
+      if (rows.every(({ count }) => count < 0) || name.startsWith('<')) continue;
+      for (const entry of entriesFor(rows)) {
+        this.periodic.set(entry, frequent.has(name) ? undefined : name);
+        this.accepted.add(entry);
+      }
     }
-    for (const entry of this.restless) this.accepted.add(entry);
     return second;
   }
 
@@ -83,6 +92,13 @@ export class Baseline {
     if (first.results[0]?.isRefused && this.lab.trialsOfBoot > 1) {
       this.lab.retire();
       first = await this.run(trial, 'used');
+    }
+    // A rare job must not hide the races of a table that the operations write.
+    const endMs = EPOCH_MS + (first.spans[0]?.endMs ?? 0);
+    for (const [entry, table] of this.periodic) {
+      if (!first.rows.some((row) => row.name === table && row.writtenMs! <= endMs)) continue;
+      this.periodic.delete(entry);
+      this.accepted.delete(entry);
     }
     const repetition = await this.repeat(first, 'used');
     this.alone.set(name, repetition);
@@ -104,10 +120,14 @@ export class Baseline {
     }
     const runs = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')] as const;
     noise.learn(allRows(runs[0]), allRows(runs[1]), false);
-    const unstable = [...byName(this.comparison.differences(runs[0].rows, runs[1].rows)).keys()];
+    const unstable = entriesFor(this.comparison.differences(runs[0].rows, runs[1].rows));
     const needsFreshBoots = used.some((run) => !this.areSame(runs[0], run));
-    if (needsFreshBoots) this.lab.retire();
-    return { runs, needsFreshBoots, unstable };
+    if (!needsFreshBoots) return { runs, needsFreshBoots, unstable };
+    this.lab.retire();
+    const drifting = entriesFor(
+      used.map((run) => this.comparison.differences(run.rows, runs[0].rows)).find((found) => found.length > 0) ?? [],
+    );
+    return { runs, needsFreshBoots, unstable, drifting };
   }
 
   /** Whether these operations still do on the current boot what they did at first. */

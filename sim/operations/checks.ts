@@ -1,7 +1,7 @@
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
 import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';
-import { cutsOf, holdsOf, stepsOf, type Rival } from './trials/interruptions.js';
+import { lossesOf, holdsOf, stepsOf, type Rival } from './trials/interruptions.js';
 import type { Lab } from './trials/lab.js';
 import type { Trial, TrialRun } from './trials/trial.js';
 
@@ -75,8 +75,8 @@ export function effectCheck(
     orders: () => [{ operations: [name] }],
     trials([serial], isAcross) {
       const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
-      const cuts = isAcross === hasReplicas ? cutsOf(stepsOf(serial!, 0, polls), atomic || isRepeated) : [];
-      return [...(isRepeated ? [trial] : []), ...cuts.map((interruption) => ({ ...trial, interruption }))];
+      const losses = isAcross === hasReplicas ? lossesOf(stepsOf(serial!, 0, polls), atomic || isRepeated) : [];
+      return [...(isRepeated ? [trial] : []), ...losses.map((interruption) => ({ ...trial, interruption }))];
     },
     problemOf: (run, serial) => effectProblem(comparison, run, serial.map(referenceOf)),
   };

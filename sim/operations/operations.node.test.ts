@@ -112,7 +112,9 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
       /Race on items[^]*change them: items.version\./,
     ],
     ['a race on a new table', 'createTable', { replicas: 1 }, /Race on notes/],
-    ['a crash', 'unhandled/a', {}, /unhandled rejection.*duplicate key/],
+    ['a race of a short-lived guard', 'guardedRestock', { env }, /Race on items/],
+    ['a lost renewal', 'renew', {}, /\+ 30 d>.*\n.*\+ 60 d>/],
+    ['a crash', 'unhandled/a', { accept: ['* + *'] }, /unhandled rejection.*duplicate key/],
     ['a hang', 'hang', {}, /hang did not return/],
     ['a repeated effect', 'restock', { marks: { idempotent: true } }, /restock repeated: .* items/],
     [
@@ -132,6 +134,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['an audit log', 'auditedOrder/1 auditedOrder/2'],
     ['a background queue', 'enqueue/lockedOrder/1 enqueue/lockedOrder/2', queue],
     ['an idempotency key', 'payWithKey', { marks: { idempotent: true } }],
+    ['a periodic job', 'lockedOrder/1', { env: { STATISTICS: 1 } }, /1 boot[^]*change them: audit/],
     ['an accepted column', 'order/1', { accept: ['items.stock'] }],
     ['half-finished writes', 'redisLockedOrder/1', { env, faults: {} }, /Warning: Half-finished/],
   ])('passes %s', passes);

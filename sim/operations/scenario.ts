@@ -23,8 +23,9 @@ export type Verdict = {
   readonly ignored: readonly string[];
 };
 
+export const PROPERTY = 'matches-a-serial-order';
 /** Runs start on a weekday morning, so that no trial crosses midnight. */
-const EPOCH_MS = Date.UTC(2025, 0, 15, 9);
+export const EPOCH_MS = Date.UTC(2025, 0, 15, 9);
 /** A fault starts up to 1 ms after its message was sent, and must get there first. */
 const LATENCY_MS = 1.2;
 /** A boot ends when its trials do, and an artifact is cut there. */
@@ -53,7 +54,7 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
     },
     setup: () => ({ nodes, epochMs: EPOCH_MS }),
     properties: {
-      always: { 'matches-a-serial-order': savedFinding },
+      always: { [PROPERTY]: savedFinding },
       sometimes: { 'trial-ended': () => ({ watches: ['trial-ended'], observe: () => true }) },
     },
     endsWhen: 'trial-ended',

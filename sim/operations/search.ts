@@ -1,3 +1,4 @@
+import type { Cause } from '../access/cause.js';
 import { drawSetup } from '../draw-setup.js';
 import type { RunResult } from '../run.js';
 import type { Scenario } from '../scenario.js';
@@ -14,9 +15,11 @@ import type { Trial, TrialRun } from './trials/trial.js';
 
 export interface SearchHost {
   /** Called before each trial. The search stops if it throws. */
-  onProgress(status: string): void;
+  onProgress(status: string, shareDone: number): void;
+  /** Called as soon as there is a finding, or a reason why the search will be slow. */
+  announce(line: string): void;
   /** Saves the run of a finding, and returns the lines that say how to open it. */
-  keep(name: string, result: RunResult): Promise<readonly string[]>;
+  keep(name: string, result: RunResult, cause: Cause | undefined): Promise<readonly string[]>;
 }
 
 const HEAL_MS = 10_000;
@@ -33,6 +36,7 @@ export class OperationSearch implements SearchResult {
   readonly lab: Lab;
   hasTestedAnything = false;
   private readonly baseline: Baseline;
+  private shareDone = 0;
   private status = 'running setup';
 
   constructor(
@@ -44,7 +48,7 @@ export class OperationSearch implements SearchResult {
     this.hasReplicas = drawSetup(scenario, 1, {}).nodes.some(({ hostName }) => hostName !== undefined);
     this.lab = new Lab(scenario, definition.healMs ?? HEAL_MS);
     this.baseline = new Baseline(this.lab, definition.accept ?? [], () =>
-      host.onProgress(`${this.status}, ${this.lab.trials} trials, ${this.findings.length} findings`),
+      host.onProgress(`${this.status}, trial ${this.lab.trials + 1}`, this.shareDone),
     );
   }
 
@@ -55,7 +59,8 @@ export class OperationSearch implements SearchResult {
       const usable = await this.usableOperations();
       const checks = this.checksOf(usable);
       for (const [index, check] of checks.entries()) {
-        this.status = `check ${index + 1} of ${checks.length} (${check.name})`;
+        this.status = `${check.name} (${index + 1} of ${checks.length})`;
+        this.shareDone = index / checks.length;
         await this.complete(check);
         this.baseline.forgetFreshRuns();
       }
@@ -69,7 +74,11 @@ export class OperationSearch implements SearchResult {
     const usable: Operation[] = [];
     for (const operation of this.operations) {
       this.status = `running ${operation.name} alone`;
-      const { runs, unstable } = await this.baseline.watchAlone(operation.name);
+      const { runs, unstable, drifting } = await this.baseline.watchAlone(operation.name);
+      if (drifting !== undefined)
+        this.host.announce(
+          `each trial of ${operation.name} needs a boot, because earlier trials change ${drifting.join(', ') || 'its status'}`,
+        );
       const failed = runs.find(({ failure }) => failure !== undefined);
       if (failed !== undefined) await this.reportError(operation.name, failed);
       else if (unstable.length > 0) this.warnUnstable(operation.name, unstable);
@@ -131,7 +140,11 @@ export class OperationSearch implements SearchResult {
         for (const order of hasRepeated ? [] : check.orders(isAcross)) {
           const first = await baseline.run({ ...order, waitsFully: true }, kind);
           const { runs, needsFreshBoots, unstable } = await baseline.repeat(first, kind);
-          if (unstable.length > 0) return (this.warnUnstable(name, unstable), suspects);
+          if (unstable.length > 0) {
+            this.warnUnstable(name, unstable);
+            this.coverage.delete(name);
+            return suspects;
+          }
           if (needsFreshBoots) return undefined;
           serial.push(...runs);
         }
@@ -145,10 +158,12 @@ export class OperationSearch implements SearchResult {
 
   /** Reports the suspects that fresh boots repeat. Returns false if one that concerns data has gone away. */
   private async confirm(check: Check, suspects: readonly Suspect[]): Promise<boolean> {
-    if (suspects.length > 0 && this.baseline.accepted.hasFinding(check.name))
-      return Boolean(this.acceptedFindings.add(check.name));
     let isConfirmed = true;
     for (const suspect of suspects) {
+      if (suspect.kind !== 'error' && this.baseline.accepted.hasFinding(check.name)) {
+        this.acceptedFindings.add(check.name);
+        continue;
+      }
       const { trial } = suspect.run;
       const run = await this.baseline.run(trial, 'recorded');
       const result = await this.endRecording({ ...suspect, run });
@@ -182,7 +197,11 @@ export class OperationSearch implements SearchResult {
 
   private async report(suspect: Suspect, result: RunResult): Promise<void> {
     if (this.findings.some(({ summary }) => summary === summaryOf(suspect))) return;
-    this.findings.push(describeFinding(suspect, result.accessLog, await this.host.keep(suspect.name, result)));
+    const finding = await describeFinding(suspect, result.accessLog, (cause) =>
+      this.host.keep(suspect.name, result, cause),
+    );
+    this.findings.push(finding);
+    this.host.announce(`${finding.isFailure ? 'found' : 'warning:'} ${finding.summary}`);
   }
 
   private async runAll(trials: readonly Trial[], kind: BootKind): Promise<TrialRun[]> {
@@ -199,7 +218,7 @@ export class OperationSearch implements SearchResult {
 
   private addWarnings(usable: readonly Operation[]): void {
     const { warnings } = this;
-    const { alone, succeeded, polls, restless, accepted } = this.baseline;
+    const { alone, succeeded, polls, periodic, accepted } = this.baseline;
     for (const { name } of usable) {
       const run = alone.get(name)!.runs[0]!;
       const { status, reason } = run.results[0]!;
@@ -207,11 +226,12 @@ export class OperationSearch implements SearchResult {
         warnings.push(`${name} tested nothing, because it always failed: ${[status, reason].join(' ').trim()}`);
       else if (stepsOf(run, 0, polls).length === 0)
         warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
-      else this.hasTestedAnything = true;
+      else this.hasTestedAnything = this.coverage.size > 0;
     }
-    if (restless.length > 0) warnings.push(`Not compared, because idle servers change them: ${restless.join(', ')}.`);
+    if (periodic.size > 0)
+      warnings.push(`Not compared, because idle servers change them: ${[...periodic.keys()].join(', ')}.`);
     for (const entry of accepted.unused)
-      if (!restless.includes(entry)) warnings.push(`accept: '${entry}' no longer matches anything. Remove it.`);
+      if (!periodic.has(entry)) warnings.push(`accept: '${entry}' no longer matches anything. Remove it.`);
   }
 }
 
@@ -220,7 +240,7 @@ function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun[]): Su
   return problem && { name: check.name, isAtomic: check.isAtomic, run, ...problem };
 }
 
-/** Two races of one pair count as the same if they spoil a common table. */
+/** Two races of one pair count as the same if they leave wrong rows in a common table. */
 function covers(known: Suspect, { kind, differences }: Suspect): boolean {
   const names = new Set(known.differences.map(({ name }) => name));
   return known.kind === kind && (kind !== 'data' || differences.some(({ name }) => names.has(name)));

@@ -97,6 +97,15 @@ const routes = {
   },
   signOut: () => redis.del('session:7').then(() => 200),
   pay: () => pay({}),
+  async guardedRestock() {
+    if (await redis.get('guard')) return;
+    await restock();
+    await redis.set('guard', 1, 'EX', 5);
+  },
+  async renew() {
+    const [{ changed }] = await sql('SELECT changed FROM items');
+    await sql('UPDATE items SET changed = $1', new Date(Math.max(Date.now(), changed) + 30 * 86_400_000));
+  },
   payWithKey: () => pay({ 'idempotency-key': 'item-1' }),
   enqueue: (route, count) => sql('INSERT INTO jobs (route, count) VALUES ($1, $2)', route, count),
   later: (route, count) => void sleep(2000).then(() => routes[route](count)),
@@ -117,6 +126,7 @@ async function takeJob() {
 }
 
 if (process.env.QUEUE) setInterval(takeJob, 1000);
+if (process.env.STATISTICS) setInterval(() => sql('INSERT INTO audit DEFAULT VALUES'), 30_000);
 if (process.env.HEARTBEAT) setInterval(() => sql('UPDATE items SET version = version + 1'), 3000);
 
 createServer(async ({ url }, response) => {

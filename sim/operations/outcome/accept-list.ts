@@ -22,6 +22,10 @@ export class AcceptList {
     this.patterns.set(entry, new RegExp(`^${source}$`, 's'));
   }
 
+  delete(entry: string): void {
+    this.patterns.delete(entry);
+  }
+
   /** A finding's name has the form `a + b`, `a interrupted` or `a repeated`. */
   hasFinding(name: string): boolean {
     const names = [name, name.split(' + ').reverse().join(' + ')];

@@ -22,8 +22,10 @@ export class Collector {
   private readonly replicaIds: RegExp;
 
   constructor(private readonly setup: Setup) {
-    const hosts = new Set(setup.nodes.flatMap(({ hostName }) => hostName?.replaceAll('.', '\\.') ?? []));
-    this.replicaIds = new RegExp(`(?<=\\b(?:${[...hosts].join('|') || '\\0'}))-\\d{1,3}\\b`, 'g');
+    const suffixes = setup.nodes.flatMap(({ id, hostName }) =>
+      hostName === undefined ? [] : `(?<=\\b${hostName.replaceAll('.', '\\.')})${id.slice(hostName.length)}\\b`,
+    );
+    this.replicaIds = new RegExp(suffixes.join('|') || '\\0', 'g');
   }
 
   get outcome(): Outcome {

@@ -10,6 +10,9 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Longer values, such as signed tokens and sentences, can be equal merely because they were made in the same second. */
 const ID = /^\S{1,64}$/;
 const RECENT_MS = 60_000;
+const DAY_MS = 86_400_000;
+/** No whole number of hours lies near the boundary that this gives. */
+const ROUNDED_UP_DAYS = 0.27;
 
 /** Learns from repeated serial runs which values differ by chance. */
 export class Noise {
@@ -47,7 +50,8 @@ export class Noise {
       for (const field of this.fieldsOf([row])) {
         if (row.count < 0) this.constants.add(constantOf(field));
         else if (UUID.test(field.text)) this.ids.add(field.path);
-        else if (field.type === 'time' && isNear(field.text, row.writtenMs)) this.ignored.add(field.path);
+        else if (field.type === 'time' && Math.abs(msUntil(field.text, row.writtenMs)) < RECENT_MS)
+          this.ignored.add(field.path);
       }
     }
   }
@@ -81,7 +85,8 @@ export class Noise {
   /** Replaces a row's noise. `rename` gets each generated id. */
   mask(row: Row, rename: (id: Field) => string): FlatRow {
     return this.flatten(row, (field) => {
-      if (this.ignored.has(field.path)) return field.type === 'time' ? '<time>' : '<varies>';
+      if (this.ignored.has(field.path))
+        return field.type === 'time' ? maskedTime(field.text, row.writtenMs) : '<varies>';
       if (!this.ids.has(field.path) || this.constants.has(constantOf(field))) return field.text;
       return ID.test(field.text) ? rename(field) : '<varies>';
     });
@@ -117,7 +122,13 @@ function looksGenerated({ type, text, key }: Field): boolean {
   return type === 'text' ? !/^([a-z_ -]{0,15}|[A-Z_]{0,15})$/.test(text) : type === 'number' && ID_KEY.test(key);
 }
 
-function isNear(time: string, nowMs = NaN): boolean {
+/** A deadline keeps its distance in days, so that one renewal differs from two. */
+function maskedTime(time: string, nowMs: number | undefined): string {
+  const days = Math.floor(msUntil(time, nowMs) / DAY_MS + ROUNDED_UP_DAYS);
+  return days > 0 ? `<time + ${days} d>` : '<time>';
+}
+
+function msUntil(time: string, nowMs = NaN): number {
   const ms = time.includes('-') ? Date.parse(`${time.slice(0, 19)}Z`) : Number(time.slice(0, 10)) * 1000;
-  return Math.abs(ms - nowMs) < RECENT_MS;
+  return ms - nowMs;
 }

@@ -52,19 +52,23 @@ export function raceProblem(
 
   const all = [...matches, ...partial].sort((a, b) => a.differences.length - b.differences.length);
   const passing = all.find(({ differences }) => lasting(differences).length === 0);
-  if (passing) return passing.differences.some(({ count }) => count > 0) ? { kind: 'expiring', ...passing } : undefined;
+  const isEvicted = ({ row, count }: Difference): boolean =>
+    count < 0 && !outcome.rows.some((other) => other.name === row.name && other.count > 0);
+  if (passing) return passing.differences.every(isEvicted) ? undefined : { kind: 'expiring', ...passing };
   const touched = partial.find(({ differences }) => areOnlyTimes(lasting(differences)));
   return touched ? { kind: 'half-finished', ...touched } : { kind: 'data', ...all[0]! };
 }
 
-/** An interrupted or repeated operation must have its effect once, or be refused and have none. */
+/** An operation must have its effect once. If it was refused and not repeated, it may have none. */
 export function effectProblem(
   comparison: Comparison,
   outcome: Outcome,
   whole: readonly Reference[],
 ): Problem | undefined {
   const { results } = outcome;
-  const allowed = results.every(({ isRefused, value }) => isRefused || isRefusal(value)) ? [...whole, NOTHING] : whole;
+  const { isRefused, value } = results[0]!;
+  const hasFailed = isRefused || (isRefusal(value) && value !== whole[0]!.results[0]?.value);
+  const allowed = results.length === 1 && hasFailed ? [...whole, NOTHING] : whole;
   const matches = allowed.map((reference) => match(comparison, outcome, reference));
   if (matches.some(({ differences }) => lasting(differences).length === 0)) return undefined;
   return { kind: results.length > 1 ? 'repeated' : 'half-finished', ...matches[0]! };
@@ -80,6 +84,15 @@ export function changedColumns(differences: readonly Difference[]): readonly str
   return [...new Set([...sums.values()].flatMap(([label, count]) => (count === 0 ? [] : [label])))];
 }
 
+/** Names the columns that differ, or else the tables, as `accept` does. */
+export function entriesFor(differences: readonly Difference[]): readonly string[] {
+  const entries = [...byName(differences)].flatMap(([name, rows]) => {
+    const columns = changedColumns(rows) ?? [];
+    return columns.length === 0 ? name : columns.map((label) => `${name}.${label.replace(/[.[].*/s, '')}`);
+  });
+  return [...new Set(entries.map((entry) => entry.replace(/<[\w +]+>/g, '*')))];
+}
+
 export function byName(differences: readonly Difference[]): ReadonlyMap<string, readonly Difference[]> {
   return groupBy(differences, ({ name }) => name);
 }
@@ -89,7 +102,7 @@ function match(comparison: Comparison, { rows }: Outcome, nearest: Reference): M
 }
 
 function isRefusal(json: string | undefined): boolean {
-  return /^(false|[45]\d\d)$|"errors?":[^nf]|"(ok|success)":false/.test(json ?? '');
+  return /^(false|null|0|[45]\d\d)$|"errors?":(?!null|false|0|""|\[])|"(ok|success)":false/.test(json ?? '');
 }
 
 function lasting(differences: readonly Difference[]): readonly Difference[] {
@@ -101,6 +114,6 @@ function areOnlyTimes(differences: readonly Difference[]): boolean {
   return [...byName(differences).values()].every((rows) => {
     const labels = changedColumns(rows) ?? [];
     const texts = rows.flatMap(({ columns }) => columns.filter(([label]) => labels.includes(label)));
-    return texts.length > 0 && texts.every(([, text]) => text === '<time>' || text === 'null');
+    return texts.length > 0 && texts.every(([, text]) => text.startsWith('<time') || text === 'null');
   });
 }

@@ -1,10 +1,13 @@
 import type { AccessLog } from '../../access/access.js';
+import type { Cause } from '../../access/cause.js';
+import { Table } from '../../explanation/cause/table.js';
 import { cut } from '../../explanation/format/short-value.js';
 import type { Outcome } from '../outcome/collector.js';
 import type { Difference } from '../outcome/comparison.js';
-import { byName, changedColumns, EXPIRING_MS_MAX, type Problem } from '../outcome/problems.js';
+import { byName, changedColumns, entriesFor, EXPIRING_MS_MAX, type Problem } from '../outcome/problems.js';
+import { PROPERTY } from '../scenario.js';
 import type { TrialRun } from '../trials/trial.js';
-import { interruptedAccess, lineOf, statementLines } from './statements.js';
+import { interruptedAccess, lineOf, sideBySide } from './statements.js';
 
 /** A trial whose outcome is not allowed. */
 export interface Suspect extends Problem {
@@ -19,10 +22,12 @@ export interface Finding {
   readonly kind: Problem['kind'];
   readonly isFailure: boolean;
   readonly summary: string;
-  /** The heading of the findings that spoil the same tables in the same way. */
+  /** The heading of the findings that have the same kind and tables. */
   readonly cause: string;
   /** The statement that was interrupted, or an empty string. */
   readonly place: string;
+  /** The entries of `accept` that would hide the wrong rows. */
+  readonly entries: readonly string[];
   readonly details: readonly string[];
 }
 
@@ -47,12 +52,17 @@ export function summaryOf({ name, kind, run, differences }: Suspect): string {
   return `${name}: ${texts[kind]}`;
 }
 
-export function describeFinding(suspect: Suspect, log: AccessLog | undefined, commands: readonly string[]): Finding {
+/** @param keep Saves the artifact, and returns the lines that say how to open it. */
+export async function describeFinding(
+  suspect: Suspect,
+  log: AccessLog | undefined,
+  keep: (cause: Cause | undefined) => Promise<readonly string[]>,
+): Promise<Finding> {
   const { name, kind, run, nearest, differences } = suspect;
   const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
   const { interruption } = run.trial;
   const line = lineOf(interruptedAccess(run, accesses));
-  const statement = interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1');
+  const statement = interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1').replace(/^WITH /, 'a statement on ');
   const place = run.interrupted ? `${statement}${line === undefined ? '' : ` (${line})`}` : '';
   const headings = {
     data: `Race on ${tablesOf(differences)}`,
@@ -65,12 +75,19 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
   };
-  const details = [
+  const { shown, lines } = sideBySide(run, accesses, new Set(differences.map(({ row }) => row.name)));
+  const notes = [
     ...(nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : []),
     ...rowLines(differences),
-    ...statementLines(run, accesses, new Set(differences.map(({ row }) => row.name))),
-    ...commands,
-  ];
+  ].map(printable);
+  const table = new Table({ works: [], sessions: [], ...log, accesses });
+  table.mark(...shown.slice(0, 1));
+  table.add(...shown);
+  const saved: Cause = {
+    ...{ property: PROPERTY, summary: printable(summaryOf(suspect)), notes, ...table.finish() },
+    kind: interruption === undefined || interruption.kind === 'hold' ? 'race' : 'fault',
+  };
+  const details = [...notes, ...lines, ...(await keep(kind === 'error' || shown.length === 0 ? undefined : saved))];
   return {
     name,
     kind,
@@ -79,6 +96,7 @@ export function describeFinding(suspect: Suspect, log: AccessLog | undefined, co
     cause: headings[kind],
     place: kind === 'half-finished' || kind === 'response' ? '' : place,
     details,
+    entries: entriesFor(differences),
   };
 }
 
@@ -118,4 +136,9 @@ function rowLines(differences: readonly Difference[]): readonly string[] {
       });
   });
   return lines.length > ROWS_MAX ? [...lines.slice(0, ROWS_MAX), `  and ${lines.length - ROWS_MAX} more rows`] : lines;
+}
+
+/** Rows and responses come from the application. */
+export function printable(line: string): string {
+  return line.replace(/\p{Cc}/gu, ' ');
 }

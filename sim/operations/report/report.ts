@@ -1,5 +1,5 @@
 import { groupBy } from '../../search/timeline.js';
-import type { Finding } from './finding.js';
+import { printable, type Finding } from './finding.js';
 
 /** What was tried for one check. */
 export interface Coverage {
@@ -35,7 +35,7 @@ export function reportLines(result: SearchResult): readonly string[] {
     isFailure ? cause : `Warning: ${cause}`,
   );
   const warningCount = findings.length - failures.length + warnings.length;
-  const example = failures.find(({ kind }) => kind !== 'error')?.name;
+  const example = failures.find(({ kind }) => kind !== 'error');
   const lines = [
     `${counted(failures.length, 'failure')} and ${counted(warningCount, 'warning')} in ${counted(operations.length, 'operation')} ` +
       `(${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')})`,
@@ -43,11 +43,13 @@ export function reportLines(result: SearchResult): readonly string[] {
     ...(warnings.length > 0 ? ['', ...warnings.map((warning) => `Warning: ${warning}`)] : []),
     ...(result.coverage.size > 0 ? ['', ...tableLines(result)] : []),
     ...(example
-      ? ['', `To allow a finding, a table or a column, list it: accept: ['${example}', 'table', 'table.column']`]
+      ? [
+          '',
+          `If a finding is harmless, add its name or its data to accept, as in '${example.name}' or '${example.entries[0]}'.`,
+        ]
       : []),
   ];
-  // Rows and responses come from the application.
-  return lines.map((line) => line.replace(/\p{Cc}/gu, ' '));
+  return lines.map(printable);
 }
 
 function groupLines(heading: string, findings: readonly Finding[]): readonly string[] {

@@ -13,6 +13,7 @@ export function lineOf(access: Access | undefined): string | undefined {
 }
 
 function noteOf({ interruption }: Trial, subject: string): string {
+  if ('meeting' in interruption!) return `${subject} overlapped the other's write`;
   return `${interruption!.place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[interruption!.kind]}`;
 }
 
@@ -20,9 +21,10 @@ function isIdlePoll({ work, reply }: Access): boolean {
   return work.kind === 'background' && reply?.isEmpty === true;
 }
 
-function wrapped(text: string, width: number): readonly string[] {
-  const end = text.length <= width ? width : text.lastIndexOf(' ', width) + 1 || width;
-  return [text.slice(0, end).trimEnd(), text.slice(end)];
+function wrapped(text: string, width: number, lines: number): readonly string[] {
+  if (lines === 1 || text.length <= width) return [text];
+  const end = text.lastIndexOf(' ', width) + 1 || width;
+  return [text.slice(0, end).trimEnd(), ...wrapped(text.slice(end), width, lines - 1)];
 }
 
 export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: readonly Access[]): Access | undefined {
@@ -34,7 +36,11 @@ export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: re
 }
 
 /** Shows a trial's statements in one column for each operation. `tables` are the ones whose rows are wrong. */
-export function statementLines(run: TrialRun, all: readonly Access[], tables: ReadonlySet<string>): readonly string[] {
+export function sideBySide(
+  run: TrialRun,
+  all: readonly Access[],
+  tables: ReadonlySet<string>,
+): { readonly shown: readonly Access[]; readonly lines: readonly string[] } {
   const { spans, trial } = run;
   const orderOf = ({ wait, reply, started, sent }: Access): number => ((wait && reply?.sent) ?? started ?? sent).order;
   const accesses = all
@@ -60,7 +66,7 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
   const count =
     candidates.length > STATEMENTS_MAX && onTables >= 4 ? Math.min(onTables, STATEMENTS_MAX) : STATEMENTS_MAX;
   const shown = new Set(candidates.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, count));
-  if (shown.size === 0) return [];
+  if (shown.size === 0) return { shown: [], lines: [] };
 
   const width = (COLUMN_WIDTH * 2) / spans.length;
   const row = (cells: readonly string[]): string =>
@@ -76,11 +82,17 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
   const lines = candidates.flatMap((access) => {
     if (!shown.has(access)) return [];
     const note = access === marked && noteOf(trial, 'this');
-    const comment = [lineOf(access), note].filter(Boolean).join(', ');
+    const comment = [lineOf(access), note, access.wait && 'started earlier, waited for a lock']
+      .filter(Boolean)
+      .join(', ');
     const text = access.text
       .replace(/(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1')
       .replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
-    const cells = [comment && `-- ${comment}`, ...wrapped(text, width - 1), `→ ${access.reply?.text ?? 'no reply'}`];
+    const cells = [
+      comment && `-- ${comment}`,
+      ...wrapped(text, width - 1, Math.floor((2 * STATEMENTS_MAX) / shown.size)),
+      `→ ${access.reply?.text ?? 'no reply'}`,
+    ];
     return cells
       .filter(Boolean)
       .map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : ''))));
@@ -88,5 +100,8 @@ export function statementLines(run: TrialRun, all: readonly Access[], tables: Re
   const folded = accesses.length - shown.size;
   const other =
     run.interrupted && !marked ? [noteOf(trial, `the request to ${trial.interruption!.place.subject}`)] : [];
-  return [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])];
+  return {
+    shown: [...shown],
+    lines: [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])],
+  };
 }

@@ -70,7 +70,7 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
 }
 
 /** Loses each write, and each reply to a write that has taken effect. */
-export function cutsOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
+export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
   const writes = steps.filter(
     ({ accesses, place }) => accesses.some(isWrite) || /\((POST|PUT|PATCH|DELETE) \//.test(place.subject),
   );

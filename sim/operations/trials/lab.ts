@@ -16,6 +16,8 @@ const BOOT_MAX = { ms: 600_000, trials: 1_000 };
 const SETTLE_MS_MIN = 20;
 /** A poller may have been just about to fire when the work was timed. */
 const SETTLE_FACTOR = 3;
+/** Trials on fresh boots all last this many times `healMs`, so that they meet the same periodic jobs. */
+const FRESH_FACTOR = 2.4;
 
 /** Runs trials, and boots the servers whenever that is needed. */
 export class Lab {
@@ -38,11 +40,19 @@ export class Lab {
       const failure = kind === 'used' && this.restore() ? undefined : this.start(trial, kind);
       if (failure !== undefined)
         return { trial, failure, rows: [], results: [], spans: [], accesses: [], interrupted: undefined };
-      const settleMs = (...names: string[]): number =>
-        trial.waitsFully || kind !== 'used' ? this.healMs : this.settleMs(...names);
+      const { healMs } = this;
+      const waits = {
+        // A long pause would outlast a guard against double clicks, and so excuse its race.
+        betweenMs:
+          trial.interruption && (trial.waitsFully || kind !== 'used')
+            ? healMs
+            : this.settleMs(...trial.operations.slice(0, 1)),
+        afterMs: trial.waitsFully || kind !== 'used' ? healMs : this.settleMs(...trial.operations),
+        leastMs: trial.leastMs ?? (kind === 'used' ? 0 : Math.ceil(FRESH_FACTOR * healMs)),
+      };
       this.trials++;
       this.trialsOfBoot++;
-      const run = new TrialRunner(this.boot!, trial, settleMs).run();
+      const run = new TrialRunner(this.boot!, trial, waits).run();
       if (run.failure !== undefined) this.retire();
       return run;
     });

@@ -18,18 +18,20 @@ export class TrialRunner {
   /** The connection on which the awaited reply will come. */
   private replyConnection: string | undefined;
   private readonly interrupted: Message[] = [];
+  /** Once an operation has timed out, the trial waits for no other. */
   private isStuck = false;
 
-  /** @param settleMs How long an operation's background work takes. */
+  /** @param waits How long to wait for background work after the first operation, after the last, and in total. */
   constructor(
     private readonly boot: Boot,
     private readonly trial: Trial,
-    private readonly settleMs: (...operations: string[]) => number,
+    private readonly waits: Readonly<Record<'betweenMs' | 'afterMs' | 'leastMs', number>>,
   ) {}
 
   run(): TrialRun {
     const { boot, trial, spans } = this;
     const { run, collector } = boot;
+    const earliestEndMs = run.nowMs + this.waits.leastMs;
     if (trial.isVaried) {
       run.runFor(VARIED.laterMs);
       const params = { extraMs: VARIED.extraMs };
@@ -40,6 +42,7 @@ export class TrialRunner {
     const startUs = run.nowMs * 1000;
     boot.onMessage = (message) => this.note(message);
     this.runOperations();
+    run.runFor(Math.max(this.waits.afterMs, earliestEndMs - run.nowMs));
     boot.onMessage = undefined;
     run.endFaults();
     boot.readChanges();
@@ -58,25 +61,24 @@ export class TrialRunner {
     else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
     else {
       for (const slot of operations.keys()) {
-        if (slot > 0) run.runFor(this.settleMs(operations[0]!));
+        if (slot > 0) run.runFor(this.waits.betweenMs);
         if (slot > 0) this.awaited = undefined;
         this.start(slot);
         this.finish(slot);
       }
     }
     for (const slot of operations.keys()) this.finish(slot);
-    run.runFor(this.settleMs(...operations));
   }
 
   private interleave({ limitMs, settleMs, meeting }: Interruption & { readonly kind: 'hold' }): void {
     const {
       boot: { run },
-      trial: { operations },
+
       interrupted,
     } = this;
     this.start(0);
     run.runUntil(() => interrupted.length > 0 || this.hasEnded(0), RESPONSE_MS_MAX);
-    run.runUntil(() => interrupted.length > 0, this.settleMs(operations[0]!));
+    run.runUntil(() => interrupted.length > 0, this.waits.betweenMs);
     this.awaited = undefined;
     if (meeting !== undefined && interrupted.length > 0) this.aim('hold', meeting);
     this.start(1);

@@ -35,6 +35,8 @@ export interface Trial {
   readonly isVaried?: boolean;
   /** Waits for `healMs`, however long the operations' background work has taken before. */
   readonly waitsFully?: boolean;
+  /** The trial lasts at least this long. */
+  readonly leastMs?: number;
 }
 
 /** What the servers sent from the start of one operation to the start of the next. */
