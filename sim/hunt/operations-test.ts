@@ -55,7 +55,8 @@ export async function testOperations(
   });
   const hasFailures = search.findings.some(({ isFailure }) => isFailure);
   const problem =
-    timeout?.message ?? (hasFailures || search.hasTestedAnything ? undefined : 'No operation tested anything.');
+    timeout?.message ??
+    (hasFailures || (search.tested.size > 0 && search.coverage.size > 0) ? undefined : 'No operation tested anything.');
   return {
     hasPassed: !hasFailures && problem === undefined,
     report: [problem ?? [], reportLines(search)].flat().join('\n'),

@@ -93,7 +93,7 @@ describe.skipIf(!hasDatabases)('operations', () => {
     const { hasPassed, report } = await search('health missing', { replicas: 1, accept: ['health + missing', 'gone'] });
     expect(hasPassed).toBe(false);
     expect(report).toMatch(/health tested nothing.*never reached[^]*missing tested nothing.*always failed: 500/);
-    expect(report.match(/no longer matches/g)).toHaveLength(2);
+    expect(report.match(/matches no finding/g)).toHaveLength(2);
   });
 });
 
@@ -135,6 +135,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['a background queue', 'enqueue/lockedOrder/1 enqueue/lockedOrder/2', queue],
     ['an idempotency key', 'payWithKey', { marks: { idempotent: true } }],
     ['a periodic job', 'lockedOrder/1', { env: { STATISTICS: 1 } }, /1 boot[^]*change them: audit/],
+    ['a forgotten return', 'restock', { get: 'void fetch', replicas: 1 }, /Return the response/],
     ['an accepted column', 'order/1', { accept: ['items.stock'] }],
     ['half-finished writes', 'redisLockedOrder/1', { env, faults: {} }, /Warning: Half-finished/],
   ])('passes %s', passes);

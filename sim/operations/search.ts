@@ -34,7 +34,8 @@ export class OperationSearch implements SearchResult {
   readonly acceptedFindings = new Set<string>();
   readonly hasReplicas: boolean;
   readonly lab: Lab;
-  hasTestedAnything = false;
+  /** The operations that did something. It is filled in at the end. */
+  readonly tested = new Set<string>();
   private readonly baseline: Baseline;
   private shareDone = 0;
   private status = 'running setup';
@@ -226,12 +227,18 @@ export class OperationSearch implements SearchResult {
         warnings.push(`${name} tested nothing, because it always failed: ${[status, reason].join(' ').trim()}`);
       else if (stepsOf(run, 0, polls).length === 0)
         warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
-      else this.hasTestedAnything = this.coverage.size > 0;
+      else this.tested.add(name);
+      const { startMs, endMs, messages } = run.spans[0]!;
+      if (endMs - startMs <= 1 && messages.length > 0 && this.tested.has(name))
+        warnings.push(
+          `${name} returned before its request had a response, so its refusals are not seen. Return the response.`,
+        );
     }
     if (periodic.size > 0)
       warnings.push(`Not compared, because idle servers change them: ${[...periodic.keys()].join(', ')}.`);
     for (const entry of accepted.unused)
-      if (!periodic.has(entry)) warnings.push(`accept: '${entry}' no longer matches anything. Remove it.`);
+      if (!periodic.has(entry))
+        warnings.push(`accept: '${entry}' matches no finding and no changed data. Correct or remove it.`);
   }
 }
 

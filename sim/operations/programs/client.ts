@@ -23,7 +23,9 @@ function refusalOf(error: unknown): Ending {
   const status = statusOf(response) ?? statusOf(error);
   const reason =
     (error instanceof Error ? error.message : inspect(error)) + (cause instanceof Error ? ` (${cause.message})` : '');
-  return { isRefused: true, reason: reason.slice(0, REASON_LENGTH_MAX), ...(status && { status }) };
+  const hint =
+    error instanceof TypeError && cause === undefined && state === undefined ? ' (setup returned nothing)' : '';
+  return { isRefused: true, reason: reason.slice(0, REASON_LENGTH_MAX) + hint, ...(status && { status }) };
 }
 
 /** Knows the responses of fetch, node:http and the usual client libraries. */

@@ -16,6 +16,7 @@ export interface SearchResult {
   /** By the name of the check. */
   readonly coverage: ReadonlyMap<string, Coverage>;
   readonly acceptedFindings: ReadonlySet<string>;
+  readonly tested: ReadonlySet<string>;
   readonly hasReplicas: boolean;
   readonly lab: { readonly trials: number; readonly boots: number };
 }
@@ -39,6 +40,9 @@ export function reportLines(result: SearchResult): readonly string[] {
   const lines = [
     `${counted(failures.length, 'failure')} and ${counted(warningCount, 'warning')} in ${counted(operations.length, 'operation')} ` +
       `(${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')})`,
+    ...(findings.some(({ entries }) => entries.length > 0)
+      ? ['A + row is only in this run. A - row is missing from it, compared with the nearest serial order.']
+      : []),
     ...[...groups].flatMap(([heading, group]) => groupLines(heading, group)),
     ...(warnings.length > 0 ? ['', ...warnings.map((warning) => `Warning: ${warning}`)] : []),
     ...(result.coverage.size > 0 ? ['', ...tableLines(result)] : []),
@@ -67,6 +71,7 @@ function tableLines({
   findings,
   acceptedFindings,
   hasReplicas,
+  tested,
 }: SearchResult): readonly string[] {
   const cellOf = (check: string): string => {
     if (!coverage.has(check)) return '-';
@@ -89,7 +94,11 @@ function tableLines({
   ]);
   const rows = [
     ['', '', ...names.map((_, index) => `#${index + 1}`), ...extras],
-    ...names.map((name, index) => [`#${index + 1}`, name, ...cells[index]!]),
+    ...names.map((name, index) => [
+      `#${index + 1}`,
+      tested.size === 0 || tested.has(name) ? name : `${name} (tested nothing)`,
+      ...cells[index]!,
+    ]),
   ];
   const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   const legend = Object.entries(MARKS).filter(([mark]) => cells.join().includes(mark));

@@ -13,7 +13,7 @@ export function lineOf(access: Access | undefined): string | undefined {
 }
 
 function noteOf({ interruption }: Trial, subject: string): string {
-  if ('meeting' in interruption!) return `${subject} overlapped the other's write`;
+  if ('meeting' in interruption!) return `both writes began before a commit`;
   return `${interruption!.place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[interruption!.kind]}`;
 }
 
