@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import { dirname, parse } from 'node:path';
+import { dirname, normalize, parse, sep } from 'node:path';
 import type * as GetTsconfig from 'get-tsconfig';
 import { onHost } from '../globals.js';
 import { manifestOf } from './packages.js';
@@ -41,6 +41,9 @@ const BUNDLER =
   /\b(bun|deno|esbuild|jiti|ncc|next|nx|parcel|pkgroll|rolldown|rollup|rspack|tsdown|tsup|unbuild|vite|webpack)\b/;
 /** Many starters have imports that work only with their development script. */
 const LOADER = /(^|[ ="'])(tsx|ts-node|nodemon|vite-node|bun)\b/;
+/** These scripts may reach the main module through a wrapper or a configuration file. */
+const SERVER_SCRIPT = /^((start|dev|develop|serve|server|watch|debug|local)([:_-]|$))+$/;
+const NODEMON_WITHOUT_LOADER = /\bnodemon( (-w|--watch) \S+)* [\w./-]+\.[cm]?js\s*$/;
 const PLAIN_BUILD_STEP = /^\s*(tsc|rm|rimraf|cp|prisma)( [^;|&]*)?$/;
 const PLAIN_START =
   /^(?:NODE_ENV=\w+ )?node(?: --(?:env-file\S+|enable-source-maps|watch|experimental-\w+-types))* ([\w./-]+)$/;
@@ -53,11 +56,25 @@ export function runnerOf(mainFile: string): Runner {
   const isPlainBuild = postbuild === undefined && build.split('&&').every((step) => PLAIN_BUILD_STEP.test(step));
   // Another main module, such as a fake service, never runs in production.
   if (parse(entry).name === parse(mainFile).name && (isTypeScript(entry) || isPlainBuild))
-    return Object.values(scripts ?? {}).some((script) => LOADER.test(script)) ? 'compiler' : 'node';
+    return Object.entries(scripts ?? {}).some(([name, script]) => mayLoad(name, script, mainFile))
+      ? 'compiler'
+      : 'node';
   if (/(^|[ =])tsx\b/.test(start || (build ? '' : dev))) return 'tsx';
   if (/\bts-node\b/.test(start)) return 'compiler';
   if (BUNDLER.test(Object.values(scripts ?? {}).join())) return 'bundler';
   return isPlainBuild ? 'compiler' : 'unknown';
+}
+
+/** Whether a script may run the main module through a TypeScript loader. */
+function mayLoad(name: string, script: string, mainFile: string): boolean {
+  const { ext } = parse(mainFile);
+  const isMain = (word: string): boolean =>
+    ['', ext, `/index${ext}`].some((suffix) => mainFile.endsWith(sep + normalize(word + suffix)));
+  return script.split(/&&|;/).some((command, index, { length }) => {
+    if (!LOADER.test(command) || NODEMON_WITHOUT_LOADER.test(command)) return false;
+    if (SERVER_SCRIPT.test(name) && index === length - 1) return true;
+    return /\bnodemon( --config \S+)?\s*$/.test(command) || command.match(/[^\s"']+/g)!.some(isMain);
+  });
 }
 
 /** Whether Node links a file's imports in production. In a file that compiles to CommonJS, that concerns only `import()`. */

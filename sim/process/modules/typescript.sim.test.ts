@@ -121,6 +121,23 @@ test.each([
   expect(lines).toEqual(['users']);
 });
 
+test.each([
+  [{ seed: 'tsx seed.ts' }, false],
+  [{ 'dev:seed': 'ts-node seeds/main.ts', test: 'tsx --test' }, false],
+  [{ dev: 'tsx seed.ts && node dist/main.js' }, false],
+  [{ dev: 'nodemon dist/main.js' }, false],
+  [{ dev: 'nodemon' }, true],
+  [{ 'start:dev': 'tsx wrapper.ts' }, true],
+  [{ api: `nodemon --exec 'ts-node ./main'` }, true],
+])('only a loader of the main module relaxes paths: %j', async (scripts, isRelaxed) => {
+  const { lines, violation } = await simulateProgram({
+    'main.ts': `import { table } from './models'; console.log(table);`,
+    ...PROJECT,
+    'package.json': JSON.stringify({ type: 'module', scripts: { ...TSC, ...scripts } }),
+  });
+  expect(violation ?? lines.join('')).toMatch(isRelaxed ? /^users$/ : /Directory import/);
+});
+
 test('a test file keeps what vitest allows', async () => {
   const main = `import { table } from 'tools/table.js'; import data from './data.json'; import './models';
     console.log(table, data.table, typeof __dirname);`;
