@@ -92,7 +92,11 @@ export class SimulatedProcess implements Process {
     ]);
     globals.object[Symbol.for('orrery.observe')] = (observation: Observation) => this.observe(observation);
     if ('ORRERY_TEST' in params.env)
-      globals.object[Symbol.for('orrery.leftover')] = this.leftover = new LeftoverWork(this, this.tracer.checks);
+      globals.object[Symbol.for('orrery.leftover')] = this.leftover = new LeftoverWork(
+        this,
+        this.tracer.checks,
+        this.tracer.guardSites,
+      );
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
     this.origins =

@@ -27,6 +27,8 @@ export class CallbackTracer {
   mainFile = '';
   /** The awaits in functions that assert or throw, and the promise chains that do. */
   readonly checks = new PendingAwaits();
+  /** The sites of `checks` whose code throws, but calls no assertion. */
+  readonly guardSites = new Set<number>();
   private lastSite = NO_SITE;
   private recorder: LineRecorder | undefined;
   /** Only set in a narrated run. */
@@ -97,7 +99,8 @@ export class CallbackTracer {
   }
 
   /** Called with a promise that nothing awaits, although its callback has an assertion. */
-  unawaited<T>(site: number, promise: T): T {
+  unawaited<T>(isGuard: boolean, site: number, promise: T): T {
+    if (isGuard) this.guardSites.add(site);
     this.awaits.suspend(site, promise);
     this.checks.suspend(site, promise);
     return promise;
@@ -136,7 +139,8 @@ export class CallbackTracer {
   }
 
   /** Called instead of `awaiting` in a function that asserts or throws. */
-  awaitingCheck(site: number, value: unknown): unknown {
+  awaitingCheck(isGuard: boolean, site: number, value: unknown): unknown {
+    if (isGuard) this.guardSites.add(site);
     if (this.process.system.host.isClient) this.checks.suspend(site, value);
     return this.awaiting(site, value);
   }

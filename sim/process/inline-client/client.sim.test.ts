@@ -125,3 +125,20 @@ test.each(['http://api', 'http://api:81'])(
     expect(violation).toMatch(/JSON|fetch failed/);
   },
 );
+
+test.each([
+  `(async () => { for (;;) if (!(await fetch('http://api/reset')).ok) throw new Error('down'); })()`,
+  `fetch('http://api/reset').then(({ ok }) => { if (!ok) throw new Error('down'); })`,
+  `(async () => { const expected = await fetch('http://api/reset'); /* assert(it) */ console.log('expect', expected); })()`,
+])('leftover work without an assertion may lose its connection: %s', async (source) => {
+  expect((await run(source)).violation).toBeUndefined();
+});
+
+test.each([
+  `['reset', 900].forEach(async (path) => expect((await fetch('http://api/' + path)).ok).toBe(true))`,
+  `const check = async (path) => expect((await fetch('http://api/' + path)).ok).toBe(true); check('reset').finally(() => void check(9))`,
+  `const assertOk = () => {}; fetch('http://api/reset').then(assertOk)`,
+  `(async () => { if (await (await fetch('http://api')).json()) throw new Error('wrong'); })()`,
+])('leftover work fails if it skips a check: %s', async (source) => {
+  expect((await run(source)).violation).toMatch(/JSON|fetch failed/);
+});

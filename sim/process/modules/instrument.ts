@@ -13,7 +13,11 @@ const PAUSE = '(()=>{debugger})';
 const WITHOUT_EFFECT = /^(Import|Export|Function|Empty|Block|Try)/;
 const OBVIOUS_VALUE = /^(Literal|.*FunctionExpression|ClassExpression)$/;
 
-const ASSERTION = /\b(expect|assert|throw\b)/;
+/** Also matches helpers such as `expectOk`, and compiled imports such as `import_assert`. */
+const ASSERTION_NAME = /(^|_)(expect|assert)(?![a-z])/;
+
+/** How code checks a result. A guard is a `throw` statement, which pollers have too. */
+type Check = 'assertion' | 'guard' | undefined;
 
 const BUILT_IN =
   '(?:Object|Function|Array|String|Number|BigInt|Boolean|Symbol|Date|RegExp|Error|Promise|Map|Set|JSON|Math|Reflect|Buffer|URL|EventEmitter)';
@@ -49,11 +53,14 @@ export function instrument(
   const siteOf = ({ loc }: AnyNode): string =>
     isUsers ? `${FIRST_SITE}+${sites.add(loc!.start.line, loc!.start.column + 1)}` : String(NO_SITE);
 
-  function wrappingOf(node: AnyNode, asserts: boolean): Wrapping | undefined {
+  function wrappingOf(node: AnyNode, check: Check): Wrapping | undefined {
     switch (node.type) {
       case 'AwaitExpression': {
         const site = siteOf(node);
-        edits.append(node.start + 'await'.length, `${TRACER}.${asserts ? 'awaitingCheck' : 'awaiting'}(${site},`);
+        edits.append(
+          node.start + 'await'.length,
+          `${TRACER}.${check ? `awaitingCheck(${check === 'guard'},` : 'awaiting('}${site},`,
+        );
         return [node.start, isUsers ? `${TRACER}.resumed(${site},` : '', node.end, isUsers ? `),${PAUSE})` : ')'];
       }
       case 'WhileStatement':
@@ -87,38 +94,58 @@ export function instrument(
   const workWrapping = (node: AnyNode): Wrapping | undefined =>
     started.has(node) ? [node.start, ` ${TRACER}.topLevel(${siteOf(node)},(`, node.end, '))'] : undefined;
 
-  function visit(node: AnyNode, asserts = false): void {
-    if (isUsers && node.type.includes('Function')) asserts = ASSERTION.test(edits.source.slice(node.start, node.end));
+  function visit(node: AnyNode, check?: Check): void {
+    if (isUsers && node.type.includes('Function')) check = checkIn([node]);
     const wrappings = [
-      isUsers ? chainWrapping(node, edits.source, siteOf) : undefined,
+      isUsers ? chainWrapping(node, siteOf) : undefined,
       workWrapping(node),
-      wrappingOf(node, asserts),
+      wrappingOf(node, check),
       changeWrapping(node, edits.source, isUsers),
       isUsers ? assertionWrapping(node, edits.source) : undefined,
     ].filter((each) => each !== undefined);
     for (const [start, before] of wrappings) if (before !== '') edits.prepend(start, before);
     const statements = isUsers ? statementsOf(node) : [];
     for (const statement of statements) edits.prepend(statement.start, lineReport(siteOf(statement)));
-    forEachChild(node, (child) => visit(child, asserts));
+    forEachChild(node, (child) => visit(child, check));
     for (const [, , end, after] of wrappings.reverse()) if (after !== '') edits.append(end, after);
   }
 
   visit(program);
 }
 
-function chainWrapping(node: AnyNode, source: string, siteOf: (node: AnyNode) => string): Wrapping | undefined {
+function chainWrapping(node: AnyNode, siteOf: (node: AnyNode) => string): Wrapping | undefined {
   if (node.type !== 'ExpressionStatement') return undefined;
   const chain = node.expression.type === 'UnaryExpression' ? node.expression.argument : node.expression;
-  if (!isAssertingChain(chain, source)) return undefined;
-  return [chain.start, ` ${TRACER}.unawaited(${siteOf(node)},`, chain.end, ')'];
+  const callbacks = thenCallbacks(chain);
+  const check = callbacks.some(namesAssertion) ? 'assertion' : checkIn(callbacks);
+  return check && [chain.start, ` ${TRACER}.unawaited(${check === 'guard'},${siteOf(node)},`, chain.end, ')'];
 }
 
-/** Whether a chain of calls has a `then` whose callback asserts something. */
-function isAssertingChain(node: AnyNode, source: string): boolean {
-  if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return false;
+/** The arguments of each `then` in a chain of calls. */
+function thenCallbacks(node: AnyNode): readonly AnyNode[] {
+  if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return [];
   const { object, property } = node.callee;
-  const call = source.slice(property.start, node.end);
-  return (call.startsWith('then(') && ASSERTION.test(call)) || isAssertingChain(object, source);
+  return [
+    ...thenCallbacks(object),
+    ...(property.type === 'Identifier' && property.name === 'then' ? node.arguments : []),
+  ];
+}
+
+function checkIn(nodes: readonly AnyNode[]): Check {
+  let check: Check;
+  function visit(node: AnyNode): void {
+    if (node.type === 'ThrowStatement') check ??= 'guard';
+    if (node.type === 'CallExpression' && [node.callee, ...node.arguments].some(namesAssertion)) check = 'assertion';
+    if (check !== 'assertion') forEachChild(node, visit);
+  }
+  nodes.forEach(visit);
+  return check;
+}
+
+function namesAssertion(node: AnyNode): boolean {
+  if (node.type === 'MemberExpression') return namesAssertion(node.object) || namesAssertion(node.property);
+  if (node.type === 'SequenceExpression') return node.expressions.some(namesAssertion);
+  return node.type === 'Identifier' && ASSERTION_NAME.test(node.name);
 }
 
 /** The calls that are statements outside any function, such as `main().catch(…)`, and the operands of top-level awaits. */

@@ -3,20 +3,21 @@ import { StackTraces } from '../isolation/stack-traces.js';
 import { userPlaceIn } from '../modules/source-places.js';
 import type { Process } from '../process.js';
 import { PhasedLoop } from '../timing/phased-loop.js';
-import type { PendingAwaits } from './pending-awaits.js';
+import { isPending, type PendingAwaits } from './pending-awaits.js';
 
 /** How long a request, or the work that a timer starts, gets to finish. */
 const GRACE_US = 10_000_000;
 /** A poller never ends. Code that is on its way to an assertion gets more callbacks than other work. */
 const CALLBACKS_MAX = { asserting: 2_000, other: 200 };
+const CONNECTION_ERROR = /^(ECONN|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w+_TIMEOUT))/;
 
 /** Keeps the client of `simulateServers` running after its function has returned, so that unawaited assertions run. */
 export class LeftoverWork {
   hasReturned = false;
   private exit: (() => void) | undefined;
   private callbacks = 0;
-  /** The sites of `checks` that were pending after the previous callback. */
-  private pendingSites: readonly number[] = [];
+  /** The operands of `checks` that were pending after the previous callback. */
+  private pending: ReturnType<PendingAwaits['operands']> = [];
   private isOverdue = false;
   private readonly awaitedDelaysUs = new Set<number>();
 
@@ -24,6 +25,7 @@ export class LeftoverWork {
   constructor(
     private readonly process: Process,
     private readonly checks: PendingAwaits,
+    private readonly guardSites: ReadonlySet<number>,
   ) {}
 
   get isRunning(): boolean {
@@ -43,9 +45,9 @@ export class LeftoverWork {
 
   afterCallback(): void {
     if (this.exit === undefined) return;
-    this.pendingSites = this.checks.sites();
+    this.pending = this.checks.operands();
     const isSpent = ++this.callbacks > CALLBACKS_MAX.other || this.isOverdue;
-    if (isSpent && (this.callbacks > CALLBACKS_MAX.asserting || this.pendingSites.length === 0))
+    if (isSpent && (this.callbacks > CALLBACKS_MAX.asserting || this.pending.length === 0))
       this.process.attempt(this.exit);
   }
 
@@ -57,8 +59,11 @@ export class LeftoverWork {
     if (!(error instanceof Error || types.isNativeError(error))) return isRejection;
     if (error.name === 'AssertionError' || 'expected' in error || 'matcherResult' in error) return true;
     if (!isRejection || error.name === 'AbortError') return false;
-    const sites = this.checks.sites();
-    if (this.pendingSites.some((site) => !sites.includes(site))) return true;
+    const isDisconnect = [error, error.cause].some((each) =>
+      CONNECTION_ERROR.test(String((each as NodeJS.ErrnoException | undefined)?.code)),
+    );
+    if (this.pending.some(([site, value]) => !isPending(value) && !(isDisconnect && this.guardSites.has(site))))
+      return true;
     const frame = /^\s+at .*/m.exec(this.process.local(StackTraces).forReport(String(error.stack)))?.[0] ?? '';
     // The simulator's own frames are hidden, so its errors seem to come from their caller.
     const isFromNode = 'code' in error || frame.includes('at async ');

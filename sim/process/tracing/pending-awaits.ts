@@ -26,6 +26,13 @@ export class PendingAwaits {
     if (operands?.values.length === 1 && operands.pruneAt === FIRST_PRUNING) this.bySite.delete(site);
   }
 
+  /** Each pending operand. Concurrent calls of a function wait at the same site. */
+  operands(): readonly (readonly [site: number, value: unknown])[] {
+    return [...this.bySite].flatMap(([site, { values }]) =>
+      values.filter(isPending).map((value) => [site, value] as const),
+    );
+  }
+
   /** The sites, in the order in which they began to wait. */
   sites(): readonly number[] {
     return [...this.bySite].filter(([, { values }]) => values.some(isPending)).map(([site]) => site);
