@@ -1,7 +1,7 @@
 // Runs small programs against real servers, for tests.
 import { join } from 'node:path';
 import type { ActorSpec } from '../../runtime/actor/actor.js';
-import { scenario, type ScenarioDefinition } from '../define-scenario.js';
+import { scenario, type NodeDefinition, type ScenarioDefinition } from '../define-scenario.js';
 import { nodeProcess } from '../process/node-process.js';
 import { simulate, writeProject } from '../process/simulate.fixture.js';
 import type { DatabaseQuery } from '../properties/property.js';
@@ -72,6 +72,7 @@ export interface Service {
   readonly client: string;
   readonly poolSize?: number;
   readonly hasRedis?: boolean;
+  readonly hasTwoReplicas?: boolean;
 }
 
 /** An HTTP server called `api` with its databases, and one client. It has the default faults. */
@@ -119,7 +120,11 @@ export function serviceScenario(service: Service, options: Partial<ScenarioDefin
     api: () => [nodeProcess(join(folder, 'api.mjs'))],
     client: () => [nodeProcess(join(folder, 'client.mjs'))],
   };
-  const nodes = Object.keys(programs).map((id) => ({ id, ...(id === 'client' && { role: 'client' as const }) }));
+  const nodes = Object.keys(programs).flatMap((id): NodeDefinition[] => {
+    if (id === 'api' && service.hasTwoReplicas)
+      return [1, 2].map((n) => ({ id: `api-${n}`, program: id, hostName: id }));
+    return [id === 'client' ? { id, role: 'client' } : { id }];
+  });
   return scenario({ name: 'service', programs, setup: () => ({ nodes }), ...options });
 }
 

@@ -91,6 +91,8 @@ export interface FaultPlan {
      * with 0, and in reverse with 1. Each further 2 moves the first one to the end. Default: they run concurrently.
      */
     readonly order?: number;
+    /** Sends all connections to a host's first replica, or to each replica in turn. Default: to a random one. */
+    readonly replicas?: 'first' | 'rotate';
     /** The run takes its workload and random choices from its seed plus this number. Default 0. */
     readonly seedOffset?: number;
     /** Every generated plan has it. Without it, a run starts and ends as in release 0.4.0, so that saved runs reproduce. */

@@ -13,7 +13,7 @@ import { databaseOf } from '../world/host/process-nodes.js';
 import type { Observe, SearchedSeed } from '../world/inputs/searched-run.js';
 import type { RunHooks } from '../world/run-hooks.js';
 import { TIER } from './candidate.js';
-import { groupBy, requestsOf, type ObservedRun } from './timeline.js';
+import { groupBy, requestsOf, type ObservedRun, type Routing } from './timeline.js';
 import { trialsOf, type Trial } from './trials.js';
 import { Workload, type SearchOptions } from './workload.js';
 
@@ -61,7 +61,7 @@ export class Block {
     const { trials, facts } = (this.found ??= this.derive(observe));
     const trial = trials[this.seeds.indexOf(seed)];
     if (trial === undefined) return { facts };
-    return { plan: planOf(trial.faults!, trial.order, trial.seed - seed), facts: { ...facts, trial: trial.name } };
+    return { plan: planOf(trial.faults!, trial.routing, trial.seed - seed), facts: { ...facts, trial: trial.name } };
   }
 
   /** If seeds draw different workloads, the block observes further ones while it has seeds left. */
@@ -123,11 +123,13 @@ export class Block {
       };
       return Object.assign(Object.create(own) as typeof own, { uint32 });
     };
-    const run = (order: number): ObservedRun => {
+    const hasReplicas = setup.nodes.some(({ hostName }) => hostName !== undefined);
+    const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun => {
+      const routing = { order, ...(hasReplicas && { replicas }) };
       const activities: PlacedActivity[] = [];
       const hooks = { machineRandom, onActivity: (activity: PlacedActivity) => void activities.push(activity) };
-      const { accessLog: log = NO_ACCESSES, verdict } = observe(planOf([], order, seed), hooks);
-      return { order, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
+      const { accessLog: log = NO_ACCESSES, verdict } = observe(planOf([], routing, seed), hooks);
+      return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
     };
     const runs = [run(0)];
     const batches = groupBy(requestsOf(runs[0]!.activities, options.clients), ({ batch }) => batch);
@@ -135,6 +137,8 @@ export class Block {
     // With more than three requests, each block starts with other ones.
     const skipped = size > 3 ? (Math.abs(this.index) % size) * (ORDERS_MAX - 2) : 0;
     while (runs.length < (size > 2 ? ORDERS_MAX : size)) runs.push(run(runs.length + (runs.length > 1 ? skipped : 0)));
+    // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
+    if (hasReplicas && size > 1) runs.push(run(0, 'first'), run(1, 'first'));
     return { workload: new Workload(runs, options), isRandom };
   }
 
@@ -167,8 +171,8 @@ function isScripted({ faults }: Scenario): boolean {
   return faults !== 'none' && faults.scripted !== undefined;
 }
 
-function planOf(faults: FaultPlan['faults'], order: number, seedOffset: number): FaultPlan {
-  return { faults, processes: { version: 2, order, seedOffset } };
+function planOf(faults: FaultPlan['faults'], routing: Routing, seedOffset: number): FaultPlan {
+  return { faults, processes: { version: 2, ...routing, seedOffset } };
 }
 
 /** The same description means another trial in another workload. */

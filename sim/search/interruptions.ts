@@ -1,6 +1,7 @@
-import { isWrite } from '../access/conflicts.js';
+import { conflicts, isWrite } from '../access/conflicts.js';
 import { TIER, type Candidate } from './candidate.js';
 import { isVisible, type Place } from './place.js';
+import type { Statement } from './timeline.js';
 
 /** The orders in which one piece of work is held at a statement while its rivals run. */
 export function interruptionsAt(place: Place): readonly Candidate[] {
@@ -13,13 +14,16 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
   const before = earlier.filter((one) => place.conflictsWithRivals(one));
   // If the last rival touches nothing of the held work, it may as well run afterwards.
   if (!rivals.added.some((one) => place.conflictsWithRest(one))) return spares;
+  // A transaction has already taken its time and perhaps its snapshot, and a write can carry the application's time.
+  const mayBeStale = isWrite(statement) || statement.accesses[0]!.transaction !== undefined;
   const isSerial =
+    !mayBeStale &&
     before.length === 0 &&
     work.kind === 'request' &&
     rivals.params.requests !== undefined &&
     rivals.requests.every(({ batch }) => batch === request?.batch);
   const isSplit = before.some((one) => workload.isRoutine(one) === workload.isRoutine(statement));
-  const tier = isSplit ? TIER.first : TIER.second;
+  const tier = isBehindLock(place) ? TIER.third : isSplit ? TIER.first : TIER.second;
   const replyTier = isWrite(statement) || rivals.params.requests === undefined ? TIER.third : TIER.second;
   return [
     isSerial
@@ -30,4 +34,17 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
       ? [place.candidate('held after % while & can run', replyTier, place.hold(reply))]
       : []),
   ];
+}
+
+/** Whether the rivals would wait for the transaction's locks before they use the statement's data, as they would at its commit. */
+function isBehindLock({ statement, earlier, rivals }: Place): boolean {
+  if (isVisible(statement)) return false;
+  const transactionOf = ({ accesses }: Statement): string | undefined => accesses.at(-1)!.transaction?.first;
+  const locksOf = (one: Statement): Statement => ({
+    ...one,
+    touches: one.touches.filter(({ mode }) => mode !== 'read'),
+  });
+  const held = earlier.filter((one) => transactionOf(one) === transactionOf(statement)).map(locksOf);
+  const blocked = rivals.last.findIndex((other) => held.some((own) => conflicts(own, locksOf(other))));
+  return blocked >= 0 && !rivals.last.slice(0, blocked).some((other) => conflicts(statement, other));
 }

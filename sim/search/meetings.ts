@@ -55,18 +55,20 @@ function nestedSessions(place: Place): readonly Candidate[] {
 /** On a shared connection, a command gets between two others only if it is sent while the first one is in flight. */
 function betweenCommands(place: Place): readonly Candidate[] {
   const { statement, rivals, earlier } = place;
-  // A plain interruption of the rival already covers the first command.
-  if (!place.isShared(statement) || !earlier.some((one) => place.isShared(one))) return [];
+  if (!place.isShared(statement) || earlier.length === 0) return [];
+  // A plain interruption of the rival already covers a request's first command.
+  if (statement.work.kind === 'request' && !earlier.some((one) => place.isShared(one))) return [];
   const isOnIt = (one: Statement | undefined): boolean => one?.message.connection === statement.message.connection;
   // The rival may send the second command only in a run where it goes first.
   const firstShapes = rivals.added
-    .filter((second) => isOnIt(second) && place.conflictsWithRest(second))
+    .filter((second) => second.database === statement.database && place.conflictsWithRest(second))
     .map(({ chain, index }) => chain[index - 1]?.shape);
   return rivals.last
     .filter((one) => isOnIt(one) && one.work.id !== statement.work.id && firstShapes.includes(one.shape))
-    .filter((one) => conflicts(statement, one))
     .map((one) => {
-      const faults = place.handOver(earlier.at(-1)!, one);
+      // A hold on the connection would stop the rival at an earlier command. From further back, the two go on in step.
+      const isFirst = !one.chain.slice(0, one.index).some(isOnIt);
+      const faults = place.handOver(earlier.findLast((own) => isFirst || !isOnIt(own)) ?? earlier.at(-1)!, one);
       return place.candidate('sending % between two commands of &', TIER.first, faults, one.shape);
     });
 }

@@ -41,7 +41,11 @@ export class Place {
   /** Whether holding this statement would also hold the rivals. */
   isShared({ database, message }: Statement): boolean {
     const isOnIt = (other: Statement): boolean => other.message.connection === message.connection;
-    return this.workload.options.pipelined.has(database) && this.rivals.statements.some(isOnIt);
+    if (!this.workload.options.pipelined.has(database)) return false;
+    const { requests, last, statements } = this.rivals;
+    const here = [...last, ...requests.flatMap((request) => request.statements)];
+    // In another observed run, a rival may have been on another replica.
+    return here.some((other) => other.message.at.node === message.at.node) && [...here, ...statements].some(isOnIt);
   }
 
   /** The message to hold so that the rivals run after the earlier conflicts, and before the statement. */

@@ -3,11 +3,14 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { Access, AccessLog, Touch, Work } from '../access/access.js';
 import { isMessage, type LoggedActivity, type Message } from '../faults/ordering/messages.js';
 import { inCallOrder } from '../faults/ordering/request-queue.js';
+import type { ProcessPlan } from '../faults/plan.js';
+
+/** The part of a plan in which the observed runs of a workload differ. */
+export type Routing = Pick<ProcessPlan, 'order' | 'replicas'>;
 
 /** A run in which the requests took turns, and nothing was interrupted. */
 export interface ObservedRun {
-  /** The plan's `processes.order`. */
-  readonly order: number;
+  readonly routing: Routing;
   readonly log: AccessLog;
   readonly activities: readonly LoggedActivity[];
   readonly hasFailed: boolean;

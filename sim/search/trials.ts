@@ -5,13 +5,12 @@ import { interruptionsAt } from './interruptions.js';
 import { lossesOf } from './losses.js';
 import { meetingsAt } from './meetings.js';
 import { Place } from './place.js';
-import { groupBy, type Timeline } from './timeline.js';
+import { groupBy, type Routing, type Timeline } from './timeline.js';
 import type { Workload } from './workload.js';
 
 /** One run of the search. It repeats an observed run up to its first fault. */
 export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'> {
-  /** The observed run's `processes.order`. */
-  readonly order: number;
+  readonly routing: Routing;
   /** Lower ranks are tried first. See `TIER`. */
   readonly rank: number;
   readonly isSpare?: boolean;
@@ -46,14 +45,14 @@ export function trialsOf(workload: Workload): readonly Trial[] {
   );
   const trials = [...families.values()].flatMap((family) =>
     family.map(({ kind, description, faults, rank, tier, timeline, statement }, index) => ({
-      ...{ kind, description, faults, order: timeline.order, atUs: statement.endUs },
+      ...{ kind, description, faults, routing: timeline.routing, atUs: statement.endUs },
       rank: rank + index / FAMILY_SHARE,
       isSpare: tier >= TIER.spare,
     })),
   );
   const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
   const serial = { kind: 'order', description: 'one request at a time', faults: [], rank: -1, atUs: 0 } as const;
-  return [...failed.map(({ order }) => ({ ...serial, order })), ...trials.sort(byRank)];
+  return [...failed.map(({ routing }) => ({ ...serial, routing })), ...trials.sort(byRank)];
 }
 
 function withoutRepeatedPolls<T extends Candidate>(group: readonly T[]): readonly T[] {
@@ -69,9 +68,13 @@ function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
 }
 
 /** Observed runs are identical until their orders first differ, so they suggest the same faults for that part. */
-function keyOf({ order, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
+function keyOf({ routing, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
   const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
-  return JSON.stringify([atUs >= (firstChoice?.startUs ?? Infinity) && order, faults]);
+  return JSON.stringify([
+    atUs >= (firstChoice?.startUs ?? Infinity) && routing.order,
+    atUs >= (requests[0]?.startUs ?? Infinity) && routing.replicas,
+    faults,
+  ]);
 }
 
 /** @param seen The groups of the candidates that need no rival. Only the first run that has a group supplies it. */

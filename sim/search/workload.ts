@@ -83,8 +83,10 @@ export class Workload {
       requests.flatMap(({ statements }) => statements.filter(({ work }) => work.kind === 'request')),
       ({ shape }) => shape,
     );
-    for (const [shape, statements] of byShape)
-      if (new Set(statements.map(nameOf)).size >= Math.max(2, 0.6 * this.paces.size)) this.routineShapes.add(shape);
+    const routeCounts = [...byShape].map(([shape, all]) => [shape, new Set(all.map(nameOf)).size] as const);
+    const most = routeCounts.reduce((max, [, count]) => Math.max(max, count), 0);
+    for (const [shape, count] of routeCounts)
+      if (count >= Math.max(2, 0.6 * this.paces.size, 0.8 * most)) this.routineShapes.add(shape);
     for (const timeline of this.timelines) this.noteOverlaps(timeline.requests);
     this.concurrentRequests = new Set([...this.overlaps].flatMap((pair) => pair.split('\n')));
   }
@@ -117,19 +119,18 @@ export class Workload {
     const { work, request, message } = statement;
     const started = countUpTo(requests, ({ startUs }) => startUs, message.atUs);
     const next = requests.slice(started, started + REQUESTS_MAX);
-    const prefixes = (list: readonly ClientRequest[], running: number): Rivals[] =>
-      list.map((_, index) => this.turnsOf(statement, list.slice(0, index + 1), running));
+    const prefixes = (list: readonly ClientRequest[]): Rivals[] =>
+      list.map((_, index) => this.turnsOf(statement, list.slice(0, index + 1)));
     const isInRequest = work.kind === 'request' && request !== undefined;
     const concurrent = isInRequest ? next.filter((other) => this.overlap(request, other)) : [];
     if (isInRequest && !isUnawaited(statement)) {
       const batch = requests.slice(started, started + NEARBY_STATEMENTS).filter((one) => one.batch === request.batch);
       const first = batch.findIndex(({ id }) => this.footprints.get(id)!.some((one) => conflicts(statement, one)));
-      const distant = first < REQUESTS_MAX ? [] : [this.turnsOf(statement, batch.slice(0, first + 1), 0)];
-      return [...prefixes(concurrent, 0), ...distant];
+      const distant = first < REQUESTS_MAX ? [] : [this.turnsOf(statement, batch.slice(0, first + 1))];
+      return [...prefixes(concurrent), ...distant];
     }
     const end = next.findIndex((other) => this.waitsForBackground(other));
-    const running = Number((requests[started - 1]?.endUs ?? 0) > message.atUs);
-    return [...prefixes(concurrent, 0), ...prefixes(end < 0 ? next : next.slice(0, end), running)];
+    return prefixes(next.slice(0, Math.max(concurrent.length, end < 0 ? next.length : end)));
   }
 
   private waitsForBackground({ message, statements }: ClientRequest): boolean {
@@ -137,7 +138,7 @@ export class Workload {
     return sleptUs > SLEEP_MAX_US || (sleptUs > 0 && statements.every((one) => !isWrite(one) || this.isRoutine(one)));
   }
 
-  private turnsOf({ message }: Statement, requests: readonly ClientRequest[], running: number): Rivals {
+  private turnsOf({ message }: Statement, requests: readonly ClientRequest[]): Rivals {
     const { settleMs } = this.options;
     const paces = requests.map(({ route }) => this.paces.get(route)!);
     const untilSentMs = Math.max(0, requests.at(-1)!.message.atUs - message.atUs) / 1000;
@@ -153,7 +154,7 @@ export class Workload {
       last: requests.at(-1)!.statements,
       forMs: paces.reduce((sum, { durationMs }) => sum + 1.5 * durationMs + 6 * settleMs, untilSentMs),
       params: {
-        requests: requests.length + running,
+        requests: requests.length,
         quietMs: Math.ceil(Math.max(...paces.map(({ silenceMs }) => silenceMs)) + 2 * settleMs),
       },
     };

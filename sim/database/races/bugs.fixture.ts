@@ -82,6 +82,16 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       async leave() { await redis.incr('hits'); await get(1); await get(2); await redis.del('session'); }`,
     client: `await call('open'); ${both('view', 'leave')} assert.equal(await call('view'), null);`,
   },
+  'a mutex that the other replica does not see': {
+    hasTwoReplicas: true,
+    routes: `${RAISE}, guarded: () => (memory = Promise.resolve(memory).then(routes.raise))`,
+    client: both('guarded') + counts(2),
+  },
+  'a variable that the requests of one replica share': {
+    hasTwoReplicas: true,
+    routes: 'async echo(id) { memory = id; await set(1, id); return isFixed ? id : memory; }',
+    client: `assert.deepEqual(await Promise.all([call('echo', 1), call('echo', 2)]), ['1', '2']);`,
+  },
   'a lock that expires': {
     hasRedis: true,
     routes: `${RAISE}, async locked() {

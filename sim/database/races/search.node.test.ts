@@ -56,14 +56,14 @@ describe.skipIf(!hasDatabases)('the search', () => {
     [
       BUGS['a stale value in a cache in memory']!,
       {},
-      /^tried 1 of 2 orders with one interruption, between 2 requests\nleft 1 /,
+      /^tried 1 of 3 orders with one interruption, between 2 requests\nleft 2 /,
     ],
     [
       { ...lostUpdate, routes: 'raise: async (n) => [await sleep((n - 1) * 3500), await get(1), await add(1, 1)]' },
       {},
       /skipped/,
     ],
-    [{ ...lostUpdate, routes: 'raise: () => set(1, 2)', client: lostUpdate.client.repeat(15) }, {}, /^tried 1 of 30 /],
+    [{ ...lostUpdate, routes: 'raise: () => set(1, 2)', client: lostUpdate.client.repeat(15) }, {}, /^tried 1 of 60 /],
     [lostUpdate, {}, /^found no conflicting statements between 2 concurrent requests/],
     [{ ...lostUpdate, client: "await call('raise'); await call('raise');" }, {}, /^no two requests overlapped/],
     [BUGS['a lock that expires']!, { faultMs: 2_000 }, /skipped \d+ .* larger faultMs .* expired after 4000 ms/],

@@ -15,7 +15,7 @@ interface Hold {
   /** Until then, no other request gets a turn. */
   readonly aloneUntilUs: number;
   /** The requests that go on when the hold ends. */
-  readonly suspended: string[];
+  readonly suspended: Set<string>;
   /** How many requests have ended or blocked since the hold began. */
   turns: number;
   releaseUs: number;
@@ -87,7 +87,7 @@ export class TrafficControl {
     for (const [fault, hold] of [...holds].filter(([fault, hold]) => this.isOver(fault, hold, nowUs))) {
       holds.delete(fault);
       ledger.endEarly(fault, nowUs);
-      queue.resume(hold.suspended);
+      queue.resume([...hold.suspended]);
       this.release(hold.message, nowUs);
       this.aloneUntilUs = Math.min(this.aloneUntilUs, nowUs);
     }
@@ -117,7 +117,9 @@ export class TrafficControl {
     const { queue } = this;
     if (activity.isLast === true && queue.end(connection)) {
       this.turnUs = activity.atUs;
-      for (const hold of this.holds.values()) hold.turns++;
+      // A request that does not await the held message can end too. That is no other request's turn.
+      for (const hold of this.holds.values())
+        if (!hold.suspended.delete(connection) || this.order === undefined) hold.turns++;
     } else if (activity.call !== undefined && isMessage(activity)) {
       if (queue.waitingSinceUs === Infinity) this.turnUs = activity.atUs;
       if (queue.add(activity, this.order !== undefined)) this.withhold(activity);
@@ -146,7 +148,7 @@ export class TrafficControl {
     const aloneUntilUs = nowUs + (params.aloneMs ?? 0) * 1000;
     if (aloneUntilUs > nowUs) this.aloneUntilUs = aloneUntilUs;
     const start = { turns: 0, releaseUs: Infinity, hasFollower: false, lockWaits: new Set<string>() };
-    this.holds.set(fault, { message, params, aloneUntilUs, suspended: this.queue.suspend(), ...start });
+    this.holds.set(fault, { message, params, aloneUntilUs, suspended: new Set(this.queue.suspend()), ...start });
     this.turnUs = nowUs;
     this.withhold(message);
   }
@@ -161,7 +163,7 @@ export class TrafficControl {
     if (this.areOthersBlocked(hold, nowUs)) {
       if (this.queue.waitingSinceUs === Infinity) return true;
       const blocked = this.queue.suspend();
-      hold.suspended.push(...blocked);
+      for (const connection of blocked) hold.suspended.add(connection);
       hold.turns += blocked.length;
     }
     return hold.turns >= requests && nowUs >= this.settledUs;

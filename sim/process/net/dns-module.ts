@@ -81,6 +81,9 @@ class Resolver {
   /** `resolve`, `resolve4`, `resolveSrv` and so on, and `reverse`. */
   readonly queries: Record<string, Query> = {};
 
+  /** By the first replica of a host. */
+  private readonly replicaTurns = new Map<string, number>();
+
   constructor(private readonly process: Process) {
     for (const method of Object.keys(hostModule('dns')).filter((name) => /^resolve./.test(name))) {
       const type = { resolve4: 'A', resolve6: 'AAAA' }[method] ?? method.slice('resolve'.length).toUpperCase();
@@ -131,13 +134,21 @@ class Resolver {
   private addressOf(name: string, wantsV6: boolean): string | null | undefined {
     const { host } = this.process.system;
     const nodes = nodesNamed(host, name);
-    if (nodes.length > 0)
-      return wantsV6
-        ? null
-        : ipOf(host, nodes.length === 1 ? nodes[0]! : pickOne(this.process.system.random('replicas'), nodes));
+    if (nodes.length > 0) return wantsV6 ? null : ipOf(host, this.pickReplica(nodes));
     if (/(^|\.)localhost\.?$/i.test(name)) return wantsV6 ? LOOPBACK_V6 : LOOPBACK_V4;
     if (this.process.isAlive) reportUnknownHost(host, name, 'dns-lookup');
     return undefined;
+  }
+
+  private pickReplica(nodes: readonly string[]): string {
+    const { system } = this.process;
+    const { processPlan, node, nodes: all } = system.host;
+    if (nodes.length === 1 || processPlan?.replicas === 'first') return nodes[0]!;
+    if (processPlan?.replicas === undefined) return pickOne(system.random('replicas'), nodes);
+    // Neighbouring clients start at different replicas.
+    const turn = this.replicaTurns.get(nodes[0]!) ?? all.indexOf(node);
+    this.replicaTurns.set(nodes[0]!, turn + 1);
+    return nodes[turn % nodes.length]!;
   }
 
   /** Nodes have only address records. */
