@@ -8,6 +8,7 @@ import { ORDER_MIRROR } from '../limits/order-keys.js';
 import type { DispatcherContext } from '../messages.js';
 import { holdBack } from '../queues/heads.js';
 import type { LeaderState } from '../state.js';
+import type { Dependency } from './ledger.js';
 import { blockingLoans } from './reserve.js';
 
 /*
@@ -15,8 +16,8 @@ import { blockingLoans } from './reserve.js';
  * dispatcher follows what each newest borrower waits for, depth first, and lends to the first such run that it finds.
  */
 
-/** The search follows this many children or steps of each run. */
-const BRANCHES_MAX = 100;
+/** The search reads this many children or steps of a run at a time. */
+const PAGE_SIZE = 100;
 
 function waitsForRoom({ leadership: { ledger, queues } }: LeaderState, prefix: string): boolean {
   const queue = queues.byPrefix.get(prefix);
@@ -32,13 +33,30 @@ export function searchBlockers(context: DispatcherContext, state: LeaderState): 
   readNext(context, state);
 }
 
+function pagesOf({ executionId: id, cursors }: Dependency): { prefix: string; from: string }[] {
+  return [childrenPrefix(id), openKey(`${id}+`)].map((prefix, at) => ({ prefix, from: cursors?.[at] ?? prefix }));
+}
+
+/** The entry that continues after `ranges`, if the run has more children or steps. */
+function nextPageOf(run: Dependency, ranges: readonly OperationResult[]): Dependency[] {
+  const pages = ranges.slice(0, 2).filter((one) => one.kind === 'range');
+  if (!pages.some(({ more }) => more)) return [];
+  const cursors = pagesOf(run).map(({ from }, at) => {
+    const last = pages[at]!.found.at(-1);
+    return last === undefined ? from : `${last.key}\0`;
+  });
+  return [{ ...run, cursors }];
+}
+
 function readNext(context: DispatcherContext, { store, leadership: { ledger } }: LeaderState): void {
-  const id = ledger.search.stack.at(-1)?.executionId;
-  if (id === undefined) return;
+  const run = ledger.search.stack.at(-1);
+  if (run === undefined) return;
+  const id = run.executionId;
+  const [children, steps] = pagesOf(run);
   const reads: Operation[] = [
     { kind: 'get', key: openKey(id) },
-    { kind: 'range', prefix: childrenPrefix(id), limit: BRANCHES_MAX },
-    { kind: 'range', prefix: openKey(`${id}+`), limit: BRANCHES_MAX, keysOnly: true },
+    { kind: 'range', ...children!, limit: PAGE_SIZE },
+    { kind: 'range', ...steps!, limit: PAGE_SIZE, keysOnly: true },
     { kind: 'range', prefix: KEYS.runs, limit: 1, keysOnly: true },
   ];
   readStore(context, store, reads, { kind: 'room', step: 'search' });
@@ -52,7 +70,7 @@ export function searchSettled(context: DispatcherContext, state: LeaderState, se
   const entry = open && foundIn(open);
   const place = entry && placeIn(entry);
   if (run === undefined || place === undefined) return readNext(context, state);
-  const { account } = run;
+  const { account, borrower } = run;
   const prefix = queueOf(place);
   const isBehindOrderKey = run.isBehindOrderKey || isOrderQueue(prefix);
   const isBlocker = isBehindOrderKey && waitsForRoom(state, prefix);
@@ -62,10 +80,12 @@ export function searchSettled(context: DispatcherContext, state: LeaderState, se
   }
   // Only one run at a time may use a spent account.
   if (isBlocker || place.startsWith(KEYS.work)) search.stack = search.stack.filter((one) => one.account !== account);
-  else
+  else {
+    search.stack.push(...nextPageOf(run, ranges));
     for (const executionId of awaitedBy(state, place, ranges))
       if (search.seen.size < search.seen.add(`${account} ${isBehindOrderKey} ${executionId}`).size)
-        search.stack.push({ ...run, executionId, isBehindOrderKey });
+        search.stack.push({ account, borrower, executionId, isBehindOrderKey });
+  }
   readNext(context, state);
 }
 

@@ -12,6 +12,8 @@ export interface Dependency {
   readonly borrower: string;
   readonly executionId: string;
   readonly isBehindOrderKey: boolean;
+  /** The first keys of the next pages of the run's children and steps. */
+  readonly cursors?: readonly string[];
 }
 
 /** The dispatcher's view of the reserve, and of the runs that wait for it. */
