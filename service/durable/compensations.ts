@@ -1,15 +1,27 @@
+import { takeOmittedResult } from './journal-writer.js';
 import { Operation, type Work } from './operation.js';
 import type { Compensation } from './port.js';
 import { restoreValue } from './recorded-values.js';
 import { labelOf, type Ended } from '../journal/records.js';
 
+const RESULT_LOST =
+  'its result did not fit in the store, and the worker no longer has it; compensate the steps without a stored result by hand';
+
 /** The compensations that a run owes, in the order in which their steps ended. */
 export class Compensations {
-  readonly #owed: Operation[] = [];
+  #owed: Operation[] = [];
   #current: Operation | undefined;
   /** The step that `#current` compensates. */
   #compensated: Operation | undefined;
   readonly #stillRunning: Operation[] = [];
+  /** The outcomes that exist only in this execution's memory, until their steps are compensated. */
+  readonly #omitted = new Map<Operation, Ended>();
+  /** A step that a retry has passed over, because its result is lost. */
+  #skipped: Operation | undefined;
+
+  get holdsOmittedResults(): boolean {
+    return this.#omitted.size > 0;
+  }
 
   get isEmpty(): boolean {
     return this.#owed.length === 0 && this.#current === undefined;
@@ -17,8 +29,10 @@ export class Compensations {
 
   /** Valid once `next` has returned undefined. */
   get result(): Compensation | undefined {
+    const error = this.#current?.ended?.error;
+    if (error === undefined && this.#skipped !== undefined)
+      return { state: 'UNDO_FAILED', reason: `${labelOf(this.#skipped)} was not compensated: ${RESULT_LOST}` };
     if (this.#current === undefined) return undefined;
-    const error = this.#current.ended?.error;
     if (error !== undefined)
       return { state: 'UNDO_FAILED', reason: `${labelOf(this.#current)} failed: ${error.message}` };
     const stillRunning = this.#stillRunning.at(-1);
@@ -27,9 +41,12 @@ export class Compensations {
     return { state: 'UNDO_FAILED', reason };
   }
 
-  stepEnded(operation: Operation, { error }: Ended): void {
+  stepEnded(operation: Operation, ended: Ended): void {
+    const { error } = ended;
+    const omitted = takeOmittedResult(ended);
     if (operation.request.undo === undefined || (error !== undefined && !operation.mayHaveHappened)) return;
     this.#owed.push(operation);
+    if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);
   }
 
@@ -37,6 +54,9 @@ export class Compensations {
   resume(): void {
     if (this.#current?.ended?.error !== undefined) this.#owed.push(this.#compensated!);
     this.#owed.push(...this.#stillRunning.splice(0).filter((operation) => !this.#owed.includes(operation)));
+    // A retry never has the omitted results, so their steps would block the other compensations forever.
+    this.#skipped ??= this.#owed.findLast(({ ended }) => ended!.isResultOmitted);
+    this.#owed = this.#owed.filter(({ ended }) => ended!.isResultOmitted !== true);
     this.#current = undefined;
   }
 
@@ -44,11 +64,20 @@ export class Compensations {
   next(): Operation | undefined {
     const compensated = this.#current?.ended?.error === undefined ? this.#owed.pop() : undefined;
     if (compensated === undefined) return undefined;
+    if (this.#compensated !== undefined) this.#omitted.delete(this.#compensated);
     this.#compensated = compensated;
-    const { call, policy } = compensated.request.undo!;
-    const undo: Work['call'] = (context) => call(restoreValue(compensated.ended!), context);
-    this.#current = new Operation(compensated.step, { kind: 'undo', call: undo, policy }, compensated.scope);
+    this.#current = new Operation(compensated.step, { kind: 'undo', ...this.#workFor(compensated) }, compensated.scope);
     this.#current.earlier = compensated.earlier;
     return this.#current;
+  }
+
+  #workFor(compensated: Operation): Work {
+    const { call, policy } = compensated.request.undo!;
+    const outcome = this.#omitted.get(compensated) ?? compensated.ended!;
+    if (outcome.isResultOmitted !== true) return { call: (context) => call(restoreValue(outcome), context), policy };
+    return {
+      call: () => Promise.reject(new RangeError(`${RESULT_LOST}, and retry the run to compensate the others`)),
+      policy: { ...policy, retry: { ...policy.retry, maxAttempts: 1 } },
+    };
   }
 }

@@ -1,7 +1,7 @@
 import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { Append, Attachment, PreparedChild } from './port.js';
-import type { JournalRecord } from '../journal/records.js';
+import type { Ended, JournalRecord } from '../journal/records.js';
 
 /** The change that is made in the same transaction as a record. */
 export type Change =
@@ -11,6 +11,34 @@ export type Change =
 
 /** Only a reply shows that the store lacks room, so an append creates either one child or a few small ones. */
 const CHILDREN_LENGTH = 64_000;
+
+/** A record up to this length is hardly larger than the failure that would replace it. */
+const SMALL_RECORD_LENGTH = 500;
+const RESULT_OMITTED = {
+  name: 'RangeError',
+  message:
+    'the step has succeeded, but its result was not stored because the run can never fit in the store; ' +
+    'return references to large data, or raise the heap limit or maxStateBytes',
+};
+
+/** The real outcomes of the steps whose results were omitted, by the records that replaced them. */
+const omitted = new WeakMap<Ended, Ended>();
+
+/** Returns the real outcome once, and only in the execution that left it out of the journal. */
+export function takeOmittedResult(record: Ended): Ended | undefined {
+  const outcome = omitted.get(record);
+  omitted.delete(record);
+  return outcome;
+}
+
+function withoutLargeResult(record: JournalRecord): JournalRecord {
+  if (record.type !== 'ended' || record.kind !== 'step' || record.error !== undefined) return record;
+  if (jsonLength(record) <= SMALL_RECORD_LENGTH) return record;
+  const { value: _value, types: _types, ...rest } = record;
+  const failure: Ended = { ...rest, error: RESULT_OMITTED, mayHaveHappened: true, isResultOmitted: true };
+  omitted.set(failure, record);
+  return failure;
+}
 
 interface Entry {
   readonly record: JournalRecord;
@@ -115,7 +143,8 @@ export class JournalWriter {
       else if ('child' in change) append.children.push(change.child);
       else append.cancel.push(change.cancel);
     }
-    return { records: entries.map(({ record }) => record), ...append };
+    const omitsResults = this.attachment.port.shortage?.omitsResults === true;
+    return { records: entries.map(({ record }) => (omitsResults ? withoutLargeResult(record) : record)), ...append };
   }
 }
 

@@ -237,3 +237,42 @@ test('steps that wait for each other all start', async () => {
   const outcome = await new TestJournal().execute((run) => Promise.all(range(100).map(() => run.step('meet', meet))));
   expect(outcome.type).toBe('returned');
 });
+
+const OMITS = { shortage: { mustYield: false, childLength: 0, omitsResults: true } };
+const PAGE = 'x'.repeat(20_000);
+
+function saga(undo: (result: unknown) => unknown) {
+  return async (run: DurableContext): Promise<void> => {
+    const options = { undo, undoOptions: { retry: { initialMs: 60_000, maxMs: 60_000 } } };
+    await run.step('charge', () => 'small', options);
+    await Promise.all(range(2).map(() => run.step('page', () => PAGE, options)));
+    throw new Error('stop');
+  };
+}
+
+test('compensations get the results that the journal omits, also after a long backoff', async () => {
+  const journal = new TestJournal();
+  const undo = vi.fn().mockRejectedValueOnce(new Error('down'));
+  let nowMs = 0;
+  const closing = new AbortController().signal;
+  const outcome = journal.execute(saga(undo), { ...OMITS, closing, nowMs: () => nowMs });
+  await vi.waitUntil(() => journal.records.at(-1)?.type === 'retrying', 30_000);
+  nowMs = 600_000;
+  // The event wakes the execution, which then reads the clock.
+  closing.dispatchEvent(new Event('abort'));
+  expect(await outcome).toMatchObject({ undo: { state: 'UNDONE' } });
+  expect(undo.mock.calls.map(([result]) => result as unknown)).toEqual([PAGE, PAGE, PAGE, 'small']);
+  expect(JSON.stringify(journal.records).length).toBeLessThan(PAGE.length);
+});
+
+test('a compensation does not run once its omitted result is lost, and a retry compensates the other steps', async () => {
+  const journal = new TestJournal();
+  await journal.execute(saga(vi.fn()), OMITS);
+  journal.records.length = journal.records.findIndex(({ type }) => type === 'stopped') + 1;
+  const undo = vi.fn();
+  expect(await journal.execute(saga(undo))).toMatchObject({ undo: { state: 'UNDO_FAILED' } });
+  expect(undo).not.toHaveBeenCalled();
+  journal.records.push({ type: 'undo-resumed', runId: 'retry' });
+  expect(await journal.execute(saga(undo))).toMatchObject({ undo: { state: 'UNDO_FAILED' } });
+  expect(undo.mock.calls).toEqual([['small', expect.anything()]]);
+});

@@ -423,7 +423,7 @@ class Execution {
 
   #waitsInMemory(): boolean {
     if (this.#launcher.gated.size > 0) return false;
-    const limitMs = this.#port.nowMs() + SHORT_BACKOFF_MS;
+    const limitMs = this.#port.nowMs() + (this.#compensations.holdsOmittedResults ? LIMITS.delayMs : SHORT_BACKOFF_MS);
     if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.#port.closing?.aborted === true) return false;
     return [...this.#waits.operations].some(({ retryAtMs = Infinity }) => retryAtMs <= limitMs);
   }

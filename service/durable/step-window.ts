@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength } from '../../scheduler/model/index.js';
@@ -6,10 +7,14 @@ import type { Operation } from './operation.js';
 
 const WITH_ROOM = { size: 64, stallMs: 1_000 };
 const WITHOUT_ROOM = { size: 8, stallMs: 10_000 };
+/** A result can take about 1 MB, and the worker may share its heap with the store. */
+const HEAP_BYTES_PER_STEP = 2_000_000;
+const HEAP_BYTES = getHeapStatistics().heap_size_limit;
 
 /**
  * Limits a run's steps in flight, because all their results must be stored. The window grows while results are small.
- * It doubles if no step ends, because the running steps may be waiting for the others.
+ * It doubles if no step ends, because the running steps may be waiting for the others. They may also just be slow, so
+ * it doubles only as far as the heap can hold their results.
  */
 export class StepWindow {
   /** The steps that have started, and whose outcome is not durable yet. */
@@ -23,6 +28,7 @@ export class StepWindow {
   constructor(
     private readonly isRecording: () => boolean,
     private readonly widened: () => void,
+    private readonly heapBytes = HEAP_BYTES,
   ) {}
 
   get #size(): number {
@@ -56,7 +62,8 @@ export class StepWindow {
 
   #stalled(): void {
     this.#timer = undefined;
-    if (!this.isRecording()) this.#extra += this.#size;
+    const spare = Math.floor(this.heapBytes / HEAP_BYTES_PER_STEP) - this.#size;
+    if (!this.isRecording() && spare > 0) this.#extra += Math.min(this.#size, spare);
     this.widened();
   }
 }

@@ -55,7 +55,13 @@ export type Origin = {
 /** The outcome of a step or wait. The function receives outcomes in the order of these records. */
 export type Ended = OfStep &
   RecordedValue &
-  Partial<Failure & Origin> & { readonly type: 'ended'; readonly startedMs?: number; readonly attempts?: number };
+  Partial<Failure & Origin> & {
+    readonly type: 'ended';
+    readonly startedMs?: number;
+    readonly attempts?: number;
+    /** The step has succeeded, but the store had no room for its result. */
+    readonly isResultOmitted?: true;
+  };
 
 /** The function is not resumed after this record. Only the outcomes of aborted steps and compensations can follow. */
 export type Stopped = {

@@ -53,6 +53,8 @@ const shortageType = t.object({
   mustYield: t.bool,
   /** While the run has an open child, create no child with more characters of JSON than this. */
   childLength: t.int,
+  /** The run can never fit. Record a step with a large result as a failure, and keep the result for its compensation. */
+  omitsResults: t.optional(t.bool),
 });
 export type Shortage = Infer<typeof shortageType>;
 const shortage = t.optional(shortageType);

@@ -6,7 +6,7 @@ import { DurableMember, ORDER } from '../../durable/durable-member.fixture.js';
 import { NEWEST_VERSION } from '../../model/cluster-versions.js';
 import type { WorkInput } from '../../model/executors/work.js';
 import type { SchedulerRequest } from '../../requests/messages.js';
-import { KEYS } from '../../store/keys.js';
+import { childrenPrefix, KEYS } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 
 const LARGE = 'x'.repeat(20_000);
@@ -79,6 +79,21 @@ it.each([1, 2])('a borrower gets an order key through %i runs that wait for its 
     member.passMs(2_000, 20);
   }
   expect(member.show('order=a').state).toBe('SUCCEEDED');
+});
+
+it("the blocker of a borrower's 101st child is found", () => {
+  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  for (const id of ['a', 'b']) member.start(id, { ...ORDER, orderKey: id });
+  const attemptOf = (id: string): WorkInput => member.attemptOf(`order=${id}`)!;
+  // These entries sort before the real child, and lead to no blocker.
+  for (let n = 0; n < 100; n++) member.write([put(`${childrenPrefix('order=a')}!${n}`, `other=${n}`)]);
+  member.write([put('ballast', LARGE.repeat(5))]);
+  for (const id of ['a', 'a', 'b']) member.end(attemptOf(id), { kind: 'suspended', seen: 0, untilMs: 0 });
+  const children = [{ step: 'book', task: { ...MAIL, orderKey: 'b' } }];
+  member.call(attemptOf('a'), { ...STEP, canYield: true, children });
+  member.end(attemptOf('a'), { kind: 'suspended', seen: 0 });
+  member.passMs(3_000, 20);
+  expect(member.running).toEqual(['order=b']);
 });
 
 it('a borrower that waits for a second signal blocks other signalled runs only above the level of tasks', () => {
@@ -163,6 +178,17 @@ it('results in flight are stored far beyond the capacity, until they threaten th
   }
   expect(member.inbox('order=a')).toHaveLength(1);
   expect(member.show('order=a')).toMatchObject({ state: 'RUNNING', history: [], snooze: { count: 1 } });
+});
+
+it('a worker that can omit results is told to do so, and keeps its attempt', () => {
+  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
+  const work = member.start('a');
+  const records = [{ type: 'ended', kind: 'step', value: LARGE.repeat(20) }];
+  const omits = Array.from({ length: 161 }, (_, at) => {
+    const reply = member.call(work, { kind: 'append', at, records, canYield: true })();
+    return reply?.kind === 'appended' && reply.shortage?.omitsResults;
+  });
+  expect(omits.slice(158)).toEqual([undefined, true, true]);
 });
 
 it('a burst of large signals to different runs cannot overfill the store', () => {

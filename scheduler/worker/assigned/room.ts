@@ -62,14 +62,18 @@ function addedBytesOf({ growth }: AssignedAttempt): number {
   return growth === undefined ? 0 : growth.recordBytes + growth.childBytes;
 }
 
+function threatensHeap(store: StoreClient, attempt: AssignedAttempt): boolean {
+  return heldBytesOf(attempt) >= Math.max(FATAL_SHARE * capacityOf(store), FATAL_BYTES);
+}
+
 /**
- * Ends an attempt whose results in flight would crash the members. The next attempt finds the cancellation, and
+ * An older worker cannot omit results, so its attempt ends instead. The next attempt finds the cancellation, and
  * compensates the unrecorded steps as after a crash. Refusing the append would fail the run without compensating.
  */
-export function mustHandOver(store: StoreClient, attempt: AssignedAttempt, { at, records }: Append): boolean {
+export function mustHandOver(store: StoreClient, attempt: AssignedAttempt, { canYield, at, records }: Append): boolean {
   const { cancelledAt = Infinity, isStopping = false } = attempt.growth ?? {};
   if (!isStopping && at <= cancelledAt) return false;
-  if (heldBytesOf(attempt) < Math.max(FATAL_SHARE * capacityOf(store), FATAL_BYTES)) return false;
+  if (canYield === true || !threatensHeap(store, attempt)) return false;
   const results = (records as readonly (PlainObject | null)[]).filter(
     (one) => one?.['kind'] === 'step' && one['value'],
   );
@@ -78,7 +82,10 @@ export function mustHandOver(store: StoreClient, attempt: AssignedAttempt, { at,
 
 /** Undefined while the store has room for everything. */
 export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Shortage | undefined {
-  if (hasRoom(store, 'start') || growthOf(attempt).isStopping) return undefined;
+  if (hasRoom(store, 'start')) return undefined;
+  const { isStopping } = growthOf(attempt);
+  if (threatensHeap(store, attempt)) return { mustYield: !isStopping, childLength: 0, omitsResults: true };
+  if (isStopping) return undefined;
   const loan = attempt.execution.room?.loan;
   const allowedBytes = loan === undefined ? LARGE_BYTES : loan.isExclusive ? Infinity : ADVANCE_BYTES;
   return {
