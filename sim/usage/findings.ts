@@ -54,6 +54,7 @@ export function findingsOf(
     ...unmatched('observation', expected.observations, 'faults wait for observations that no run emitted'),
     ...unmatched('message', expected.messages, 'faults wait for messages that no run sent between nodes'),
     ...warningsOfProcesses(expected, usage),
+    ...warningsOfSearch(usage),
   ];
   const races = coverageOf(usage);
   return { ruledOut, warnings, ...(races && { races }) };
