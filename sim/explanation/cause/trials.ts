@@ -4,6 +4,7 @@ import { isMessage, logActivities, settleMsOf, type Message } from '../../faults
 import type { FaultPlan } from '../../faults/plan.js';
 import { findTarget, type RunCase, type TargetViolation } from '../../minimise/run-case.js';
 import type { Violation } from '../../properties/property.js';
+import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { placeOfFailure } from '../../trace/failure-group.js';
 import type { ExecuteRun } from '../what-if/no-return.js';
@@ -77,7 +78,7 @@ export class Trials {
     const activities: PlacedActivity[] = [];
     const onActivity = (activity: PlacedActivity): void => void activities.push(activity);
     const options = { keepAccesses: true, keepTrace: true, narrate: isOriginal, onActivity };
-    const result = this.execute(isOriginal ? this.runCase : this.wholeRun(plan), options);
+    const result = isOriginal ? this.execute(this.runCase, options) : this.runUntilDecided(plan, options, activities);
     this.isCutShort ||= result === undefined;
     if (result?.accessLog === undefined) return void this.limitTo(0);
     this.runsLeft--;
@@ -109,6 +110,30 @@ export class Trials {
       endUs,
     });
     return this.all.at(-1);
+  }
+
+  /** A server's timers can keep a passing run busy for long, but a process that has exited cannot throw any more. */
+  private runUntilDecided(
+    plan: FaultPlan,
+    options: Parameters<ExecuteRun>[1],
+    activities: PlacedActivity[],
+  ): RunResult | undefined {
+    const client = this.runCase.setup.nodes.find(
+      ({ id, role }) => role === 'client' && this.original.violation!.step.startsWith(`${id}:`),
+    );
+    if (this.runCase.cutAtMs !== undefined && this.place !== undefined && client !== undefined) {
+      const result = this.execute({ ...this.runCase, plan }, options);
+      const hasExited = result?.trace?.some(
+        (one) =>
+          one.kind === 'observation' &&
+          one.record.node === client.id &&
+          one.record.observation.type === 'process-exited' &&
+          one.record.observation['code'] === 0,
+      );
+      if (result === undefined || hasExited === true || findTarget(result.violations, this.target)) return result;
+      activities.length = 0;
+    }
+    return this.execute(this.wholeRun(plan), options);
   }
 
   /** A delay moves the failure, so only a run to the end can show that it is gone. */
