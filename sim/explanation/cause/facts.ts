@@ -17,6 +17,7 @@ interface Unheard {
 
 /** A notification that was sent within this time of the end may still have been in flight. */
 const IN_FLIGHT_US = 50_000;
+const KEEPS_LIFETIME = /^([HZ]?INCR|DECR|APPEND|HM?SET|[LR]PUSH|[SZ]ADD)/i;
 const ERRORS_MAX = 2;
 /** These follow from an earlier error, or are part of a driver's routine. */
 const ROUTINE_ERRORS: readonly string[] = ['25P02', 'NOSCRIPT'];
@@ -104,13 +105,15 @@ export function describeExpiry(order: Order, table: Table): readonly string[] {
         one.touches.some(({ name }) => name === expiry.key),
     );
     const isChange = (one: Access): boolean =>
-      one.reply?.isEmpty === false && one.touches.some(({ mode }) => mode === 'write');
+      one.reply?.isEmpty === false &&
+      !KEEPS_LIFETIME.test(one.text) &&
+      one.touches.some(({ mode }) => mode === 'write');
     const next = uses.find((one) => one.started!.atUs >= expiredUs || isChange(one));
     const endUs = order.accessesOf(work).at(-1)!.reply?.sent.atUs ?? Infinity;
     if (next === undefined || next.started!.atUs < expiredUs) continue;
     if (!table.has(work) || next.started!.atUs > endUs) {
       const before = uses.findLast((one) => one.work.id === next.work.id && one.started!.atUs < expiredUs);
-      if (before === undefined || !table.has(next.work)) continue;
+      if (before === undefined || (table.works.length > 0 && !table.has(next.work))) continue;
       table.add(access);
       return [`The key ${expiry.key} expired between ${table.mention(before)} and ${table.mention(next)}.`];
     }

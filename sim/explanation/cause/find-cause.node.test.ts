@@ -127,6 +127,15 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
     );
   });
 
+  test('comes with a counter that expired between two commands', async () => {
+    const client = `const db = connectRedis();
+      await db.set('n', 5, 'PX', 200);
+      await db.decr('n');
+      await sleep(300);
+      assert.equal(await db.decr('n'), 3);`;
+    expect(await causeOf(client, [], redis())).toMatch(/The key n expired/);
+  });
+
   test('comes with the lock that expired', async () => {
     const client = `await Promise.all([0, 300].map(async (startMs) => {
         const db = connectRedis();
