@@ -200,7 +200,7 @@ const hygiene = [
     from: {
       path: '^(runtime|protocols|scheduler|service|sim|props|testing|terminal|cli)/',
       // Fixtures are not shipped. The two modules import optional peers.
-      pathNot: [test, '\\.fixture\\.ts$', '^props/vitest\\.ts$', '^service/tracing/spans\\.ts$'],
+      pathNot: [test, '\\.fixture\\.[jt]s$', '^props/vitest\\.ts$', '^service/tracing/spans\\.ts$'],
     },
     to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
   },
