@@ -186,7 +186,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   facts(): DatabaseFacts {
     const { unrecorded, params } = this;
     if (params.kind === 'postgres' && !(unrecorded instanceof RecordedServer)) {
-      const query = { kind: 'statement', statement: loadFootprints().CATALOG_QUERY, values: [] } as const;
+      const query = { kind: 'statement', statement: loadFootprints().AccessLogs.catalogQuery, values: [] } as const;
       this.catalog ??= (unrecorded.query(query).value as unknown[] | undefined)?.[0];
     }
     return { catalog: this.catalog, wallAheadUs: this.wallUs - this.nowUs - this.runAheadUs };

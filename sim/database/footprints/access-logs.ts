@@ -6,15 +6,13 @@ import { AccessRecorder } from '../../access/recorder.js';
 import { distinct, type Footprint } from '../../access/transactions.js';
 import type { SqlCommand } from '../../access/wire/exchange.js';
 import type { DatabaseFacts } from '../../world/host/machine.js';
-import { Schema, type Catalog } from './catalog.js';
+import { CATALOG_QUERY, Schema, type Catalog } from './catalog.js';
 import { RedisFootprints } from './redis-footprints.js';
 import { SqlAnalysis } from './sql-analysis.js';
 import { AMBIENT_SETTINGS, setting } from './sql-built-ins.js';
 import { anything } from './sql-changes.js';
 import { parseSql, walk } from './sql-parser.js';
 import { fromWire, Scope } from './sql-scope.js';
-
-export { CATALOG_QUERY } from './catalog.js';
 
 const CONTROLS: Readonly<Record<string, Footprint['control']>> = {
   TRANS_STMT_BEGIN: 'begin',
@@ -27,6 +25,7 @@ const STRICT_ISOLATION = /serializable|repeatable/i;
 
 /** Builds the accesses to all databases of one run, with what each of them reads and writes. */
 export class AccessLogs {
+  static readonly catalogQuery = CATALOG_QUERY;
   private recorder: AccessRecorder | undefined;
   private readonly redis = new RedisFootprints();
   private readonly schemas = new WeakMap<Catalog, Schema>();
