@@ -13,7 +13,7 @@ import type { ScenarioReference } from '../scenario.js';
 import { digestOf, type RunDigest } from '../trace/run-digest.js';
 import { loadScenario } from '../loading/load-scenario.js';
 import { PlacedRun } from '../placement/placed-run.js';
-import { runWithin } from '../placement/run-within.js';
+import { runWithin, timeoutWithinBudgetMs } from '../placement/run-within.js';
 import { isInputError } from '../loading/input-error.js';
 import { fromEventLoop } from '../process/microtasks.js';
 
@@ -137,7 +137,7 @@ async function searchFor(
     if (nowMs - startedMs >= budgetMs && minimiser.bestResult !== undefined) return 'time';
     if (steps >= budgetSteps && minimiser.bestResult !== undefined) return 'runs';
     const isOriginal = minimiser.bestResult === undefined;
-    const leftMs = budgetMs - (nowMs - startedMs);
+    const leftMs = timeoutWithinBudgetMs(step.value.runCase, budgetMs - (nowMs - startedMs));
     const hangMs = isOriginal
       ? Math.max(HANG_MS, leftMs)
       : Math.min(leftMs, Math.max(HANG_MS, HANG_FACTOR * originalMs));

@@ -6,6 +6,14 @@ import { abandonProcesses } from '../process/tracing/thread-control.js';
 /** `hang` means that the timeout expired. `interrupted` means that Ctrl-C was pressed first. */
 export type Within<T> = { readonly ended: T } | 'hang' | 'interrupted';
 
+/** Aborting a process in the middle of a callback can crash Node, so its run gets this much time beyond a budget. */
+const PROCESS_GRACE_MS = 60_000;
+
+/** The timeout for a run that starts when `leftMs` of a time budget remain. */
+export function timeoutWithinBudgetMs({ plan }: RunSpec, leftMs: number): number {
+  return leftMs > 0 && plan?.processes !== undefined ? leftMs + PROCESS_GRACE_MS : leftMs;
+}
+
 interface AbortOptions {
   readonly abortsOnSigint?: boolean;
   /** Called if a process was running when the work was aborted, with the last of the user's lines that it ran. */

@@ -8,6 +8,7 @@ import {
 } from '../../../sim/explanation/index.js';
 import { runInline } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
+import { timeoutWithinBudgetMs } from '../../../sim/placement/run-within.js';
 import type { Cause } from '../../../sim/access/cause.js';
 import { formatCount, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -67,7 +68,8 @@ export async function investigate(
   const runnerWith =
     (graceMs: number): ExecuteRun =>
     (spec, options) => {
-      const result = endedWithin(() => runInline(scenario, spec, { maxSteps, ...options, calendar }), leftMs(graceMs));
+      const timeoutMs = timeoutWithinBudgetMs(spec, leftMs(graceMs));
+      const result = endedWithin(() => runInline(scenario, spec, { maxSteps, ...options, calendar }), timeoutMs);
       isLate ||= result === undefined;
       countRun();
       return result;
