@@ -145,7 +145,7 @@ describe('orrery minimise', () => {
     writeScenario('', `state.total = Math.round(context.nowMs() + 1000 * context.incarnation);`);
     expect(await replay()).toEqual(['no-longer-fails', 0]);
     const replayOutput = await orrery('replay', 'kept.json');
-    expect(replayOutput.stdout).toMatch(/no longer fails: grows holds/);
+    expect(replayOutput.stdout).toMatch(/no longer fails: the recorded failure \(grows\) did not occur/);
     expect(replayOutput.stdout).toMatch(/first difference at step a:\d+, at \d+\.\d{3} ms/);
     writeScenario('', '', `never: () => ({ observe: () => 'at once' }),`);
     expect(await replay()).toEqual(['diverged', 1]);

@@ -90,7 +90,7 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
     const client = `while ((await (await connect()).outcome('update visits set n = n + 1')) !== 'ok');
       assert.equal(await (await connect()).value('table visits'), 1);`;
     expect(await causeOf(client, [loseReply('UPDATE visits')])).toMatch(
-      /^Cause: a fault\. A's UPDATE took effect[^]*repeated it/,
+      /^Cause: an injected fault\. A's UPDATE took effect[^]*repeated it/,
     );
   });
 

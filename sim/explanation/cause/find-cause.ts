@@ -83,7 +83,7 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
   if (proof === undefined) {
     if (faults.length > 0) {
       const [first, ...notes] = describeFaults(trials, faults, usual!, table);
-      if (isFaultEnough) return { kind: 'fault', summary: `Cause: a fault. ${first}`, notes };
+      if (isFaultEnough) return { kind: 'fault', summary: `Cause: an injected fault. ${first}`, notes };
       const summary =
         'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
       return { kind: 'fault', summary, notes: [first!, ...notes] };

@@ -19,6 +19,8 @@ export function describeRepeatedValues(
     .flatMap(([line, values]) => {
       const others = usual.get(line) ?? [];
       if (values.length !== others.length || new Set(values).size >= new Set(others).size) return [];
+      // Long values can differ only in the part that is cut off.
+      if (list(values) === list(others)) return [];
       return `${line} got ${list(values)} in this run, and ${list(others)} in a passing run.`;
     })
     .slice(0, LINES_MAX);
