@@ -1,4 +1,4 @@
-import { DELAY_FAULTS } from '../define-scenario.js';
+import { DELAYS } from '../define-scenario.js';
 import { isActivityType } from '../faults/aiming/activity.js';
 import { hasOnlyProcesses } from '../faults/aiming/process-plan.js';
 import type { FaultEntry } from '../faults/fault-entry.js';
@@ -77,7 +77,7 @@ export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>
   const kinds = entries.map(({ name }) => name).filter((name) => isConfigured(name, options));
   // Most of the standard kinds are rare with processes. Their hunts warn about the work that no fault hit instead.
   const allowed = isAimed ? [] : kinds.filter((kind) => !excluded.includes(kind));
-  const hasDefaultDelays = isAimed && options?.faults === DELAY_FAULTS;
+  const hasDefaultDelays = isAimed && options?.faults === DELAYS.faults;
   return {
     hasDefaultDelays,
     properties: [...propertiesOf(scenario, 'always'), ...propertiesOf(scenario, 'eventually')],
