@@ -211,7 +211,7 @@ describe.skipIf(!hasDatabases)('what a statement touches', () => {
     const results = await compare(kind, [
       ...INDEPENDENT[kind],
       ...(kind === 'postgres' ? RARE : []),
-      ...pairsOf(templates, sized(100, 1500)),
+      ...pairsOf(templates, sized(150, 3000)),
     ]);
     expect(results.filter(({ isMissed }) => isMissed)).toEqual([]);
     expect(results.slice(0, INDEPENDENT[kind].length).filter(({ isConflict }) => isConflict)).toEqual([]);
