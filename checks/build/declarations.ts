@@ -1,7 +1,7 @@
 /*
  * Selects the type declarations that the package's exports can reach, which are a minority. It copies them to
  * dist/commonjs, because TypeScript takes their module format from the nearest package.json. The others are listed in
- * .npmignore files, because an incremental build needs them. So are the empty modules of files that have only types.
+ * .npmignore files, because an incremental build needs them. Unused empty modules are listed there too.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
@@ -13,7 +13,7 @@ const RELATIVE_IMPORT = /(?:from |import[ (])['"](\.[^'"]*)\.js['"]/g;
 const DOC_COMMENT = /^\s*\/\*\*[^]*?\*\//gm;
 const COMMENT = /\/\*[^]*?\*\/|\/\/.*/g;
 
-/** An empty module is still loaded by `import { type Name }` and `export *`. */
+/** A file with only types compiles to an empty module. It must be shipped if a module imports it, as `export *` does. */
 function unusedEmptyModules(): ReadonlySet<string> {
   const empty: string[] = [];
   const imported = new Set<string>();

@@ -16,7 +16,7 @@ export class LeftoverWork {
   hasReturned = false;
   private exit: (() => void) | undefined;
   private callbacks = 0;
-  /** The operands of `checks` that were pending after the previous callback. */
+  /** The promises before an assertion that were still pending after the previous callback. */
   private pending: ReturnType<PendingAwaits['operands']> = [];
   private isOverdue = false;
   private readonly awaitedDelaysUs = new Set<number>();
