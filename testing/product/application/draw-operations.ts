@@ -1,6 +1,7 @@
 import { PROBES, type Application, type Job, type Operation } from './application.js';
 import type { Dice } from './dice.js';
-import { API_EXERCISES, LIBRARY_EXERCISES, RACE_EXERCISES, REMOTE_EXERCISES, type Exercise } from './themes.js';
+import { API_EXERCISES, FLOW_EXERCISES, REMOTE_EXERCISES } from './operating-exercises.js';
+import { INTERRUPTED_EXERCISES, LIBRARY_EXERCISES, RACE_EXERCISES, type Exercise } from './themes.js';
 
 export function drawOperations(dice: Dice, application: Application, jobs: readonly Job[]): Operation[] {
   const { theme, features, cluster } = application;
@@ -61,7 +62,7 @@ function drawForTheme(dice: Dice, { theme, members }: Application): Operation[] 
 function drawExercises(dice: Dice, { settings, cluster, outlivesHistory }: Application): Exercise[] {
   // The pruning of the archive expects all runs to be old.
   if (outlivesHistory) return [];
-  const local = [...LIBRARY_EXERCISES, ...RACE_EXERCISES];
+  const local = [...LIBRARY_EXERCISES, ...FLOW_EXERCISES, ...RACE_EXERCISES, ...(cluster ? [] : INTERRUPTED_EXERCISES)];
   // Embedded seeds run the same exercises at a fraction of the cost.
   if (cluster !== undefined)
     return dice.list(0, 1, () => dice.pick(dice.pick([local, API_EXERCISES, REMOTE_EXERCISES])));

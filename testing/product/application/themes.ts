@@ -1,4 +1,5 @@
 // What a seed can concentrate on.
+import type { OperatingExercise } from './operating-exercises.js';
 
 /** What the jobs use. */
 export const FEATURES = [
@@ -50,13 +51,6 @@ export const LIBRARY_EXERCISES = [
   'timeouts',
   'batches',
   'logs',
-  'priorities',
-  'fairness',
-  'limits',
-  'orderKeys',
-  'breakers',
-  'pausing',
-  'keyLifetimes',
   'rollouts',
   'overlaps',
   'scheduleChanges',
@@ -72,12 +66,8 @@ export const RACE_EXERCISES = [
   'racingSignals',
   'racingSchedules',
 ] as const;
-/** These need an HTTP API that accepts changes. */
-export const API_EXERCISES = ['bulkChanges', 'monitoring', 'tokens', 'taskFiles', 'httpTasks', 'services'] as const;
-export const REMOTE_EXERCISES = ['routing', 'handOver', 'cutConnections', 'lostLease'] as const;
-export type Exercise = (
-  | typeof LIBRARY_EXERCISES
-  | typeof RACE_EXERCISES
-  | typeof API_EXERCISES
-  | typeof REMOTE_EXERCISES
-)[number];
+/** These use `interruptions.ts`, so only embedded seeds run them. */
+export const INTERRUPTED_EXERCISES = [] as const;
+export type Exercise =
+  | (typeof LIBRARY_EXERCISES | typeof RACE_EXERCISES | typeof INTERRUPTED_EXERCISES)[number]
+  | OperatingExercise;

@@ -2,15 +2,15 @@
 import { createInterface } from 'node:readline';
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CLUSTER_TOKEN_PREFIX, generateToken, hashOf } from '../../../../service/http/access/token-list.js';
-import type { TaskStatsList } from '../../../../service/http/api/history-routes.js';
-import type { TaskList } from '../../../../service/http/api/response-schemas.js';
-import type { Change } from '../../../../service/http/changes/change.js';
-import type { MatchingResponse } from '../../../../service/http/dashboard/bulk-routes.js';
-import type { Run, Scheduler } from '../../../../service/tasks/index.js';
-import { application } from '../environment.js';
-import { collect } from '../host/probes.js';
-import { api, open, remoteScheduler, statusOf, submitFile } from './api.js';
+import { CLUSTER_TOKEN_PREFIX, generateToken, hashOf } from '../../../../../service/http/access/token-list.js';
+import type { TaskStatsList } from '../../../../../service/http/api/history-routes.js';
+import type { TaskList } from '../../../../../service/http/api/response-schemas.js';
+import type { Change } from '../../../../../service/http/changes/change.js';
+import type { MatchingResponse } from '../../../../../service/http/dashboard/bulk-routes.js';
+import type { Run, Scheduler } from '../../../../../service/tasks/index.js';
+import { application } from '../../environment.js';
+import { collect } from '../../host/probes.js';
+import { api, open, remoteScheduler, statusOf, submitFile } from '../api.js';
 import {
   expect,
   expectMs,
@@ -22,7 +22,7 @@ import {
   recordingTask,
   resultsOf,
   upTo,
-} from './expect.js';
+} from '../expect.js';
 
 const PAGES_MAX = 50;
 

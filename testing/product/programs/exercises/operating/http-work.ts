@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../service/tasks/index.js';
-import { TARGET_PORTS } from '../environment.js';
-import { api, submitFile } from './api.js';
-import { expect, expectGaps, expectSoon, REACTION_MS, resultsOf } from './expect.js';
+import type { Scheduler } from '../../../../../service/tasks/index.js';
+import { TARGET_PORTS } from '../../environment.js';
+import { api, submitFile } from '../api.js';
+import { expect, expectGaps, expectSoon, REACTION_MS, resultsOf } from '../expect.js';
 
 const ORIGINS = TARGET_PORTS.map((port) => `http://${hostname()}:${port}`);
 

@@ -3,9 +3,9 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, SchedulerUnavailable } from '../../../../service/tasks/index.js';
-import { API_PORT } from '../environment.js';
-import { api, MEMBER, remoteScheduler } from './api.js';
+import type { Scheduler, SchedulerUnavailable } from '../../../../../service/tasks/index.js';
+import { API_PORT } from '../../environment.js';
+import { api, MEMBER, remoteScheduler } from '../api.js';
 import {
   expect,
   expectMention,
@@ -16,7 +16,7 @@ import {
   recordingTask,
   resultsOf,
   upTo,
-} from './expect.js';
+} from '../expect.js';
 
 /** A TCP relay to each running member. While it is down, it drops all data. */
 async function startRelays(cutPercent: number) {

@@ -1,8 +1,8 @@
 // Which waiting run starts next.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, SubmitOptions, TaskOptions } from '../../../../service/tasks/index.js';
-import { application } from '../environment.js';
+import type { Scheduler, SubmitOptions, TaskOptions } from '../../../../../service/tasks/index.js';
+import { application } from '../../environment.js';
 import {
   expect,
   expectGaps,
@@ -13,7 +13,7 @@ import {
   recordingTask,
   resultsOf,
   upTo,
-} from './expect.js';
+} from '../expect.js';
 
 /** Queues runs behind a busy limit, and returns their indexes in the order of their starts. */
 async function startOrder(scheduler: Scheduler, name: string, queued: readonly SubmitOptions[]): Promise<number[]> {

@@ -1,0 +1,52 @@
+// Interrupts a scheduler at a moment that an exercise chooses.
+import { cpSync, lstatSync } from 'node:fs';
+import { Scheduler, type SchedulerSettings } from '../../../../service/tasks/index.js';
+import { reportLog } from '../../application/observations.js';
+import { aimedFaults, type AimedFault } from '../host/fault-points.js';
+
+let folderCount = 0;
+
+const nextFolder = (): string => `/tmp/own${++folderCount}`;
+
+/** An embedded scheduler with a folder of its own, and by default no archive. `register` runs before each start. */
+export class OwnScheduler<Tasks> {
+  scheduler!: Scheduler;
+  tasks!: Tasks;
+  folder = nextFolder();
+
+  constructor(
+    private readonly register: (scheduler: Scheduler) => Tasks,
+    private readonly settings: Partial<SchedulerSettings> = {},
+  ) {}
+
+  async start(changes: Partial<SchedulerSettings> = {}): Promise<this> {
+    const settings = { folder: this.folder, archive: { enabled: false }, log: reportLog, ...this.settings, ...changes };
+    this.scheduler = new Scheduler(settings as SchedulerSettings);
+    this.tasks = this.register(this.scheduler);
+    await this.scheduler.start();
+    return this;
+  }
+
+  close(graceMs = 0): Promise<void> {
+    return this.scheduler.close({ graceMs });
+  }
+
+  /** The next start finds the files as they are now. Unlike in a real crash, the running handlers are aborted. */
+  crash(): Promise<void> {
+    const old = this.folder;
+    this.folder = nextFolder();
+    cpSync(old, this.folder, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
+    return this.close();
+  }
+}
+
+/** Injects faults into every embedded scheduler of this process, until `work` has ended. */
+export async function withFaults<T>(faults: readonly AimedFault[], work: () => Promise<T>): Promise<T> {
+  const aimed = faults.map((fault) => ({ ...fault, visits: 0 }));
+  for (const fault of aimed) aimedFaults.add(fault);
+  try {
+    return await work();
+  } finally {
+    for (const fault of aimed) aimedFaults.delete(fault);
+  }
+}
