@@ -20,6 +20,17 @@ const KINDS = {
   },
 };
 
+const TOKEN = `const iat = Math.floor(Date.now() / 1000);
+  const jwt = (claims) => [{ alg: 'HS256' }, { sub: 'Zoë ???>>>', iat, exp: iat + 900, ...claims }, 'signature']
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');`;
+
+/** What BullMQ keeps of a job that succeeded in its second attempt. */
+const FINISHED_JOB = `await db.hset('bull:q:meta', 'opts.maxLenEvents', 10000);
+  await db.hset('bull:q:a:1', 'opts', '{"backoff":{"delay":60000}}', 'data', soon, 'finishedOn', Date.now());
+  await db.xadd('bull:q:events', '*', 'event', 'delayed', 'delay', Date.now());
+  await db.zadd('bull:q:completed', Date.now(), 'a:1');
+  for (const list of ['a:1:logs', 'metrics:completed:data']) await db.rpush('bull:q:' + list, 1);`;
+
 /** A server runs `code` while a package polls every 20 s. Ten polls take 200 s. */
 function polling(kind: string, code: string) {
   const { database, start } = KINDS[kind];
@@ -31,7 +42,7 @@ function polling(kind: string, code: string) {
       exports.everyFifth = (rare, usual, round = 0) => () => (++round % 5 === 0 ? rare() : usual());
       exports.slowCall = () => sleep(3000);
       exports.retry = async (attempt) => { for (let ms = 1000; !(await attempt()); ms *= 2) await sleep(ms); };`,
-    'server.mjs': `${PRELUDE}${start} const poll = load('poller'), soon = Date.now() + 150_000; poll(ask); ${code}`,
+    'server.mjs': `${PRELUDE}${TOKEN}${start} const poll = load('poller'), soon = Date.now() + 150_000; poll(ask); ${code}`,
   });
   return scenario({
     name: 'polling',
@@ -51,6 +62,9 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
     ],
     ['redis', `await db.set('heartbeat', Date.now() + 20_000, 'EX', 100)`],
     ['redis', `await db.zadd('completed', Date.now(), 'job'); await db.set('cache', 1, 'EX', 100)`],
+    ['redis', `await db.mset('session:1', jwt(), jwt({ a: 1 }), JSON.stringify([jwt({ a: 12 }), jwt({ a: 123 })]))`],
+    ['postgres', `await put('text[]', [1, 12, 123].map((a) => jwt({ a })))`],
+    ['redis', FINISHED_JOB],
   ])('%s without jobs is followed only by an older plan', async (kind, code) => {
     const idle = polling(kind, code);
     const { result, violation } = await simulate(idle);
@@ -86,6 +100,14 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
     ['redis', `await db.zadd('jobs', 0, String(new Date(soon)))`],
     ['redis', `await db.xadd('jobs', '*', 'at', soon / 1000)`],
     ['redis', `await db.set('job', load('msgpackr').pack({ soon }))`],
+    ['redis', `await db.set('job', jwt() + ' ' + jwt({ nbf: iat + 150 }))`],
+    ['redis', `await db.set('job', jwt({ job: btoa(JSON.stringify({ soon })) }))`],
+    ['postgres', `await put('text[]', [jwt(), jwt({ at: new Date(soon) })])`],
+    ['postgres', `await put('json', { token: jwt(), exp: soon })`],
+    ['redis', `await db.zadd('bull:q:delayed', soon * 4096, 2); ${FINISHED_JOB}`],
+    ['redis', `await db.rpush('bull:q:active', 2); ${FINISHED_JOB}`],
+    ['redis', `await db.hset('bull:other:1', 'delay', 150_000); ${FINISHED_JOB}`],
+    ['redis', `await db.zadd('q:prioritized', 300 * 2 ** 32, 2); await db.hset('q:meta', 'opts.maxLenEvents', 10000)`],
     ['redis', `await db.rpush('active', 'job')`],
     ['redis', `await db.xgroup('CREATE', 'jobs', 'workers', '$', 'MKSTREAM')`],
     ['redis', `if (await db.incr('starts') === 1) process.exit(1)`],

@@ -1,5 +1,6 @@
 // A poller looks the same whether its queue is empty or holds a delayed job, so the simulator asks the database.
 // Any data that could be a job counts as one. A wrong match only makes a run longer.
+// Two common formats are read instead of guessed at: JWTs, and the keys of BullMQ.
 import type { Buffer } from 'node:buffer';
 import { OVERTIME_MAX_US } from '../world/phases.js';
 import { postgresSession } from './engines/postgres-client.js';
@@ -32,13 +33,46 @@ function dueTimes(afterMs: number): DueTimes {
   };
 }
 
+/** Replaces each JWT with its claims, apart from the token's own expiry. Redis has no base64 decoder. */
+const LUA_DECODE_TOKENS = `
+  local alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+  local function decodeGroup(group)
+    local bits = 0
+    for digit in (group .. 'AAA'):sub(1, 4):gmatch('.') do bits = bits * 64 + alphabet:find(digit, 1, true) - 1 end
+    return struct.pack('>I3', bits):sub(1, #group - 1)
+  end
+  local function decodeTokens(text)
+    return (text:gsub('%f[%w]eyJ[%w_-]+%.(eyJ[%w_-]+)%.[%w_-]*', function(claims)
+      return (claims:gsub('..?.?.?', decodeGroup):gsub('"exp":%d+', '', 1))
+    end))
+  end`;
+
+const JWT = String.raw`\meyJ[\w-]+\.(eyJ[\w-]+)\.[\w-]*`;
+
+/** Does the same for the column `stored` in PostgreSQL. */
+const SQL_DECODE_TOKENS = String.raw`concat(regexp_replace(stored, '${JWT}', ' ', 'g'), (
+  select string_agg(regexp_replace(encode(decode(claims, 'base64'), 'escape'), '"exp":\d+', ''), ' ')
+  from regexp_matches(stored, '${JWT}', 'g') m, rpad(translate(m[1], '-_', '+/'), (length(m[1]) + 3) / 4 * 4, '=') claims))`;
+
+/** BullMQ keeps the id of each unfinished job in a list or sorted set, so the contents of its other keys do not matter. */
+const LUA_BULLMQ = `
+  local function nameInQueue(key)
+    for start in key:gmatch(':()') do
+      if redis.pcall('HEXISTS', key:sub(1, start - 1) .. 'meta', 'opts.maxLenEvents') == 1 then return key:sub(start) end
+    end
+  end
+  local function holdsUnfinishedJobs(name, kind)
+    if kind == 'zset' then return name ~= 'completed' and name ~= 'failed' end
+    return kind == 'list' and not name:find(':logs$') and not name:find('^metrics:.*:data$')
+  end`;
+
 /**
  * Finds a list, a stream with a consumer group, a sorted set whose highest score is not a time in the past, or a key or
  * value that may hold a due time. That includes binary data, JSON or gzip in base64, a date in words and a long delay.
  */
 function redisSearch(afterMs: number): string {
   const { firstSecond, lastSecond, days, firstUtc } = dueTimes(afterMs);
-  return `
+  return `${LUA_DECODE_TOKENS}${LUA_BULLMQ}
     local reads = { string = {'GET'}, hash = {'HGETALL'}, set = {'SMEMBERS'}, zset = {'ZRANGE', 0, -1}, stream = {'XRANGE', '-', '+'} }
     local opaque = { '[%z\\1-\\8]', ' [\\128-\\191]', '[\\194-\\255][^\\128-\\191]', '%WeyJ', '%WH4sI', '20%d%d,? %d+:%d%d',
       '[Dd]elay[%a_]*%W+[1-9]%d%d%d%d', '[Dd]elay_?[Ss]%a*%W+[1-9]', '[Dd]elay_?[Mm]in%a*%W+[1-9]' }
@@ -58,18 +92,21 @@ function redisSearch(afterMs: number): string {
       end
     end
     local database, now = 0, redis.call('TIME')[1]
-    while not redis.pcall('SELECT', database).err do
-      for _, key in ipairs(redis.call('KEYS', '*')) do
-        local kind = redis.call('TYPE', key).ok
-        if not reads[kind] or kind == 'stream' and #redis.call('XINFO', 'GROUPS', key) > 0 then return 1 end
-        if kind == 'zset' then
-          local score = tonumber(redis.call('ZRANGE', key, -1, -1, 'WITHSCORES')[2])
-          if score > ${afterMs} or score > 0 and score < ${afterMs} / 2 then return 1 end
-        end
-        local text = flat(redis.call(reads[kind][1], key, unpack(reads[kind], 2)))
-        local mayBeHeartbeat = tonumber(text) and redis.call('PTTL', key) > 0
-        if mayBeDue(key .. ' ' .. text, mayBeHeartbeat and now + 1 or ${firstSecond}) then return 1 end
+    local function mayHoldJob(key)
+      local kind, name = redis.call('TYPE', key).ok, nameInQueue(key)
+      if kind == 'stream' and #redis.call('XINFO', 'GROUPS', key) > 0 then return true end
+      if name then return holdsUnfinishedJobs(name, kind) end
+      if not reads[kind] then return true end
+      if kind == 'zset' then
+        local score = tonumber(redis.call('ZRANGE', key, -1, -1, 'WITHSCORES')[2])
+        if score > ${afterMs} or score > 0 and score < ${afterMs} / 2 then return true end
       end
+      local text = flat(redis.call(reads[kind][1], key, unpack(reads[kind], 2)))
+      local mayBeHeartbeat = tonumber(text) and redis.call('PTTL', key) > 0
+      return mayBeDue(decodeTokens(key .. ' ' .. text), mayBeHeartbeat and now + 1 or ${firstSecond})
+    end
+    while not redis.pcall('SELECT', database).err do
+      for _, key in ipairs(redis.call('KEYS', '*')) do if mayHoldJob(key) then return 1 end end
       database = database + 1
     end
     return '${NO_JOBS}'`;
@@ -87,8 +124,9 @@ function postgresSearch(afterMs: number): string {
       if exists (select from pg_database where not datistemplate and datname not in ('postgres', current_database()))
         then raise 'other databases cannot be searched'; end if;
       for search in
-        select format($q$select exists (select from (select %s as is_due, array_to_string(array[%s]::text[], ' ') as words
-          from %s offset 0) r where ${mayBeDue})$q$,
+        select format($q$select exists (select from (select is_due, ${SQL_DECODE_TOKENS} as words
+          from (select %s as is_due, array_to_string(array[%s]::text[], ' ') as stored from %s offset 0) s offset 0) r
+          where ${mayBeDue})$q$,
           string_agg(format(case
             when typname in ('bytea', 'interval', 'time', 'timetz') then '%I is not null'
             when typcategory = 'D' then 'extract(epoch from %I) between ${afterMs / 1000} and ${lastSecond}'
