@@ -37,8 +37,6 @@ export class Callback extends Handle {
   /** The delay with which it was last scheduled, and how often it has been scheduled. */
   delayUs = 0;
   scheduleCount = 0;
-  /** The function that the program passed to `setTimeout` or `setInterval`. */
-  handler: (() => void) | undefined;
 
   /** @param cause Says why the function is called, such as `setTimeout(100)`. It is shown in explanations. */
   constructor(

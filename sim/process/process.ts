@@ -8,7 +8,7 @@ import type { Attribution } from '../access/records.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
 import type { MachineHost } from '../world/host/machine.js';
-import type { EventLoop } from './event-loop.js';
+import type { Callback, EventLoop } from './event-loop.js';
 import type { ProcessParams } from './messages.js';
 
 /** A part of the operating system, such as the file system. It lasts for the whole run. */
@@ -135,6 +135,8 @@ export interface Process {
   readonly obstacles: Obstacles;
   /** Set if the run records its accesses to databases. */
   readonly origins: OriginTracker | undefined;
+  /** Only the client of `simulateServers` has this. */
+  readonly leftover: WorkTracker | undefined;
   /** Undefined in the main thread. */
   readonly thread: Thread | undefined;
   /** The time since the process started. Each call counts as a little work, so that a busy wait ends. */
@@ -175,6 +177,13 @@ export interface Process {
   end(ending: Ending): void;
   /** Drops the process or thread without running any of its code. */
   dispose(): void;
+}
+
+/** Follows the work that the client of a test starts. See `tracing/leftover-work.ts`. */
+export interface WorkTracker {
+  noteTimer(timer: Callback): void;
+  /** @param request A request of `node:http`, or the result of `fetch`. */
+  noteRequest(request: object): void;
 }
 
 /** Knows on whose behalf the code of a process runs. See `tracing/origins.ts`. */

@@ -48,7 +48,7 @@ export class CallbackTracer {
   ) {}
 
   start(cause: string, resource: AsyncResource | undefined): void {
-    if (this.testWork && resource && cause.startsWith('setInterval')) this.testWork.markPeriodic(resource);
+    this.testWork?.startCallback(cause, resource);
     const { host, isNarrated } = this.process.system;
     this.hasRunOwnCode = false;
     this.microtasks = 0;

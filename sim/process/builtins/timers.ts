@@ -73,7 +73,7 @@ class Timeout extends Scheduled {
     });
     super(timers.loop, callback);
     callback.phase = 'timers';
-    if (!promiseHandlers.has(handler)) callback.handler = handler;
+    if (!promiseHandlers.has(handler)) timers.process.leftover?.noteTimer(callback);
     this.#timers = timers;
     this.#callback = callback;
     this._idleTimeout = delayMs;
@@ -112,7 +112,7 @@ export class Timers {
   readonly byId = new Map<number, Timeout>();
   lastId = 0;
 
-  constructor(process: Process) {
+  constructor(readonly process: Process) {
     this.loop = process.loop;
     Object.defineProperty(this.setTimeout, promisify.custom, { value: this.promises.setTimeout });
     Object.defineProperty(this.setImmediate, promisify.custom, { value: this.promises.setImmediate });

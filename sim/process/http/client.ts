@@ -39,6 +39,7 @@ export function httpsAgentClass(HttpAgent: Class): Class {
 export function clientRequestClass(process: Process, holder: AgentHolder): Class {
   function initialize(this: object, ...args: unknown[]): void {
     Reflect.apply(real.ClientRequest, this, withDefaultAgent(args, holder));
+    process.leftover?.noteRequest(this);
   }
   const { OutgoingMessage } = process.local(Messages);
   return defineClass('ClientRequest', OutgoingMessage, initialize, real.ClientRequest.prototype);

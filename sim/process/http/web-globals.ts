@@ -108,8 +108,11 @@ export function installWebApis(process: Process): readonly Replacement[] {
   process.onDispose(() => {
     if (--users === 0) for (const restore of restorers) restore();
   });
-  const fetch = (input: unknown, init: unknown = undefined): unknown =>
-    (process.local(WebApis).exports['fetch'] as (input: unknown, init: unknown) => unknown)(input, init);
+  const fetch = (input: unknown, init: unknown = undefined): unknown => {
+    const response = (process.local(WebApis).exports['fetch'] as (...args: unknown[]) => object)(input, init);
+    process.leftover?.noteRequest(response);
+    return response;
+  };
   return [
     [hostGlobal, 'fetch', fetch],
     [hostGlobal, 'File', SimulatedFile],

@@ -23,6 +23,7 @@ function run(
   const folder = writeProject({
     'api.cjs': `require('http').createServer(({ url, socket }, response) =>
       url === '/reset' ? socket.resetAndDestroy() : setTimeout(() => response.end(), url.slice(1))).listen(80);`,
+    'node_modules/later/index.js': 'exports.later = (call, ms) => setTimeout(() => call(), ms);',
     'client.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { describe, expect } from 'vitest';
       import { exit } from 'node:process'; import { setTimeout as sleep } from 'node:timers/promises';
       ${suite}('suite', (row) => simulateServers('test', { servers: {}, async client() { ${client} } }));`,
@@ -105,6 +106,11 @@ test.each([
   `setInterval(() => { throw 'never ready'; }, 60_000)`,
   `(await import('node:http')).get('http://api/25000', () => { throw Object.assign(new Error('never ready'), { code: 7 }); })`,
   `setTimeout(() => JSON.parse('never ready'))`,
+  'setInterval(() => {}, 1); sleep(7000).then(() => expect(1).toBe(2))',
+  'setInterval(() => {}, 1); setTimeout(() => expect(1).toBe(2), 500)',
+  `setInterval(() => {}, 1); (await import('node:http')).get('http://api/500', () => expect(1).toBe(2))`,
+  `const verify = () => expect(1).toBe(2); setInterval(() => {}, 1); fetch('http://api/500').then(verify)`,
+  'const verify = () => expect(1).toBe(2), step = (n) => (n ? setImmediate(step, n - 1) : verify()); step(6000)',
 ])('an assertion that was not awaited fails the seed: %s', async (source) => {
   expect((await run(source)).violation).toMatch(/^process-failed: .*(expected 1 to be 2|be one of|never ready)/);
 });
@@ -119,6 +125,7 @@ test.each([
   'const verify = () => expect(1).toBe(2); let n = 0; setInterval(() => ++n > 1e6 && verify(), 1)',
   '(async () => { for (;;) expect(await sleep(1000, 1)).toBe(1); })()',
   `${PING} let stop; (async () => { while (true) { if (stop) break; await ping(1); await sleep(1000); } })()`,
+  'setTimeout(() => expect(1).toBe(2), 50); setTimeout(() => process.exit(), 5)',
 ])('a client passes with a warning if it leaves %s', async (source) => {
   for (const options of [{}, { healMs: 100 }]) {
     const { violation, result } = await run(source, 'describe', 0, options);
@@ -130,7 +137,11 @@ test.each([
 
 test.each([
   `await fetch('http://api')`,
-  `fetch('http://api/100')`,
+  `const { get } = await import('node:http'); await new Promise((done) => get('http://api', (response) => done(response.resume())))`,
+  `await fetch('http://api/100', { signal: AbortSignal.timeout(50) }).catch(() => {})`,
+  `const poller = setInterval(() => fetch('http://api/100'), 50); await sleep(500); clearInterval(poller)`,
+  `let timer; const poll = () => { fetch('http://api/100'); timer = setTimeout(poll, 50); }; poll(); await sleep(500); clearTimeout(timer)`,
+  `let stop; (async () => { while (!stop) await fetch('http://api/100'); })(); await sleep(500); stop = true`,
   'setInterval(() => {}, 1000).unref()',
   `await Promise.race([sleep(5), sleep(5000).then(() => { throw new Error('too slow'); })])`,
   `process.on('uncaughtException', () => {}); setTimeout(() => { throw new Error('handled'); })`,
@@ -139,6 +150,23 @@ test.each([
   const { violation, result } = await run(source);
   expect(violation).toBeUndefined();
   expect(result.usage.join()).not.toMatch(/abandoned-await|on client/);
+});
+
+test.each([
+  `fetch('http://api/100')`,
+  `(await import('node:http')).get('http://api', (response) => response.resume())`,
+  `let sold = 0; [1, 2].forEach(async () => { await sleep(5); await fetch('http://api'); sold++; }); expect(sold).toBeLessThan(2)`,
+])('a client is warned that it did not await the request in %s', async (source) => {
+  const { violation, result } = await run(source);
+  expect(violation).toBeUndefined();
+  expect(result.usage.join()).toMatch(/client\.test\.mjs:3 \(the client returned before this request/);
+});
+
+test('an assertion that busy work keeps out of reach fails the seed', async () => {
+  const { violation } = await run(
+    'for (let i = 0; i < 9; i++) setInterval(() => {}, 1); sleep(20_000).then(() => expect(1).toBe(2))',
+  );
+  expect(violation).toMatch(/client\.test\.mjs:3 is still pending 50000 callbacks later/);
 });
 
 test('an assertion that is too far away fails the seed', async () => {
@@ -168,6 +196,12 @@ test('a hand-written plan can aim at an activity without a processes field', asy
 test.skipIf(!hasDatabases).each([
   ['', false],
   ['await pool.connect()', false],
+  [
+    `await (await import('knex')).default({ client: 'pg', connection: 'postgres://postgres@db' }).raw('select 1')`,
+    false,
+  ],
+  [`await (await import('postgres')).default('postgres://postgres@db').unsafe('select 1')`, false],
+  [`(await import('later')).later(verify, 60_000)`, true],
   ['setTimeout(verify, 60_000)', true],
   ['sleep(60_000).then(verify)', true],
   ['new Promise((resolve) => setTimeout(resolve, 60_000)).then(verify)', true],

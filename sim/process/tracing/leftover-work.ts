@@ -1,27 +1,31 @@
 import { types } from 'node:util';
 import type { PendingTimer } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
-import { instrumentedSource } from '../isolation/reflection.js';
-import { TRACER } from '../modules/instrument.js';
 import { describeSite, userPlaceIn } from '../modules/source-places.js';
-import type { Process } from '../process.js';
+import type { Process, WorkTracker } from '../process.js';
+import { callingPackageLines } from '../stacks/package-lines.js';
 import { StackTraces } from '../stacks/stack-traces.js';
 import { PhasedLoop } from '../timing/phased-loop.js';
 import { describeWait, isPending, isRejected } from './pending-awaits.js';
+import { TestRequests } from './test-requests.js';
 import type { TestWork } from './test-work.js';
 
 /** The run waits for an unawaited check while it advances, but it may never end. */
 const ADVANCES_MAX = 20_000;
 const AWAITED_MAX_US = 3_600_000_000;
-/** The callbacks after the last such advance. Periodic work without a check gets few. */
-const CALLBACKS_MAX = { checking: 5_000, other: 200 };
+/** The callbacks after the last such advance. */
+const CALLBACKS_MAX = 50_000;
+/** The limits that apply when only periodic work is left. */
+const PERIODIC_CALLBACKS_MAX = { checking: 5_000, other: 200 };
+/** The timers of these packages only manage connections. Any other package's timer may lead to an assertion. */
+const POOL_PACKAGE = /node_modules\/(pg-pool|postgres|tarn|sequelize-pool|generic-pool)\//;
 const CONNECTION_ERROR = /^(ECONN|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w+_TIMEOUT))/;
 
 /**
  * Keeps the client of `simulateServers` running after its function has returned, so that unawaited assertions run. Work
  * that does not end, and an error that does not fail the seed, get a warning. An idle database pool does not.
  */
-export class LeftoverWork {
+export class LeftoverWork implements WorkTracker {
   hasReturned = false;
   /** The run must not end before this time, because an unawaited check may advance then. */
   awaitedUs = -Infinity;
@@ -33,6 +37,10 @@ export class LeftoverWork {
   private hasUnawaitedCheck = true;
   private isCutOff = false;
   private ignoredError: string | undefined;
+  private readonly poolTimers = new WeakSet<Callback>();
+  private readonly requests = new TestRequests();
+  /** The places of the requests that had no response when the function returned. */
+  private unawaitedRequests = new Set<string>();
 
   constructor(
     private readonly process: Process,
@@ -45,10 +53,22 @@ export class LeftoverWork {
     return this.exit !== undefined;
   }
 
+  noteTimer(timer: Callback): void {
+    if (POOL_PACKAGE.test(callingPackageLines()[0]?.place ?? '')) this.poolTimers.add(timer);
+  }
+
+  noteRequest(request: object): void {
+    if (this.work.isPeriodic) return;
+    const place = this.work.isInTimeout ? undefined : this.lastPlace();
+    this.requests.add({ request, place });
+    if (this.hasReturned && place !== undefined) this.unawaitedRequests.add(place);
+  }
+
   /** Calls `exit` when the work has used up its limits. The saved runs of earlier releases do not wait. */
   finish(exit: () => void): void {
     const { loop, system } = this.process;
     this.hasReturned = true;
+    this.unawaitedRequests = new Set(this.requests.unansweredPlaces());
     if (loop.referenced === 0 || system.host.processPlan?.version === undefined) return exit();
     this.exit = exit;
     this.returnedUs = system.nowUs;
@@ -61,18 +81,24 @@ export class LeftoverWork {
     const { work, exit } = this;
     work.prune(exit !== undefined);
     if (exit === undefined) return;
+    if (!this.process.isAlive) {
+      this.isCutOff = this.process.loop.referenced > 0 && !this.hasOnlyIdlePools();
+      return;
+    }
     const unawaited = work.waits.filter(({ check, isPeriodic }) => check !== undefined && !isPeriodic);
     this.hasUnawaitedCheck &&= unawaited.length > 0;
     if (!this.hasUnawaitedCheck) this.awaitedUs = -Infinity;
     else if (work.hasAdvanced) this.advance();
     work.hasAdvanced = false;
-    const isEndless = this.advances > ADVANCES_MAX;
-    if (!isEndless && ++this.callbacks <= CALLBACKS_MAX[this.mayCheck ? 'checking' : 'other']) return;
+    const isEndless = ++this.callbacks > CALLBACKS_MAX || this.advances > ADVANCES_MAX;
+    const hasRepeatedEnough = this.callbacks > PERIODIC_CALLBACKS_MAX[this.mayCheck ? 'checking' : 'other'];
+    if (!isEndless && !(hasRepeatedEnough && this.hasOnlyPeriodicWork())) return;
     this.isCutOff = !this.hasOnlyIdlePools();
-    const assertion = isEndless ? unawaited.find(({ check }) => check === 'assertion') : undefined;
+    const assertion = unawaited.find(({ check }) => check === 'assertion');
     if (assertion === undefined) return this.process.attempt(exit);
     const place = describeSite(assertion.site);
-    const text = `the client has returned, but its assertion after ${place} is still pending ${ADVANCES_MAX} awaits later; await that work or stop it`;
+    const limit = this.advances > ADVANCES_MAX ? `${ADVANCES_MAX} awaits` : `${CALLBACKS_MAX} callbacks`;
+    const text = `the client has returned, but its assertion after ${place} is still pending ${limit} later; await that work or stop it`;
     this.process.end({ code: 1, signal: null, failure: { property: 'process-failed', text, place } });
   }
 
@@ -89,7 +115,10 @@ export class LeftoverWork {
     const places = [...new Set(checks.map(({ site }) => describeWait(site)))];
     if (places.length === 0 && (this.isCutOff || (this.process.isAlive && !this.hasOnlyIdlePools())))
       places.push(`${this.lastPlace()} (a timer or connection was left open; close it before the client returns)`);
-    return this.ignoredError === undefined ? places : [...places, this.ignoredError];
+    if (this.ignoredError !== undefined) places.push(this.ignoredError);
+    for (const place of this.unawaitedRequests)
+      places.push(`${place} (the client returned before this request had a response; await it or abort it)`);
+    return places;
   }
 
   /**
@@ -109,11 +138,21 @@ export class LeftoverWork {
     return this.work.hasChecked || this.work.waits.some(({ check, isPeriodic }) => check !== undefined || !isPeriodic);
   }
 
-  /** Whether only idle database connections and the timers of packages keep the client running. */
+  /** A heartbeat must not use up the callbacks of an `await`, a request or a timeout that will end by itself. */
+  private hasOnlyPeriodicWork(): boolean {
+    const { work } = this;
+    if (!work.hasRepeated || work.waits.some(({ isPeriodic }) => !isPeriodic) || this.requests.hasInFlight())
+      return false;
+    return this.timers().every(
+      ([timer]) => !timer.hasRef || this.poolTimers.has(timer) || work.belongsToPeriodicWork(timer.resource),
+    );
+  }
+
+  /** Whether only idle database connections and the timers of their pools keep the client running. */
   private hasOnlyIdlePools(): boolean {
     if (this.work.waits.some(({ promise }) => isPending(promise))) return false;
     const connections = this.idleDatabaseConnections();
-    const timers = this.timers().filter(([timer]) => timer.hasRef && isPackageTimer(timer));
+    const timers = this.timers().filter(([timer]) => timer.hasRef && this.poolTimers.has(timer));
     return connections > 0 && connections + timers.length === this.process.loop.referenced;
   }
 
@@ -154,13 +193,6 @@ export class LeftoverWork {
     const isStrict = !this.work.isPeriodic && !isDisconnect(error.cause);
     return (isStrict ? frames : frames.slice(0, 1)).some((frame) => userPlaceIn(frame) !== undefined);
   }
-}
-
-/** Each of the user's functions calls the tracer. A bound function or a promise's `resolve` may lead to anyone's code. */
-function isPackageTimer({ handler }: Callback): boolean {
-  if (handler === undefined) return false;
-  const source = instrumentedSource(handler);
-  return !source.includes(TRACER) && !source.includes('[native code]');
 }
 
 function isDisconnect(error: unknown): boolean {

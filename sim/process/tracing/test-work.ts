@@ -19,8 +19,11 @@ export class TestWork {
   hasChecked = false;
   /** Whether work that should end has reached another `await`. */
   hasAdvanced = false;
+  /** Whether periodic work has run in the current callback. */
+  hasRepeated = false;
   private readonly periodicSites = new Set<number>();
   private readonly periodicResources = new WeakSet<object>();
+  private readonly timerResources = new WeakSet<object>();
   private pruneAt = 0;
 
   /** Whether periodic work has started the code that is running. */
@@ -28,12 +31,25 @@ export class TestWork {
     return this.periodicResources.has(executionAsyncResource());
   }
 
-  markPeriodic(resource: object = executionAsyncResource()): void {
-    this.periodicResources.add(resource);
+  /** Whether the callback of a timeout has started the code that is running. Awaiting a sleep does not count. */
+  get isInTimeout(): boolean {
+    return this.timerResources.has(executionAsyncResource());
+  }
+
+  belongsToPeriodicWork(resource: object): boolean {
+    return this.periodicResources.has(resource);
+  }
+
+  startCallback(cause: string, resource: object | undefined): void {
+    this.hasRepeated = false;
+    if (resource === undefined) return;
+    if (cause.startsWith('setInterval')) this.markPeriodic(resource);
+    if (cause.startsWith('setTimeout')) this.timerResources.add(resource);
   }
 
   created(resource: object): void {
     if (this.isPeriodic) this.markPeriodic(resource);
+    if (this.isInTimeout) this.timerResources.add(resource);
   }
 
   suspend(site: number, promise: unknown, check: Check, repeats: boolean): void {
@@ -45,7 +61,7 @@ export class TestWork {
 
   /** A function shares its caller's resource until its first `await`, so it is only marked here. */
   resume(site: number): void {
-    if (this.periodicSites.has(site)) this.markPeriodic();
+    if (this.periodicSites.has(site)) this.markPeriodic(executionAsyncResource());
   }
 
   /** Forgets the waits that have ended. Unless it is forced, it waits until their number has doubled. */
@@ -53,5 +69,10 @@ export class TestWork {
     if (!isForced && this.waits.length <= this.pruneAt) return;
     this.waits = this.waits.filter(({ promise }) => isPending(promise));
     this.pruneAt = 256 + 2 * this.waits.length;
+  }
+
+  private markPeriodic(resource: object): void {
+    this.hasRepeated = true;
+    this.periodicResources.add(resource);
   }
 }
