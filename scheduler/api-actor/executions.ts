@@ -11,7 +11,7 @@ import type { Execution } from '../model/execution/records.js';
 import { executionIn } from '../store/stored-execution.js';
 import type { ApiContext, ApiState } from './state.js';
 import { progressIn, readProgress, withProgress } from '../store/progress.js';
-import { askToRetry, respond } from '../requests/responses.js';
+import { askToRetry, fail, respond } from '../requests/responses.js';
 import type { RequestOf } from '../requests/messages.js';
 import type { ExecutionContinuation } from './continuations.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
@@ -77,6 +77,8 @@ function cancelFound(context: ApiContext, state: ApiState, request: ExecutionCon
     return transact(context, state.store, transaction, { ...request, kind: 'cancelled', isRequested });
   }
   const isOpen = found.open !== undefined && found.done === undefined;
+  // One of the conflicts may have been with an earlier copy of the same transaction.
+  if (isOpen && triesLeft <= 0) return fail(context, request, { error: 'unavailable', mayHaveHappened: true });
   const reason = whyNotCancellable(found);
   respond(context, request, { type: 'not-cancelled', executionId, reason, ...(isOpen ? { isOpen } : {}) });
 }
@@ -85,7 +87,7 @@ function whyNotCancellable({ open, done, execution }: Found): string {
   if (done !== undefined)
     return `it has already ended: ${execution?.state ?? 'its record was written by another release'}`;
   if (open === undefined) return NO_SUCH_RUN;
-  if (execution?.undo === undefined) return 'its state changed during every attempt to cancel it; try again';
+  if (execution?.undo === undefined) return 'its record was written by another release';
   return 'it did not succeed and is being compensated; it ends when its undo steps finish';
 }
 

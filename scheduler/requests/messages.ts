@@ -212,7 +212,7 @@ export const schedulerAnswers = messages('scheduler-answer', {
   cancelled: { executionId: t.string, isRequested: t.optional(t.bool) },
   /**
    * The run is unknown or has already ended. If `isOpen` is set, the run is still open, but could not be cancelled
-   * because it kept changing or is being compensated.
+   * because it is being compensated or its record is unreadable.
    */
   'not-cancelled': { executionId: t.string, reason: t.string, isOpen: t.optional(t.bool) },
   /** For a run in the queue of an order key, `waitsFor` is the run that holds the key. Since cluster version 12. */
