@@ -9,19 +9,23 @@ const QUOTA_BYTES = 16_000_000;
 const INPUT = 'x'.repeat(100_000);
 
 async function nodeOnEtcd(quotaBytes: number, fields: object = {}) {
-  const { endpoints, members, close } = await startEtcd({ flags: [`--quota-backend-bytes=${quotaBytes}`] });
+  // As the manual says, a small quota needs small compaction batches. One default batch would copy the whole store.
+  const flags = [`--quota-backend-bytes=${quotaBytes}`, '--experimental-compaction-batch-limit=8'];
+  const { endpoints, members, close } = await startEtcd({ flags });
   onTestFinished(close);
   const node = embeddedNode({ coordinator: 'etcd', etcd: { endpoints }, ...fields });
   const whileCompacting = async (action: () => Promise<unknown>): Promise<void> => {
     const timer = setInterval(() => void members[0]!.compact(), 500);
     await action().finally(() => clearInterval(timer));
   };
-  return { ...node, whileCompacting };
+  const grantLease = async (): Promise<unknown> =>
+    (await fetch(`http://${members[0]!.endpoint}/v3/lease/grant`, { method: 'POST', body: '{"TTL":5}' })).json();
+  return { ...node, whileCompacting, grantLease };
 }
 
 describe.skipIf(!hasPrograms('the capacity of etcd', 'etcd'))('a node on etcd', { timeout: 180_000 }, () => {
   it('refuses runs at half of the quota, and drains them although their results exceed the rest', async () => {
-    const { scheduler, logged, whileCompacting } = await nodeOnEtcd(QUOTA_BYTES);
+    const { scheduler, logged, whileCompacting, grantLease } = await nodeOnEtcd(QUOTA_BYTES);
     let calls = 0;
     const task = scheduler.handle('repeat', (input: string) => `${calls++}${input.repeat(3)}`);
     await scheduler.start();
@@ -36,6 +40,8 @@ describe.skipIf(!hasPrograms('the capacity of etcd', 'etcd'))('a node on etcd', 
       expect(calls).toBe(runs.length);
       await vi.waitFor(() => task.submit(INPUT), WAIT);
     });
+    // etcd 3.4 still accepts nested transactions when its file exceeds the quota, but no leases.
+    expect(await grantLease()).toMatchObject({ TTL: '5' });
   });
 
   it('refuses runs at maxStateBytes, and accepts them again after cancellations and a compaction', async () => {

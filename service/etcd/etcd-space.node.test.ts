@@ -18,3 +18,15 @@ test('a write keeps counting while etcd does not report its size', async () => {
   size = 10;
   await expect.poll(() => space.usage?.bytes).toBe(10);
 });
+
+test('a write waits if it would itself pass the pause level', async () => {
+  const source = { bytesInUse: async () => 80_000, quotaBytes: async () => 100_000 };
+  const space = new EtcdSpace(source, undefined, () => undefined);
+  onTestFinished(() => space.close());
+  await space.start();
+  const admit = (bytes: number) => {
+    const then = [{ kind: 'put', key: 'k', value: 'x'.repeat(bytes) }] as const;
+    return space.admit({ kind: 'txn', requestId: `${bytes}`, compare: [], then, else: [] });
+  };
+  expect([admit(30_000), admit(3_000)]).toEqual([false, true]);
+});

@@ -75,7 +75,7 @@ export class EtcdSpace {
     const bytes = bytesPutBy(command);
     // A burst must not overtake the first measurement.
     if (usage === undefined) return this.#phase !== 'starting' || bytes <= SMALL_WRITE_BYTES;
-    const pauseBytes = Math.max(usage.maxBytes, PAUSE_SHARE * (this.#quotaBytes ?? Infinity));
+    const pauseBytes = Math.max(usage.maxBytes, PAUSE_SHARE * (this.#quotaBytes ?? Infinity) - bytes);
     if (bytes > SMALL_WRITE_BYTES && usage.bytes >= pauseBytes && !removesFinishedRuns(command)) {
       this.#logPause(usage);
       return false;
