@@ -57,6 +57,28 @@ export const LIBRARY_EXERCISES = [
   'sagas',
   'durableSteps',
   'durableChildren',
+  'stepRetries',
+  'unsafeRetries',
+  'childRetries',
+  'durableCompensations',
+  'childOutcomes',
+  'signalTiming',
+  'signalRouting',
+  'workflowRetries',
+  'stoppedWorkflows',
+  'workflowBranches',
+  'checkpoints',
+  'interruptedBatches',
+  'notifications',
+  'debouncing',
+  'submittedValues',
+  'calendars',
+  'stoppedSchedules',
+  'scheduledRuns',
+  'stepFailures',
+  'inheritedOptions',
+  'threads',
+  'queuedTicks',
 ] as const;
 /** These run while the store delays requests, so that one write comes between another's read and write. */
 export const RACE_EXERCISES = [
@@ -67,7 +89,18 @@ export const RACE_EXERCISES = [
   'racingSchedules',
 ] as const;
 /** These use `interruptions.ts`, so only embedded seeds run them. */
-export const INTERRUPTED_EXERCISES = [] as const;
+export const INTERRUPTED_EXERCISES = [
+  'deploys',
+  'closedWork',
+  'crashedWork',
+  'missedTicks',
+  'failingLeaders',
+  'failingAppends',
+  'resentCalls',
+  'ignoredAborts',
+  'longRuns',
+  'failingCancellations',
+] as const;
 export type Exercise =
   | (typeof LIBRARY_EXERCISES | typeof RACE_EXERCISES | typeof INTERRUPTED_EXERCISES)[number]
   | OperatingExercise;

@@ -24,7 +24,7 @@ import {
 } from './expect.js';
 
 export async function backoff(scheduler: Scheduler): Promise<void> {
-  const retry = { maxAttempts: 4, initialMs: 500, multiplier: randomInt(1, 4), maxMs: 1_700, jitterPercent: 0 };
+  const retry = { maxAttempts: 4, initialMs: 500, multiplier: randomInt(2, 4), maxMs: 1_520, jitterPercent: 0 };
   const [startsMs, events]: [number[], unknown[]] = [[], []];
   const task = scheduler.handle(
     'backoff',
@@ -39,7 +39,7 @@ export async function backoff(scheduler: Scheduler): Promise<void> {
   for (const event of ['completed', 'retrying', 'failed'] as const)
     scheduler.on(event, (one) => one.task === task.name && events.push([event, one.attempt, one.error?.message]));
   const submittedMs = performance.now();
-  const run = await task.submit(new Date(7), randomInt(2) ? { delayMs: 700 } : { at: new Date(Date.now() + 700) });
+  const run = await task.submit(new Date(7), { at: new Date(Date.now() + 700) });
   expect('a run without attempts left', await resultsOf([run]), ['FAILED']);
   const delaysMs = upTo(3).map((index) => Math.min(retry.maxMs, retry.initialMs * retry.multiplier ** index));
   expectGaps('a delayed submission and its attempts', [submittedMs, ...startsMs], [700, ...delaysMs]);

@@ -2,17 +2,15 @@ import type { Scheduler } from '../../../../service/tasks/index.js';
 import { report } from '../../application/observations.js';
 import type { Exercise } from '../../application/themes.js';
 import * as attempts from './attempts.js';
+import * as library from './library/index.js';
 import * as operating from './operating/index.js';
 import * as races from './races.js';
-import * as schedules from './schedules.js';
-import * as steps from './steps.js';
 
 const EXERCISES: Record<Exercise, (scheduler: Scheduler) => Promise<void>> = {
   ...attempts,
+  ...library,
   ...operating,
   ...races,
-  ...schedules,
-  ...steps,
 };
 
 export function runExercise(name: Exercise, scheduler: Scheduler): Promise<void> {

@@ -1,8 +1,8 @@
 // Workflows and durable functions.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../service/tasks/index.js';
-import { collect } from '../host/probes.js';
+import type { Scheduler } from '../../../../../service/tasks/index.js';
+import { collect } from '../../host/probes.js';
 import {
   expect,
   expectGaps,
@@ -15,18 +15,16 @@ import {
   resultsOf,
   untilAborted,
   upTo,
-} from './expect.js';
+} from '../expect.js';
+import { ONCE } from './ledger.js';
 
-const ONCE = { retry: { maxAttempts: 1 } };
-
-export async function sagas(scheduler: Scheduler): Promise<void> {
+async function failedSaga(scheduler: Scheduler, missesDeadline: boolean): Promise<void> {
   const calls: string[] = [];
   const call = (name: string): string => (calls.push(name), name);
   const undo = (_input: null, result: unknown): string => call(`undo ${String(result)}`);
-  const missesDeadline = randomInt(2) === 0;
   let isBroken = true;
   const saga = scheduler
-    .workflow<null>('saga', { timeoutMs: 2_000 })
+    .workflow<null>(`saga-${missesDeadline}`, { timeoutMs: 2_000 })
     .step('kept', [], () => call('kept'))
     .step('a', ['kept'], () => call('a'), { undo })
     .step('b', ['a'], () => call('b'), { undo })
@@ -50,7 +48,12 @@ export async function sagas(scheduler: Scheduler): Promise<void> {
   isBroken = false;
   expect('the kept result of a retried saga', (await (await run.retry()).result()).kept, 'kept');
   expect('the calls of a retried saga', calls.splice(0), ['a', 'b', 'c', 'd']);
+}
 
+export async function sagas(scheduler: Scheduler): Promise<void> {
+  await Promise.all([failedSaga(scheduler, false), failedSaga(scheduler, true)]);
+  const calls: string[] = [];
+  const call = (name: string): number => calls.push(name);
   let [running, peak] = [0, 0];
   const size = randomInt(3, 6);
   const fan = scheduler
@@ -130,12 +133,11 @@ export async function durableSteps(scheduler: Scheduler): Promise<void> {
   );
 }
 
-export async function durableChildren(scheduler: Scheduler): Promise<void> {
-  const ending = (['cancel', 'force', 'throw', 'return'] as const)[randomInt(4)]!;
-  const child = recordingTask(scheduler, 'child', { limit: { concurrency: 1 } });
+async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 'throw' | 'return'): Promise<void> {
+  const child = recordingTask(scheduler, `child-${ending}`, { limit: { concurrency: 1 } });
   const undone: unknown[] = [];
   const undo = (result: unknown): void => void undone.push(result);
-  const parent = scheduler.durable('parent', async (_input: null, run) => {
+  const parent = scheduler.durable(`parent-${ending}`, async (_input: null, run) => {
     await run.step('first', () => 'step', { undo });
     await run.call('second', child.task, 'child', { undo });
     await outcomeOf(run.step('refused', () => fail(), { ...ONCE, undo }));
@@ -144,7 +146,7 @@ export async function durableChildren(scheduler: Scheduler): Promise<void> {
   });
   const run = await parent.submit(null, { namespace: 'family' });
   const count = async (state: 'PENDING' | 'CANCELLED'): Promise<number> =>
-    (await collect(scheduler.runs({ task: 'family:child', state }))).length;
+    (await collect(scheduler.runs({ task: `family:${child.task.name}`, state }))).length;
   await child.started(2);
   await expectSoon('the waiting children', () => count('PENDING'), 4);
   await (ending === 'cancel' || ending === 'force'
@@ -163,4 +165,8 @@ export async function durableChildren(scheduler: Scheduler): Promise<void> {
   await expectSoon(`the cancelled children after ${ending}`, () => count('CANCELLED'), ending === 'force' ? 0 : 5);
   child.gate.open();
   await sleep(REACTION_MS);
+}
+
+export async function durableChildren(scheduler: Scheduler): Promise<void> {
+  for (const ending of ['cancel', 'throw', 'return', 'force'] as const) await endedParent(scheduler, ending);
 }

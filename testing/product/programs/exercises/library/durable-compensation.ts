@@ -1,0 +1,88 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, fail, outcomeOf, untilAborted } from '../expect.js';
+import { durableCases } from './durable-cases.js';
+import { ONCE, typed } from './ledger.js';
+
+const TWICE = { retry: { maxAttempts: 2, initialMs: 10 } };
+
+export const durableCompensations = durableCases({
+  resumedUndo: {
+    async main({ book }) {
+      for (const name of ['a', 'b', 'c', 'd']) await book(name);
+    },
+    rounds: [
+      { broken: ['d', '-b'], calls: 'a b c d -c -b' },
+      { calls: '', end: 'refused' },
+      { isPlainRetry: true, broken: ['-a'], calls: '-b -a' },
+      { isPlainRetry: true, calls: '-a', end: 'FAILED' },
+      { calls: 'a2 b2 c2 d' },
+    ],
+  },
+  unknownOutcomes: {
+    async main({ run, ledger, undoing }) {
+      const once = { ...ONCE, timeoutMs: 100, ...undoing('late') };
+      const twice = { ...TWICE, timeoutMs: 100, ...undoing('doubt') };
+      const errors = [
+        await outcomeOf(run.step('late', () => sleep(200, typed('late')), once)),
+        await outcomeOf(
+          run.step('doubt', ({ attempt, signal }) => (attempt > 1 ? fail() : untilAborted(signal)), twice),
+        ),
+        await outcomeOf(run.step('code', (context) => (ledger.call('code', context), { fail }), undoing('code'))),
+      ];
+      expect('the errors of steps with unknown outcomes', errors, ['TimeoutError', 'Error', 'TypeError']);
+      fail();
+    },
+    rounds: [{ calls: 'code -code? -doubt? -late?', end: 'FAILED' }],
+  },
+  undoOptions: {
+    async main({ run, ledger }) {
+      await run.step('a', () => 1, { ...TWICE, undo: (_result, context) => (ledger.call('-a', context), fail()) });
+      await run.step('b', () => 1, {
+        ...ONCE,
+        undo: (_result, context) => (ledger.call('-b', context), context.attempt > 1 || untilAborted(context.signal)),
+        undoOptions: { ...TWICE, timeoutMs: 100 },
+      });
+      fail();
+    },
+    rounds: [{ calls: '-b -b -a -a', end: 'FAILED' }],
+  },
+  unfinishedSteps: {
+    main: ({ run, ledger, step, undoing }) =>
+      Promise.all([
+        run.step(
+          'slow',
+          async (context) => {
+            await outcomeOf(untilAborted(context.signal));
+            await sleep(300);
+            return ledger.call('slow', context);
+          },
+          undoing('slow'),
+        ),
+        run.step('backing-off', () => fail(), { retry: { initialMs: 600_000 }, ...undoing('backing-off') }),
+        step('a'),
+      ]),
+    rounds: [{ broken: ['a'], calls: 'a slow -slow' }],
+  },
+  renewedRun: {
+    async main({ run, ledger, book }, input) {
+      ledger.expectConstant('the run id', run.id);
+      await book('a');
+      if (input === null) return run.continueAsNew(typed('input'));
+      ledger.expectResult('input', input);
+      return book('b');
+    },
+    rounds: [
+      { broken: ['b', '-a'], calls: 'a a2 b -a' },
+      { isPlainRetry: true, calls: '-a', end: 'FAILED' },
+      { calls: 'a3 b' },
+    ],
+  },
+  failedUndoOfChild: {
+    main: ({ run, book }, _input, child) => book('a').then(() => run.call('child', child, null)),
+    child: ({ book }) => book('b').then(() => book('c')),
+    rounds: [
+      { broken: ['c', '-b'], calls: 'a b c -b -a' },
+      { calls: '', end: 'refused' },
+    ],
+  },
+});

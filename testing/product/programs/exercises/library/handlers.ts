@@ -1,0 +1,185 @@
+// What an attempt passes on: to the next attempt, to its batch, and to a failure notification.
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  batched,
+  inThread,
+  Snooze,
+  type BatchContext,
+  type HandlerContext,
+  type RunFailure,
+  type Scheduler,
+} from '../../../../../service/tasks/index.js';
+import {
+  expect,
+  expectMention,
+  expectMs,
+  expectSoon,
+  fail,
+  Gate,
+  outcomeOf,
+  REACTION_MS,
+  resultsOf,
+  untilAborted,
+} from '../expect.js';
+import { endOf, ONCE, typed } from './ledger.js';
+import type { work as threadWork } from './thread-work.js';
+
+async function finalCheckpoints(scheduler: Scheduler): Promise<void> {
+  const seen: unknown[] = [];
+  const task = scheduler.handle(
+    'checkpoints',
+    async (_input: null, { attempt, checkpoint, progress, signal }: HandlerContext<unknown>) => {
+      const call = seen.push([attempt, checkpoint]);
+      if (call === 3) fail();
+      progress(new Date(0));
+      await sleep(20);
+      progress(call === 4 ? 0 : typed(call));
+      if (call === 1) throw new Snooze({ ms: 10 });
+      // A result that comes after the timeout is discarded.
+      if (call === 2) await outcomeOf(untilAborted(signal));
+      return call === 4 ? fail() : call;
+    },
+    { timeoutMs: 600, retry: { maxAttempts: 4, initialMs: 10 } },
+  );
+  const run = await task.submit(null);
+  expect('the call that succeeded', await run.result(), 5);
+  expect('the attempts and their checkpoints', seen, [
+    [1, undefined],
+    [1, typed(1)],
+    [2, typed(2)],
+    [3, typed(2)],
+    [4, 0],
+  ]);
+  expect('the final progress', (await run.progress())?.value, typed(5));
+}
+
+async function liveProgress(scheduler: Scheduler): Promise<void> {
+  const [reported, read] = [new Gate(), new Gate()];
+  const task = scheduler.handle(
+    'live-progress',
+    async (_input: null, { progress }: HandlerContext<unknown>) => {
+      for (const value of [1, 2, 3, 4]) await sleep(400).then(() => progress(typed(value)));
+      expect(
+        'whether a long progress value throws',
+        await sleep(0, 'x'.repeat(4_097)).then(progress).catch(Boolean),
+        true,
+      );
+      reported.open();
+      await read.opened;
+    },
+    { ...ONCE, heartbeatMs: 2_500 },
+  );
+  const run = await task.submit(null);
+  await reported.opened;
+  await sleep(1_000 + REACTION_MS);
+  expect('the throttled progress', (await run.progress())?.value, typed(4));
+  read.open();
+  expect('a run whose only heartbeats are its progress', await endOf(run), 'SUCCEEDED');
+}
+
+export async function checkpoints(scheduler: Scheduler): Promise<void> {
+  await Promise.all([finalCheckpoints(scheduler), liveProgress(scheduler)]);
+}
+
+export async function interruptedBatches(scheduler: Scheduler): Promise<void> {
+  const batches: { inputs: string[]; signal: AbortSignal; atMs: number }[] = [];
+  const work = (inputs: string[], { signal }: BatchContext): string[] | Promise<never> => {
+    batches.push({ inputs, signal, atMs: performance.now() });
+    return inputs[0] === 'hold' ? untilAborted(signal) : inputs.filter((input) => input !== 'omitted');
+  };
+  const task = scheduler.handle('interrupted-batch', batched(work, { maxSize: 3, maxWaitMs: 1_500 }), ONCE);
+  const cancelled = await task.submit('cancelled');
+  await sleep(REACTION_MS);
+  await cancelled.cancel();
+  await sleep(REACTION_MS);
+  const firstMs = performance.now();
+  const runs = [await task.submit('hold'), await task.submit('hold', { delayMs: 700 })];
+  await expectSoon('the inputs of batches', () => batches.map(({ inputs }) => inputs), [['hold', 'hold']]);
+  expectMs("the wait of a batch's first input", batches[0]!.atMs - firstMs, 1_500);
+  await runs[0]!.cancel();
+  await sleep(REACTION_MS);
+  expect('the abort of a batch with a live run', batches[0]!.signal.aborted, false);
+  await runs[1]!.cancel();
+  await expectSoon('the abort of a batch without live runs', () => batches[0]!.signal.aborted, true);
+
+  const slow = (name: string, options: object) =>
+    scheduler.handle(name, batched(work, { maxSize: 2, maxWaitMs: 60_000 }), { ...ONCE, ...options });
+  const incomplete = await slow('incomplete-batch', {}).submitMany(['omitted', 'kept']);
+  expect('a batch that returns too few elements', await resultsOf(incomplete), ['FAILED', 'FAILED']);
+  const limits = ['timeoutMs', 'heartbeatMs'];
+  const hurried = await Promise.all(limits.map((limit) => slow(`batch-${limit}`, { [limit]: 1_000 }).submit(limit)));
+  expect('the batches that cannot wait', await resultsOf(hurried), limits);
+}
+
+export async function notifications(scheduler: Scheduler): Promise<void> {
+  const failures: RunFailure[] = [];
+  const steps: unknown[] = [];
+  scheduler.handle('notified', (failure: RunFailure, { attempt }) => (attempt > 1 ? failures.push(failure) : fail()));
+  const onFailure = { task: 'notified', retry: { initialMs: 10 } };
+  const options = { onFailure, timeoutMs: 300, retry: { maxAttempts: 2, initialMs: 10 } };
+  const task = scheduler.handle(
+    'notifying',
+    (kind: string, { attempt, signal }) =>
+      kind === 'hangs' ? untilAborted(signal) : (kind === 'recovers' && attempt > 1) || fail(),
+    options,
+  );
+  const durable = scheduler.durable(
+    'notifying-durable',
+    async (_input: bigint, run) => {
+      await run.step('a', () => 1, { undo: (_result, { attempt }) => attempt > 1 || fail() });
+      await run.step('b', ({ attempt, signal }) => (attempt > 1 ? fail() : untilAborted(signal)));
+    },
+    options,
+  );
+  scheduler.on('stepFailed', ({ task: name, input, step, attempt, outcome, retryAt }) => {
+    if (name === durable.name) steps.push([input, step, attempt, outcome, retryAt instanceof Date]);
+  });
+  const booked = new Gate();
+  const saga = scheduler
+    .workflow<null>('notifying-saga', { onFailure })
+    .step('a', [], () => 1, { ...ONCE, undo: () => fail() })
+    .step('b', ['a'], () => booked.open())
+    .step('c', ['b'], () => 1, { route: { queue: 'nobody' } });
+  const runs = await Promise.all([
+    task.submit('throws'),
+    task.submit('hangs', { namespace: 'notified' }),
+    durable.submit(1n),
+    saga.submit(null),
+    task.submit('cancelled', { delayMs: 60_000 }),
+    task.submit('recovers'),
+  ]);
+  await booked.opened;
+  await sleep(REACTION_MS);
+  await Promise.all([runs[3].cancel(), runs[4].cancel(), resultsOf(runs)]);
+  const of = ({ id }: { id: string }): RunFailure[] => failures.filter(({ runId }) => runId === id);
+  await expectSoon('the notifications of each run', () => runs.map((run) => of(run).length), [1, 1, 1, 1, 0, 0]);
+  const reports = runs.slice(0, 2).flatMap(of);
+  expect(
+    'the fields of notifications',
+    reports.map((one) => [one.task, one.outcome, one.attempts]),
+    [
+      ['notifying', 'failed', 2],
+      ['notified:notifying', 'timed-out', 2],
+    ],
+  );
+  for (const field of ['text', 'reason'] as const)
+    expectMention(`a notification's ${field}`, reports[0]![field], 'unlucky');
+  expect('the stepFailed events', steps, [
+    [1n, 'b', 1, 'timed-out', true],
+    [1n, 'b', 2, 'failed', false],
+    [1n, 'a+undo', 1, 'failed', true],
+  ]);
+}
+
+export async function threads(scheduler: Scheduler): Promise<void> {
+  const handler = inThread<typeof threadWork>(new URL('./thread-work.js', import.meta.url), 'work');
+  const task = scheduler.handle('threaded', handler, {
+    timeoutMs: 2_600,
+    heartbeatMs: 1_500,
+    retry: { initialMs: 10 },
+  });
+  const input = [typed(1), Buffer.from('bytes')];
+  expect('the result of a thread', await (await task.submit(input)).result(), [input, true, 4]);
+  const strict = scheduler.task(task.name, { retry: { initialMs: 600_000, never: ['RangeError'] } });
+  expect('a failure class from a thread', await endOf(await strict.submit(null)), 'FAILED');
+}

@@ -1,0 +1,72 @@
+// Work that ignores its abort signal for longer than `abortGraceMs`.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Scheduler } from '../../../../../service/tasks/index.js';
+import { expect, expectGaps, fail, Gate } from '../expect.js';
+import { OwnScheduler } from '../interruptions.js';
+import { scriptOf } from './durable-cases.js';
+import { Ledger, ONCE, type Round } from './ledger.js';
+
+const [TIMEOUT_MS, GRACE_MS] = [200, 800];
+const TWICE = { timeoutMs: TIMEOUT_MS, retry: { maxAttempts: 2, initialMs: 10 } };
+/** The step may have had its effect after its compensation, so a retry compensates it again. */
+const ROUNDS: Round[] = [
+  { calls: 'a -stuck? -a', end: 'FAILED' },
+  { isPlainRetry: true, calls: '-stuck?', end: 'FAILED' },
+];
+
+const forever = (): Promise<void> => new Gate().opened;
+
+async function stuckHandler(scheduler: Scheduler): Promise<void> {
+  const [startsMs, retried] = [[] as number[], new Gate()];
+  const task = scheduler.handle(
+    'stuck-handler',
+    async (_input: null, { attempt, progress }) => {
+      startsMs.push(performance.now());
+      if (attempt === 1) await retried.opened;
+      progress(attempt);
+      retried.open();
+      return sleep(attempt === 1 ? 0 : 100, attempt);
+    },
+    TWICE,
+  );
+  const run = await task.submit(null);
+  expect('the result and progress beside a stale attempt', [await run.result(), (await run.progress())?.value], [2, 2]);
+  expectGaps('attempts of a stuck handler', startsMs, [TIMEOUT_MS + GRACE_MS]);
+}
+
+async function stuckStep(scheduler: Scheduler): Promise<void> {
+  const [ledger, tokens] = [new Ledger('stuck-step'), [] as number[]];
+  const task = scheduler.durable(ledger.name, async (_input: null, run) => {
+    const { book, undoing } = scriptOf(run, ledger);
+    await book('a');
+    await run.step('stuck', ({ fencingToken }) => (tokens.push(fencingToken) > 1 ? fail() : forever()), {
+      ...TWICE,
+      ...undoing('stuck'),
+    });
+  });
+  await ledger.play(() => task.submit(null), ROUNDS);
+  expect('whether a retry fences a stuck step', tokens[1]! > tokens[0]!, true);
+}
+
+function stuckSaga(scheduler: Scheduler): Promise<void> {
+  const ledger = new Ledger('stuck-saga');
+  const inner = scheduler.workflow<null>('stuck-inner').step('stuck', [], forever, {
+    ...ONCE,
+    timeoutMs: TIMEOUT_MS,
+    leaseMs: 1_500,
+    undo: (_input, result, context) => ledger.undo('stuck', result, context),
+  });
+  const saga = scheduler
+    .workflow<null>(ledger.name)
+    .step('a', [], (_input, _before, context) => ledger.call('a', context), {
+      undo: (_input, result, context) => ledger.undo('a', result, context),
+    })
+    .workflow('inner', ['a'], inner);
+  return ledger.play(() => saga.submit(null), ROUNDS);
+}
+
+export async function ignoredAborts(): Promise<void> {
+  const own = await new OwnScheduler(() => undefined, { abortGraceMs: GRACE_MS }).start();
+  await Promise.all([stuckHandler, stuckStep, stuckSaga].map((part) => part(own.scheduler)));
+  await own.close();
+}

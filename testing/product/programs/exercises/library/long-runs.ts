@@ -1,0 +1,72 @@
+// Durable runs that need several appends, pages or groups of signals. They would not fit in a seed's small store.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Scheduler } from '../../../../../service/tasks/index.js';
+import { collect } from '../../host/probes.js';
+import { expect, fail, Gate, outcomeOf, REACTION_MS, upTo } from '../expect.js';
+import { OwnScheduler } from '../interruptions.js';
+import { endOf, ONCE } from './ledger.js';
+
+async function longJournal(scheduler: Scheduler): Promise<void> {
+  const resultOf = (index: number): string => String(index).repeat(index < 3 ? 110_000 : 1);
+  const counts = { calls: 0, running: 0, peak: 0, tries: 0 };
+  const work = async (index: number): Promise<string> => {
+    counts.calls++;
+    if (counts.calls === ++counts.running) counts.peak = counts.running;
+    await sleep(50);
+    counts.running--;
+    return resultOf(index);
+  };
+  const task = scheduler.durable('long-journal', async (_input: null, run) => {
+    const results = await Promise.all(upTo(70).map((index) => run.step('item', () => work(index))));
+    expect(
+      'the wrong results of a long run',
+      upTo(70).filter((index) => results[index] !== resultOf(index)),
+      [],
+    );
+    const items: unknown[] = [];
+    for (const _ of upTo(3)) items.push(await run.sleep('rest', { ms: 300 }).then(() => run.waitFor('item')));
+    await run.step('flaky', () => ++counts.tries > 1 || fail(), ONCE);
+    return [...items, ...(await Promise.all(upTo(37).map(() => run.waitFor('item'))))];
+  });
+  const run = await task.submit(null);
+  await Promise.all(upTo(40).map((index) => run.signal('item', index, { key: `event${index}` })));
+  await endOf(run);
+  const items = (await (await run.retry({ fromFailedStep: true })).result()) as number[];
+  expect(
+    'the signals of a long run',
+    items.sort((left, right) => left - right),
+    upTo(40),
+  );
+  expect('the steps of a long run', counts, { calls: 70, running: 0, peak: 64, tries: 2 });
+}
+
+async function manyChildren(scheduler: Scheduler): Promise<void> {
+  const [child, waiting] = [scheduler.task('unhandled'), new Gate()];
+  const parent = scheduler.durable('many-children', (_input: null, run) => {
+    waiting.open();
+    return Promise.all(upTo(55).map((index) => run.call('child', child, index)));
+  });
+  const run = await parent.submit(null);
+  await waiting.opened.then(() => sleep(2 * REACTION_MS));
+  await run.cancel();
+  const end = await endOf(run);
+  const cancelled = await collect(scheduler.runs({ task: child.name, state: 'CANCELLED' }));
+  expect('a cancelled parent and its children', [end, cancelled.length], ['CANCELLED', 55]);
+}
+
+async function fullInbox(scheduler: Scheduler): Promise<void> {
+  const task = scheduler.durable('full-inbox', (_input: null, run) => run.waitFor('last'));
+  await task.pause();
+  const run = await task.submit(null);
+  const replies = await Promise.all(upTo(34).map(() => outcomeOf(run.signal('long', 'x'.repeat(65_537)))));
+  expect('the refusals of 34 long signals', replies.filter(Boolean), ['TaskRejected', 'TaskRejected']);
+  await run.signal('last', 'read');
+  await task.resume();
+  expect('a signal behind long ones', await run.result(), 'read');
+}
+
+export async function longRuns(): Promise<void> {
+  const own = await new OwnScheduler(() => undefined).start();
+  for (const part of [longJournal, manyChildren, fullInbox]) await part(own.scheduler);
+  await own.close();
+}

@@ -1,0 +1,210 @@
+// Work that is in flight when its scheduler closes or crashes.
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  batched,
+  type HandlerContext,
+  type Run,
+  type RunFailure,
+  type ScheduleOptions,
+  type Scheduler,
+} from '../../../../../service/tasks/index.js';
+import { expect, expectMs, expectSoon, fail, Gate, outcomeOf, untilAborted } from '../expect.js';
+import { OwnScheduler } from '../interruptions.js';
+import { scriptOf } from './durable-cases.js';
+import { endOf, Ledger, ONCE, typed, type Keyed } from './ledger.js';
+import { tickResults, Ticks } from './ticks.js';
+
+type Stop = 'close' | 'crash';
+
+interface Work {
+  /** Registers a task, which is submitted before the restart. */
+  register(scheduler: Scheduler, ledger: Ledger, stopping: Gate): { submit(input: null): Promise<Run<unknown>> };
+  /** Whether the run is cancelled before it resumes. */
+  readonly isCancelled?: true;
+  readonly end?: string;
+  readonly calls: string | Record<Stop, string>;
+}
+
+/** Calls the ledger. Before the restart, it then hangs. */
+function hang(ledger: Ledger, name: string, context: Keyed & { readonly signal: AbortSignal }): unknown {
+  const result = ledger.call(name, context);
+  return ledger.round === 0 ? untilAborted(context.signal) : result;
+}
+
+const WORK: Record<string, Work> = {
+  checkpoint: {
+    register: (scheduler, ledger) =>
+      scheduler.handle(
+        ledger.name,
+        async (_input: null, context: HandlerContext<Set<string>>) => {
+          if (context.checkpoint) {
+            ledger.call([...context.checkpoint.keys()].join(), context);
+            fail();
+          }
+          context.progress(new Set(['early']));
+          await outcomeOf(untilAborted(context.signal));
+          context.progress(new Set(['late']));
+        },
+        { retry: { maxAttempts: 2, initialMs: 10 } },
+      ),
+    end: 'FAILED',
+    // Only the crash uses up an attempt.
+    calls: { close: 'late late', crash: 'early' },
+  },
+  once: {
+    register(scheduler, ledger) {
+      scheduler.handle('alert', ({ outcome }: RunFailure, context) => ledger.call(outcome, context));
+      const options = { ...ONCE, onFailure: { task: 'alert' } };
+      return scheduler.handle(ledger.name, (_input: null, context) => hang(ledger, 'a', context), options);
+    },
+    end: 'FAILED',
+    calls: { close: 'a handed-over', crash: 'a lost' },
+  },
+  batch: {
+    register(scheduler, ledger) {
+      const options = { maxSize: 2, maxWaitMs: ledger.round === 0 ? 30_000 : 0 };
+      return scheduler.handle(
+        ledger.name,
+        batched((_inputs: null[], { runs }) => [ledger.round > 0 && ledger.call('restarted', runs[0]!)], options),
+      );
+    },
+    calls: { close: '', crash: 'restarted' },
+  },
+  // The step throws after the restart, but its interrupted call may have had an effect.
+  step: {
+    register: (scheduler, ledger) =>
+      scheduler.durable(
+        ledger.name,
+        async (_input: null, run) => {
+          const { book, undoing } = scriptOf(run, ledger);
+          await book('a');
+          ledger.expectConstant('the values before a step', [run.uuid(), run.now()]);
+          await run.step('b', async (context) => (await hang(ledger, 'b', context), fail()), undoing('b'));
+        },
+        ONCE,
+      ),
+    end: 'FAILED',
+    calls: 'a b b -b? -a',
+  },
+  // Closing lets the running step finish, and starts no other.
+  nextStep: {
+    register: (scheduler, ledger, stopping) =>
+      scheduler.durable(ledger.name, async (_input: null, run) => {
+        await run.step('a', (context) => (ledger.call('a', context), stopping.opened.then(() => sleep(100))));
+        await run.step('b', (context) => ledger.call(ledger.round === 0 ? 'early' : 'b', context));
+      }),
+    calls: { close: 'a b', crash: 'a a b' },
+  },
+  secondAttempt: {
+    register: (scheduler, ledger) =>
+      scheduler.durable(ledger.name, (_input: null, run) =>
+        run.step('a', (context) => (context.attempt === 1 ? fail() : hang(ledger, 'a', context)), {
+          retry: { initialMs: 10 },
+          ...scriptOf(run, ledger).undoing('a'),
+        }),
+      ),
+    isCancelled: true,
+    end: 'CANCELLED',
+    calls: 'a -a?',
+  },
+  undo: {
+    register: (scheduler, ledger) =>
+      scheduler.durable(ledger.name, async (_input: null, run) => {
+        const { book } = scriptOf(run, ledger);
+        await book('a');
+        await run.step('b', () => 1, { undo: (_result, context) => hang(ledger, '-b', context) });
+        await book('c');
+        fail();
+      }),
+    end: 'FAILED',
+    calls: 'a c -c -b -b -a',
+  },
+  sleep: {
+    register: (scheduler, ledger) =>
+      scheduler.durable(ledger.name, async (_input: null, run) => {
+        const startMs = Number(run.now());
+        await run.sleep('rest', { ms: 5_000 });
+        expectMs('a sleep across a restart', Date.now() - startMs, 5_000, 900);
+      }),
+    calls: '',
+  },
+  saga: {
+    register: (scheduler, ledger) =>
+      scheduler.workflow<null>(ledger.name).step('a', [], (_input, _before, context) => hang(ledger, 'a', context), {
+        ...ONCE,
+        leaseMs: 1_500,
+        undo: (_input, result, context) => ledger.undo('a', result, context),
+      }),
+    end: 'FAILED',
+    calls: 'a -a?',
+  },
+};
+
+async function restartedWork(stop: Stop): Promise<void> {
+  const stopping = new Gate();
+  const all = Object.entries(WORK).map(([name, work]) => ({ ...work, ledger: new Ledger(`${stop}-${name}`) }));
+  const own = await new OwnScheduler(
+    (scheduler) => all.map((work) => work.register(scheduler, work.ledger, stopping)),
+    {
+      concurrency: 16,
+    },
+  ).start();
+  const runs = await Promise.all(own.tasks.map((task) => task.submit(null)));
+  await sleep(1_500);
+  for (const { ledger, isCancelled } of all) if (isCancelled) await own.scheduler.task(ledger.name).pause();
+  stopping.open();
+  await (stop === 'close' ? own.close(600) : own.crash());
+  for (const { ledger } of all) ledger.round++;
+  const { scheduler } = await own.start();
+  await Promise.all(
+    all.map(async ({ ledger, isCancelled, end = 'SUCCEEDED' }, index) => {
+      const run = scheduler.run(runs[index]!.id);
+      if (isCancelled) await run.cancel().then(() => scheduler.task(ledger.name).resume());
+      expect(`the end of ${ledger.name}`, await endOf(run), end);
+    }),
+  );
+  for (const { ledger, calls } of all) ledger.expectCalls(typeof calls === 'string' ? calls : calls[stop]);
+  await own.close();
+}
+
+export const closedWork = (): Promise<void> => restartedWork('close');
+export const crashedWork = (): Promise<void> => restartedWork('crash');
+
+/** The scheduler is down during ticks 0 to 2, and returns at tick 4. */
+const MISFIRES: readonly [options: ScheduleOptions, results: unknown[]][] = [
+  [{}, ['coalesced', 'coalesced', 2]],
+  [{ misfire: 'run-all' }, [0, 1, 2]],
+  [{ misfire: 'skip' }, Array(3).fill('skipped-misfire')],
+  [{ misfire: 'skip', misfireGraceMs: 60_000, overlap: 'allow' }, [0, 1, 2]],
+  [{ misfire: 'run-all', misfireWindowMs: 1_500 }, Array(3).fill('skipped-misfire')],
+  [{ misfire: 'run-all', misfireWindowMs: 60_000, overlap: 'replace' }, ['coalesced', 'coalesced', 2]],
+];
+
+export async function missedTicks(): Promise<void> {
+  const own = await new OwnScheduler((scheduler) =>
+    scheduler.handle('tick', (input: unknown, { dueAt }): number => {
+      expect('the input of a missed tick', input, typed('tick'));
+      return ticks.numberOf(dueAt);
+    }),
+  ).start();
+  const ticks = new Ticks();
+  const declare = () =>
+    Promise.all(
+      MISFIRES.map(([options], index) =>
+        own.tasks.schedule(`missed${index}`, { ...ticks.first(3), misfireGraceMs: 1_000, ...options }, typed('tick')),
+      ),
+    );
+  await declare();
+  await own.close();
+  await ticks.until(4);
+  await own.start();
+  await declare();
+  await ticks.until(6);
+  for (const [index, [options, results]] of MISFIRES.entries())
+    await expectSoon(
+      `the missed ticks with ${JSON.stringify(options)}`,
+      () => tickResults(own.scheduler, `missed${index}`),
+      results,
+    );
+  await own.close();
+}

@@ -1,0 +1,175 @@
+// What a schedule does to the runs that it has created.
+import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
+import { expect, expectMs, expectSoon, fail, Gate, outcomeOf, untilAborted } from '../expect.js';
+import { typed } from './ledger.js';
+import { tickResults, Ticks } from './ticks.js';
+
+/** A run that waits for a retry or snoozes has started, so it survives its schedule. */
+async function startedRuns(scheduler: Scheduler, change: 'pause' | 'remove'): Promise<void> {
+  const [ticks, id, calls] = [new Ticks(), `started-${change}`, [] as number[]];
+  const task = scheduler.handle(
+    id,
+    (_input: null, { dueAt }) => {
+      if (calls.push(ticks.numberOf(dueAt)) === 1) fail();
+      if (calls.length === 2) throw new Snooze({ ms: 2_200 });
+    },
+    { retry: { initialMs: 2_500, jitterPercent: 0 } },
+  );
+  await task.schedule(id, { ...ticks.first(2), overlap: 'allow' }, null);
+  await ticks.until(1.8);
+  await scheduler.schedules[change](id);
+  await expectSoon(`the attempts of started ticks after ${change}()`, () => calls, [0, 1, 0, 1]);
+}
+
+/** The task is paused, so each tick's run waits through the later changes. */
+async function redefinition(scheduler: Scheduler): Promise<void> {
+  const [ticks, id, { schedules }, calls] = [new Ticks(), 'redefined', scheduler, [] as unknown[]];
+  const task = scheduler.handle(id, (input: unknown, { dueAt }) => calls.push([ticks.numberOf(dueAt), input]));
+  const define = (input: number): Promise<void> =>
+    task.schedule(id, { ...ticks.first(4), overlap: 'allow' }, typed(input));
+  await Promise.all([task.pause(), define(1)]);
+  await ticks.until(0.4);
+  await define(2);
+  await ticks.until(1.3);
+  await define(2);
+  await schedules.pause(id);
+  await define(3);
+  await ticks.until(2.3);
+  await Promise.all([schedules.resume(id), task.resume()]);
+  await expectSoon('the runs of a changed schedule', () => calls, [
+    [0, typed(1)],
+    [3, typed(3)],
+  ]);
+}
+
+async function pausedBackfill(scheduler: Scheduler): Promise<void> {
+  const [id, { schedules }, years] = ['paused-backfill', scheduler, [] as number[]];
+  const task = scheduler.handle(id, (_input: null, { dueAt }) => years.push(dueAt!.getUTCFullYear()));
+  const backfill = (to: string) =>
+    outcomeOf(schedules.backfill(id, { from: new Date('2000-02-29'), to: new Date(to) }));
+  const ticks = new Ticks();
+  await Promise.all([task.pause(), task.schedule(id, { cron: '0 0 29 2 *' }, null)]);
+  const replies = [await backfill('2100-01-01'), await backfill('2008-02-29'), await backfill('2004-02-29')];
+  expect('a future, a valid and a second backfill', replies, ['TaskRejected', 3, 'TaskRejected']);
+  await expectSoon('the ticks of a waiting backfill', async () => (await schedules.ticks(id)).length, 1);
+  await schedules.pause(id);
+  await task.resume();
+  await ticks.until(2);
+  await expectSoon('the runs of a paused backfill', () => years, [2000]);
+  await schedules.resume(id);
+  await expectSoon('the runs of a resumed backfill', () => years, [2000, 2004, 2008]);
+}
+
+/** Tick 1 waits for the run of tick 0 when the schedule changes. */
+async function queuedTick(scheduler: Scheduler, change: 'pause' | 'input' | 'times'): Promise<void> {
+  const [ticks, id] = [new Ticks(), `queued-${change}`];
+  const task = scheduler.durable(id, (input: string, run) =>
+    run.sleep('work', { until: ticks.dateOf(2.5) }).then(() => input),
+  );
+  const when = { ...ticks.first(2), overlap: 'queue-one' } as const;
+  await task.schedule(id, when, 'old');
+  await ticks.until(1.4);
+  if (change === 'pause') await scheduler.schedules.pause(id);
+  else await task.schedule(id, change === 'input' ? when : { cron: '0 0 29 2 *' }, 'new');
+  await ticks.until(3.2);
+  await expectSoon(`a queued tick after a change of ${change}`, () => tickResults(scheduler, id), [
+    'old',
+    change === 'pause' ? 'superseded' : 'new',
+  ]);
+}
+
+export async function queuedTicks(scheduler: Scheduler): Promise<void> {
+  await Promise.all((['pause', 'input', 'times'] as const).map((change) => queuedTick(scheduler, change)));
+}
+
+export async function stoppedSchedules(scheduler: Scheduler): Promise<void> {
+  await Promise.all([
+    startedRuns(scheduler, 'pause'),
+    startedRuns(scheduler, 'remove'),
+    redefinition(scheduler),
+    pausedBackfill(scheduler),
+  ]);
+}
+
+async function replacedHandler(scheduler: Scheduler): Promise<void> {
+  const [ticks, id] = [new Ticks(), 'replaced-handler'];
+  const task = scheduler.handle(
+    id,
+    (_input: null, { dueAt, signal }) =>
+      ticks.numberOf(dueAt) === 0
+        ? untilAborted(signal)
+        : expectMs('the wait for a cancelled tick', Date.now() - Number(dueAt), 1_500),
+    { leaseMs: 1_500 },
+  );
+  await task.schedule(id, { ...ticks.first(2), overlap: 'cancel-running' }, null);
+  await ticks.until(3);
+  expect('the ticks with cancel-running', await tickResults(scheduler, id), ['CANCELLED', null]);
+}
+
+async function replacedDurable(scheduler: Scheduler, overlap: 'replace' | 'cancel-running'): Promise<void> {
+  const [ticks, id, calls] = [new Ticks(), `durable-${overlap}`, [] as unknown[]];
+  const task = scheduler.durable(
+    id,
+    async (_input: null, run) => {
+      const tick = ticks.numberOf(run.dueAt);
+      await run.step('a', () => calls.push(tick), {
+        undo: (_result, { attempt }) => (attempt > 1 ? calls.push('undo') : fail()),
+      });
+      if (tick === 0) await run.waitFor('never');
+    },
+    { leaseMs: 1_500, retry: { initialMs: 2_000, jitterPercent: 0 } },
+  );
+  await task.schedule(id, { ...ticks.first(2), overlap }, null);
+  await ticks.until(3);
+  await expectSoon(
+    `a durable run with ${overlap}`,
+    () => calls,
+    overlap === 'replace' ? [0, 1, 'undo'] : [0, 'undo', 1],
+  );
+}
+
+/** Jitter ends halfway to the next tick. */
+async function jitter(scheduler: Scheduler): Promise<void> {
+  const ticks = new Ticks();
+  const task = scheduler.handle('jitter', (_input: null, { dueAt }) => ticks.numberOf(dueAt));
+  await task.schedule('jitter', { ...ticks.first(2), jitterMs: 3_600_000, overlap: 'allow' }, null);
+  await ticks.until(2.2);
+  expect('the ticks with a long jitter', await tickResults(scheduler, 'jitter'), [0, 1]);
+}
+
+/** Manual and retried runs count, and a cancelled run neither counts nor resets the count. */
+async function failureCounts(scheduler: Scheduler): Promise<void> {
+  const [id, { schedules }, started] = ['counted', scheduler, new Gate()];
+  const task = scheduler.durable(id, async (input: string, run) => {
+    if (input === 'waits') await run.step('start', started.open).then(() => run.waitFor('never'));
+    if (input === 'fails') fail();
+  });
+  const expectResults = (...expected: unknown[]): Promise<void> =>
+    expectSoon(
+      'the results of a manual schedule',
+      () => schedules.get(id).then((one) => [one?.lastResult?.state, one?.consecutiveFailures]),
+      expected,
+    );
+  await task.schedule(id, { cron: '@manual' }, 'fails');
+  const failed = await schedules.run(id);
+  await outcomeOf(failed.result());
+  await task.schedule(id, { cron: '@manual' }, 'waits');
+  const waiting = await schedules.run(id);
+  await started.opened;
+  await waiting.cancel();
+  await expectResults('CANCELLED', 1);
+  await failed.retry({ input: 'succeeds' });
+  await expectResults('SUCCEEDED', 0);
+  await outcomeOf((await task.submit('succeeds')).result());
+  expect('a schedule after a submission with its id', (await schedules.get(id))?.id, id);
+}
+
+export async function scheduledRuns(scheduler: Scheduler): Promise<void> {
+  await Promise.all([
+    replacedHandler(scheduler),
+    replacedDurable(scheduler, 'replace'),
+    replacedDurable(scheduler, 'cancel-running'),
+    jitter(scheduler),
+    failureCounts(scheduler),
+  ]);
+}

@@ -1,0 +1,92 @@
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
+import { collect } from '../../host/probes.js';
+import { expect, expectMs, expectSoon, fail, REACTION_MS, recordingTask, upTo } from '../expect.js';
+import { tickResults, Ticks } from './ticks.js';
+
+const DAY_MS = 86_400_000;
+
+/** The first of four ticks takes 2.4 seconds. */
+const OVERLAPS = [
+  ['skip', [0, 'skipped-overlap', 'skipped-overlap', 3]],
+  ['allow', [0, 1, 2, 3]],
+  ['queue-one', [0, 'coalesced', 2, 3]],
+  ['replace', ['CANCELLED', 1, 2, 3]],
+] as const;
+
+export async function overlaps(scheduler: Scheduler): Promise<void> {
+  // There may be only two slots, so one long run holds a slot and the others snooze.
+  const [ticks, holder] = [new Ticks(), randomInt(OVERLAPS.length)];
+  const checks = OVERLAPS.map(async ([overlap, results], index) => {
+    const id = `overlap-${overlap}`;
+    let hasSnoozed = false;
+    const task = scheduler.handle(id, async (_input: null, { dueAt, signal }) => {
+      const tick = ticks.numberOf(dueAt);
+      if (tick === 0 && hasSnoozed) return tick;
+      const delayMs = overlap === 'queue-one' && tick === 2 ? 400 : 0;
+      expectMs(`the delay of tick ${tick} with ${overlap}`, Date.now() - Number(dueAt), delayMs);
+      if (tick > 0) return tick;
+      if (index === holder) return sleep(ticks.msUntil(2.4), tick, { signal });
+      hasSnoozed = true;
+      throw new Snooze({ ms: ticks.msUntil(2.3) });
+    });
+    await task.schedule(id, { ...ticks.first(4), overlap }, null);
+    await sleep(ticks.msUntil(4) + REACTION_MS);
+    expect(`the ticks with ${overlap}`, await tickResults(scheduler, id), results);
+    const [ended, [last]] = await Promise.all([scheduler.schedules.get(id), scheduler.schedules.ticks(id, 1)]);
+    expect('a schedule that has ended', [ended?.nextAt, ended?.lastRunId], [undefined, last?.runId]);
+  });
+  await Promise.all(checks);
+}
+
+export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
+  const { schedules } = scheduler;
+  const fromMs = Date.UTC(2001, 0, 1);
+  const days: number[] = [];
+  const daily = scheduler.handle(
+    'daily',
+    (_input: null, { dueAt }) => days.push((Number(dueAt) - fromMs) / DAY_MS) === 2 || fail(),
+    { retry: { maxAttempts: 1 } },
+  );
+  const ids = upTo(5).map((index) => `planned:s${index}`);
+  await Promise.all(
+    ids.map((id) =>
+      daily.schedule(id, { cron: '0 9 * * *', timeZone: 'Asia/Tokyo', only: ['01-01..01-09'], except: ['WED'] }, null),
+    ),
+  );
+  expect(
+    'the schedules of a namespace',
+    (await collect(schedules.list({ namespace: 'planned' }))).map(({ id }) => id),
+    ids,
+  );
+  expect(
+    'the size of a backfill',
+    await schedules.backfill(ids[0]!, { from: new Date(fromMs), to: new Date(fromMs + 4 * DAY_MS) }),
+    4,
+  );
+  await expectSoon('the days of a backfill', () => days, [0, 1, 3, 4]);
+  await expectSoon(
+    'the results of a schedule',
+    async () => {
+      const { consecutiveFailures, lastResult, lastSuccessAt } = (await schedules.get(ids[0]!))!;
+      return [consecutiveFailures, lastResult?.reason, lastSuccessAt !== undefined];
+    },
+    [2, 'unlucky', true],
+  );
+  await Promise.all([piledTicks(scheduler, 'pause'), piledTicks(scheduler, 'remove')]);
+}
+
+async function piledTicks(scheduler: Scheduler, change: 'pause' | 'remove'): Promise<void> {
+  const id = `pile-${change}`;
+  const { task, gate } = recordingTask(scheduler, `piling-${change}`, { limit: { concurrency: 1 } });
+  const count = async (state: 'PENDING' | 'RUNNING'): Promise<number> =>
+    (await collect(scheduler.runs({ task: id, state }))).length;
+  await task.schedule(id, { cron: '@every 1s', overlap: 'allow' }, 'hold');
+  await sleep(5_000 + REACTION_MS);
+  await scheduler.schedules[change](id);
+  expect(`the waiting and running ticks after ${change}()`, [await count('PENDING'), await count('RUNNING')], [0, 1]);
+  await sleep(1_200);
+  expect(`the new ticks after ${change}()`, await count('PENDING'), 0);
+  gate.open();
+}

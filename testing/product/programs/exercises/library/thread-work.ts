@@ -1,0 +1,21 @@
+// Loaded in a worker thread, so it imports as little as possible.
+import { once } from 'node:events';
+import type { HandlerContext } from '../../../../../service/tasks/index.js';
+
+/** Each attempt ends in another way, and adds to the checkpoint. */
+export async function work(input: unknown, context: HandlerContext<unknown[]>): Promise<unknown> {
+  const { attempt, checkpoint = [], progress, heartbeat, signal } = context;
+  if (input === null) throw new RangeError('never');
+  if (attempt === 1) {
+    progress([input]);
+    throw new Error('unlucky');
+  }
+  if (attempt === 2) {
+    let beats = 0;
+    setInterval(() => (beats++, heartbeat()), 400);
+    await once(signal, 'abort');
+    progress([...checkpoint, beats > 4]);
+  }
+  if (attempt === 3) process.exit(1);
+  return [...checkpoint, attempt];
+}
