@@ -5,12 +5,21 @@ import type { WriteAheadLogOptions } from '../runtime/storage/index.js';
 import type { Scenario } from './scenario.js';
 import type { Setup } from './setup.js';
 
+const seeds = new WeakMap<Random, number>();
+
+/** The seed of a stream that `drawSetup` has passed to a scenario, which can then spread its cases evenly over seeds. */
+export function seedOf(random: Random): number | undefined {
+  return seeds.get(random);
+}
+
 /**
  * Generates the cluster and workload for a seed, and the write-ahead log sizes unless the scenario sets them. Separate
  * random streams are used, so the run's other random choices do not affect the result.
  */
 export function drawSetup(scenario: Pick<Scenario, 'setup'>, seed: number, params: Plain = {}): Setup {
-  const setup = scenario.setup(randomStream(`${seed}/setup`), params);
+  const random = randomStream(`${seed}/setup`);
+  seeds.set(random, seed);
+  const setup = scenario.setup(random, params);
   if (setup.storage !== undefined) return setup;
   const storage = drawStorage(randomStream(`${seed}/storage`));
   return storage === undefined ? setup : { ...setup, storage };

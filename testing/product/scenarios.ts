@@ -5,10 +5,12 @@ import { SQL_GUARD_TABLES } from '../../service/guards/index.js';
 import { OUTBOX_TABLES } from '../../service/outbox/table.js';
 import { postgres } from '../../sim/database/databases.js';
 import { packageFile } from '../../service/packaging/package-files.js';
+import { seedOf } from '../../sim/draw-setup.js';
 import type { PlannedFault } from '../../sim/faults/plan.js';
 import { nodeProcess } from '../../sim/process/node-process.js';
 import type { NodePlan, Scenario, Setup, WorkItem } from '../../sim/scenario.js';
 import { FAULT_MS, type Application, type Job, type Operation } from './application/application.js';
+import { handOf, type Hand } from './application/deal.js';
 import { Dice } from './application/dice.js';
 import { drawApplication } from './application/draw-application.js';
 import { drawJob, longJob } from './application/draw-job.js';
@@ -78,7 +80,7 @@ function workItem(atMs: number, item: Job | Operation): WorkItem {
   return { atMs, to: 'user/process' as WorkItem['to'], message: { type: 'message', value: JSON.stringify(item) } };
 }
 
-function drawWorkload(dice: Dice, application: Application): WorkItem[] {
+function drawWorkload(dice: Dice, hand: Hand, application: Application): WorkItem[] {
   const { cluster, members } = application;
   let count = 0;
   const nextJob = (): Job => drawJob(dice, application, `j${count++}`);
@@ -87,7 +89,7 @@ function drawWorkload(dice: Dice, application: Application): WorkItem[] {
   // Work comes in waves, so that runs compete for slots and an operation finds runs in flight.
   const firstMs = members.length > 1 ? 3_000 : 1_500;
   const wavesMs = [firstMs, firstMs, dice.between(firstMs, FAULT_MS - 3_000)];
-  const workload = [...jobs, ...calmJobs, ...drawOperations(dice, application, jobs)].flatMap((item) => {
+  const workload = [...jobs, ...calmJobs, ...drawOperations(dice, hand, application, jobs)].flatMap((item) => {
     const atMs = dice.pick(wavesMs) + dice.between(0, 700) + (['job', 'pause', 'cart'].includes(item.kind) ? 0 : 500);
     const movesWorkers = cluster !== undefined && (item.kind === 'restart' || item.kind === 'hand-over');
     const longJobs = movesWorkers ? dice.list(2, 2, () => longJob(application, `j${count++}`)) : [];
@@ -99,7 +101,8 @@ function drawWorkload(dice: Dice, application: Application): WorkItem[] {
 function drawSetup(random: Random, isCluster: boolean): Setup {
   if (isCluster && !HAS_PG) throw new InvalidRun('this scenario needs the package pg; run "npm install pg"');
   const dice = new Dice(random);
-  const application = drawApplication(dice, isCluster);
+  const hand = handOf(seedOf(random) ?? random.uint32(), isCluster);
+  const application = drawApplication(dice, hand, isCluster);
   const { members, apps, cluster, hasDatabase } = application;
   const params = JSON.stringify(application);
   const node = (id: string, role: NodePlan['role'], program = id): NodePlan => ({ id, role, program, params });
@@ -110,7 +113,7 @@ function drawSetup(random: Random, isCluster: boolean): Setup {
     ...(cluster && cluster.direct.length < apps.length ? [node('proxy', 'client')] : []),
     ...(hasDatabase ? [node('db', 'store')] : []),
   ];
-  return { nodes, workload: drawWorkload(dice, application), storage: {} };
+  return { nodes, workload: drawWorkload(dice, hand, application), storage: {} };
 }
 
 /** The simulator's own faults favour each kind of activity's first occurrences, which here are the start-up. These hit the work. */

@@ -22,6 +22,10 @@ export class Dice {
     return Array.from({ length: count }, () => left.splice(this.between(0, left.length - 1), 1)[0]!);
   }
 
+  shuffle<const T>(choices: readonly T[]): T[] {
+    return this.some(choices.length, choices);
+  }
+
   /** Returns the fields once in `count` calls, for spreading into an object. */
   maybe<const T extends object>(count: number, fields: T): T | undefined {
     return this.oneIn(count) ? fields : undefined;

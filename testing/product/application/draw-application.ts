@@ -7,20 +7,17 @@ import {
   type TaskSpec,
   type WorkflowStep,
 } from './application.js';
+import type { Hand } from './deal.js';
 import type { Dice } from './dice.js';
-import { CLUSTER_THEMES, EMBEDDED_THEMES, FEATURES, type Feature } from './themes.js';
+import type { Feature } from './themes.js';
 
 const RESIGNATIONS = { 'conductor.resign-early': 5, 'dispatcher.resign-early': 5, 'planner.resign-early': 5 };
 
-export function drawApplication(dice: Dice, isCluster: boolean): Application {
-  const theme = dice.pick(isCluster ? [...CLUSTER_THEMES, 'proxy', 'outbox'] : EMBEDDED_THEMES);
-  const features = dice.some(2, FEATURES);
-  if (theme === 'deploys') features[0] = 'patches';
-  if (theme === 'shared-archive' || theme === 'restart') features[0] = 'logs';
-  const needsConfig = isCluster || ['restart', 'restore', 'small-store'].includes(theme);
-  const settings: Application['settings'] = needsConfig
-    ? 'config'
-    : dice.pick([theme === 'retention' ? 'config' : 'folder', 'http', 'config']);
+export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): Application {
+  const { theme, settings, outlivesHistory } = hand;
+  const features = [...hand.features];
+  if (theme === 'deploys') features.push('patches');
+  if (theme === 'shared-archive' || theme === 'restart') features.push('logs');
   const isSmall = theme === 'small-store' || (settings === 'config' && dice.oneIn(theme === 'outbox' ? 2 : 10));
   const isReplicated =
     isCluster && (theme === 'failover' || theme === 'membership' || dice.oneIn(theme === 'restart' ? 2 : 16));
@@ -35,7 +32,7 @@ export function drawApplication(dice: Dice, isCluster: boolean): Application {
   const application: Application = {
     theme,
     features,
-    ...dice.maybe(2, { batchSize: dice.between(2, 4) }),
+    ...(hand.hasTinyBatches && { batchSize: dice.between(2, 4) }),
     hasShortTimeouts: dice.oneIn(2),
     faultPoints: {
       ...dice.maybe(3, { 'store.delay-request': 25 }),
@@ -56,7 +53,7 @@ export function drawApplication(dice: Dice, isCluster: boolean): Application {
     concurrency: dice.pick([2, 4, 32]),
     prefetch: isCluster || settings === 'folder' ? 0 : dice.pick([0, 0, 4]),
     ...(isSmall && { capacityBytes: 400_000 }),
-    outlivesHistory: theme === 'retention' && dice.oneIn(2),
+    outlivesHistory,
   };
   return isCluster ? { ...application, cluster: drawCluster(dice, application) } : application;
 }

@@ -1,9 +1,13 @@
-import { PROBES, type Application, type Job, type Operation } from './application.js';
+import type { Application, Job, Operation } from './application.js';
+import type { Hand } from './deal.js';
 import type { Dice } from './dice.js';
-import { API_EXERCISES, FLOW_EXERCISES, REMOTE_EXERCISES } from './operating-exercises.js';
-import { INTERRUPTED_EXERCISES, LIBRARY_EXERCISES, RACE_EXERCISES, type Exercise } from './themes.js';
 
-export function drawOperations(dice: Dice, application: Application, jobs: readonly Job[]): Operation[] {
+export function drawOperations(
+  dice: Dice,
+  { probe, exercises }: Hand,
+  application: Application,
+  jobs: readonly Job[],
+): Operation[] {
   const { theme, features, cluster } = application;
   const gapsMs = dice.list(2, 6, () => dice.pick([0, dice.between(480, 530), 900]));
   const operations: (Operation | undefined)[] = [
@@ -14,11 +18,8 @@ export function drawOperations(dice: Dice, application: Application, jobs: reado
       forMs: dice.between(500, 4_000),
     }),
     dice.maybe(features.includes('signals') ? 1 : 10, { kind: 'cart', isPaused: dice.oneIn(2), gapsMs }),
-    dice.maybe(cluster ? 3 : 1, {
-      kind: 'probe',
-      probe: dice.pick(cluster ? [...PROBES, 'malformed-requests'] : PROBES),
-    }),
-    ...drawExercises(dice, application).map((exercise) => ({ kind: 'exercise' as const, exercise })),
+    dice.maybe(cluster ? 3 : 1, { kind: 'probe', probe }),
+    ...exercises.map((exercise) => ({ kind: 'exercise' as const, exercise })),
   ];
   return operations.filter((operation) => operation !== undefined);
 }
@@ -57,15 +58,4 @@ function drawForTheme(dice: Dice, { theme, members }: Application): Operation[] 
     default:
       return [];
   }
-}
-
-function drawExercises(dice: Dice, { settings, cluster, outlivesHistory }: Application): Exercise[] {
-  // The pruning of the archive expects all runs to be old.
-  if (outlivesHistory) return [];
-  const local = [...LIBRARY_EXERCISES, ...FLOW_EXERCISES, ...RACE_EXERCISES, ...(cluster ? [] : INTERRUPTED_EXERCISES)];
-  // Embedded seeds run the same exercises at a fraction of the cost.
-  if (cluster !== undefined)
-    return dice.list(0, 1, () => dice.pick(dice.pick([local, API_EXERCISES, REMOTE_EXERCISES])));
-  if (settings !== 'config') return dice.some(5, local);
-  return [...dice.some(3, local), ...dice.some(2, [...API_EXERCISES, ...REMOTE_EXERCISES])];
 }

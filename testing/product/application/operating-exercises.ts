@@ -7,10 +7,57 @@ export const FLOW_EXERCISES = [
   'orderKeys',
   'breakers',
   'pausing',
+  'pauseScopes',
   'keyLifetimes',
 ] as const;
+/** These start a scheduler of their own. */
+export const STANDALONE_EXERCISES = [
+  'limitRules',
+  'breakerRules',
+  'rolloutRules',
+  'shards',
+  'restartedLimits',
+  'failingDispatchers',
+  'resigningDispatchers',
+  'workerStops',
+  'retention',
+  'tokenFiles',
+] as const;
 /** These need an HTTP API that accepts changes. */
-export const API_EXERCISES = ['bulkChanges', 'monitoring', 'tokens', 'taskFiles', 'httpTasks', 'services'] as const;
-export const REMOTE_EXERCISES = ['routing', 'handOver', 'cutConnections', 'lostLease'] as const;
+export const API_EXERCISES = [
+  'monitoring',
+  'tokens',
+  'tenants',
+  'taskFiles',
+  'httpTasks',
+  'services',
+  'bulkKinds',
+] as const;
+/** These also need an archive, and find the most with tiny pages. */
+export const PAGED_EXERCISES = ['bulkChanges', 'listings', 'longLogs', 'archivedRuns', 'backups'] as const;
+/** These connect workers and producers to such an API. */
+export const REMOTE_EXERCISES = [
+  'routing',
+  'handOver',
+  'lostLease',
+  'shardOwners',
+  'leavingWorkers',
+  'producers',
+  'lightClients',
+  'awkwardProxies',
+  'revocations',
+  'failingSessions',
+] as const;
+/** These also move sessions between members, if there are several. */
+export const SESSION_EXERCISES = ['cutConnections', 'lostRequests', 'missedCommands'] as const;
 
-export type OperatingExercise = (typeof FLOW_EXERCISES | typeof API_EXERCISES | typeof REMOTE_EXERCISES)[number];
+export type OperatingExercise =
+  | (
+      | typeof FLOW_EXERCISES
+      | typeof STANDALONE_EXERCISES
+      | typeof API_EXERCISES
+      | typeof PAGED_EXERCISES
+      | typeof REMOTE_EXERCISES
+      | typeof SESSION_EXERCISES
+    )[number]
+  | 'outbox';

@@ -1,5 +1,6 @@
 import { request, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { CLUSTER_TOKEN_PREFIX, generateToken, hashOf } from '../../../../service/http/access/token-list.js';
 import { Scheduler, type SchedulerSettings } from '../../../../service/tasks/index.js';
 import { reportLog } from '../../application/observations.js';
 import { API_PORT, application, TOKEN } from '../environment.js';
@@ -48,4 +49,15 @@ export function remoteScheduler(settings: Partial<SchedulerSettings>): Scheduler
     log: reportLog,
     ...settings,
   } as SchedulerSettings);
+}
+
+/** Sends a request as the command line does. `base` is the prefix of another scheduler's routes. */
+export function control(verb: string, fields: object, base = ''): Promise<unknown> {
+  return api(`POST ${base}../../control/v1/${verb}`, { id: 1, verb, ...fields });
+}
+
+export async function createToken(name: string, role: string, fields = {}, base = ''): Promise<string> {
+  const token = generateToken(CLUSTER_TOKEN_PREFIX);
+  await control('create-token', { name, role, sha256: hashOf(token), created: new Date(), ...fields }, base);
+  return token;
 }

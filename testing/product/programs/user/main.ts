@@ -56,11 +56,11 @@ createServer((request, response) => {
     );
 }).listen(80);
 
-async function withinDeadline(work: () => Promise<void>): Promise<void> {
+async function withinDeadline(work: () => Promise<void>, stallMs = STALL_MS): Promise<void> {
   let progress = { count: endedRuns.size, atMs: performance.now() };
   const timer = setInterval(() => {
     if (endedRuns.size > progress.count) progress = { count: endedRuns.size, atMs: performance.now() };
-    if (performance.now() > progress.atMs + STALL_MS)
+    if (performance.now() > progress.atMs + stallMs)
       report({ type: 'user-finished', unfinished: [...[...unfinished].map(({ text }) => text), 'the audit'] });
   }, 2_000);
   await work();
@@ -93,6 +93,6 @@ await withinDeadline(async () => {
 if (application.outlivesHistory) await sleep(HISTORY_MS);
 if (application.cluster?.delaysRows) await deliverLateRows();
 await withinDeadline(() => audit(jobs));
-for (const name of exercises) await withinDeadline(() => exercise(name));
+for (const name of exercises) await withinDeadline(() => exercise(name), HISTORY_MS);
 if (application.outlivesHistory && isInstalled('node-sqlite3-wasm')) await pruneArchive();
 report({ type: 'user-finished', unfinished: [] });

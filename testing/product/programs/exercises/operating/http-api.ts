@@ -2,15 +2,14 @@
 import { createInterface } from 'node:readline';
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CLUSTER_TOKEN_PREFIX, generateToken, hashOf } from '../../../../../service/http/access/token-list.js';
 import type { TaskStatsList } from '../../../../../service/http/api/history-routes.js';
 import type { TaskList } from '../../../../../service/http/api/response-schemas.js';
 import type { Change } from '../../../../../service/http/changes/change.js';
 import type { MatchingResponse } from '../../../../../service/http/dashboard/bulk-routes.js';
-import type { Run, Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../service/tasks/index.js';
 import { application } from '../../environment.js';
 import { collect } from '../../host/probes.js';
-import { api, open, remoteScheduler, statusOf, submitFile } from '../api.js';
+import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
 import {
   expect,
   expectMs,
@@ -23,6 +22,7 @@ import {
   resultsOf,
   upTo,
 } from '../expect.js';
+import { idsOf } from './parts.js';
 
 const PAGES_MAX = 50;
 
@@ -34,10 +34,6 @@ async function pagesOf<Page extends { readonly next: string | null }>(
   for (let next; (next = pages.at(-1)!.next) !== null && pages.length < PAGES_MAX;)
     pages.push(await api<Page>(`${line}&${parameter}=${encodeURIComponent(next)}`));
   return pages;
-}
-
-function idsOf(runs: readonly Run<unknown>[]): string[] {
-  return runs.map(({ id }) => id).sort();
 }
 
 export async function bulkChanges(scheduler: Scheduler): Promise<void> {
@@ -80,6 +76,46 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
     'the inputs after bulk changes',
     seen.inputs.map(String).sort().join(),
     '0,1,2,3,4,hold,hold,new,older,other lot',
+  );
+}
+
+/** A bulk change takes a workflow or a durable run as a whole. */
+export async function bulkKinds(scheduler: Scheduler): Promise<void> {
+  const [calls, once, options]: [string[], object, object] = [
+    [],
+    { retry: { maxAttempts: 1 } },
+    { namespace: 'kinds' },
+  ];
+  const failOnce = (name: string): unknown => calls.push(name) - 1 > calls.indexOf(name) || fail();
+  const child = scheduler.handle('kind-child', failOnce, once);
+  const parent = scheduler.durable('kind-parent', async (_input: null, run) => {
+    await run.step('kept', () => calls.push('kept'));
+    await run.call('child', child, 'child');
+  });
+  const saga = scheduler.durable('kind-saga', async (_input: null, run) => {
+    await run.step('booked', () => 1, { undo: () => calls.push('undo') });
+    await run.waitFor('never');
+  });
+  const flow = scheduler.workflow<null>('kind-flow').step('only', [], () => failOnce('step'), once);
+  const [waiting, ...failed] = [
+    await saga.submit(null, options),
+    await parent.submit(null, options),
+    await flow.submit(null, options),
+  ];
+  await resultsOf(failed);
+  const change = async (route: string): Promise<MatchingResponse['results']> =>
+    (await pagesOf<MatchingResponse>(`POST bulk/${route}&namespace=kinds&name=kind-`, 'cursor')).flatMap(
+      ({ results }) => results,
+    );
+  const retried = await change('retry-matching?fromFailedStep=true');
+  expect('the runs that a filter retries', retried.map(({ executionId }) => executionId).sort(), idsOf(failed));
+  await resultsOf(retried.map(({ retriedAs }) => scheduler.run(retriedAs!)));
+  expect('a second retry by filter', await change('retry-matching?state=failed'), []);
+  await change('cancel-matching?force=true');
+  expect(
+    'the calls after bulk changes',
+    [await resultsOf([waiting]), calls.sort()],
+    [['CANCELLED'], ['child', 'child', 'kept', 'step', 'step']],
   );
 }
 
@@ -147,15 +183,6 @@ export async function monitoring(scheduler: Scheduler): Promise<void> {
   // Each member counts the attempts of its own workers.
   if (application.members.length === 1) expect('the counted attempts', counts, ['3', '4']);
   await Promise.all(pending.map((run) => run.cancel()));
-}
-
-const control = (verb: string, fields: object): Promise<unknown> =>
-  api(`POST /control/v1/${verb}`, { id: 1, verb, ...fields });
-
-async function createToken(name: string, role: string, fields = {}): Promise<string> {
-  const token = generateToken(CLUSTER_TOKEN_PREFIX);
-  await control('create-token', { name, role, sha256: hashOf(token), created: new Date(), ...fields });
-  return token;
 }
 
 export async function tokens(scheduler: Scheduler): Promise<void> {

@@ -1,0 +1,93 @@
+// Relays that stall or fail between their steps, and the guards.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SqlGuard } from '../../../../../service/guards/index.js';
+import { OUTBOX_TABLES } from '../../../../../service/tasks/index.js';
+import { pool } from '../../host/database.js';
+import { expect, expectMs, fail, Gate, recordingTask, resultsOf, upTo } from '../expect.js';
+import { OwnScheduler } from '../interruptions.js';
+
+type Query = (text: string, values?: unknown[]) => Promise<unknown[]>;
+
+/** A store that keeps runs for an hour (`replacements/history-limits.ts`) has forgotten a run after this long. */
+const FORGOTTEN_MS = 125_000;
+
+/** Creates an outbox that the application's relays do not serve. */
+async function createOutbox(name: string): Promise<Query> {
+  const query: Query = async (text, values) =>
+    (await pool().query(text.replaceAll('orrery_outbox', name), values)).rows;
+  await query(OUTBOX_TABLES);
+  return query;
+}
+
+async function guards(): Promise<void> {
+  const guard = new SqlGuard('postgresql', async (text, values) => (await pool().query(text, values)).rows);
+  for (const [resource, fencingToken, isNewest] of [
+    ['a', 9, true],
+    ['a', 9, true],
+    ['a', 11, true],
+    ['a', 10, false],
+    ['b', 1, true],
+  ] as const)
+    expect(
+      `whether ${fencingToken} is the newest token of ${resource}`,
+      await guard.isNewest(resource, { fencingToken }),
+      isNewest,
+    );
+  const firsts = await Promise.all(upTo(2).map(() => guard.isFirst({ idempotencyKey: 'twice' })));
+  expect('the first writes of one key', firsts.filter(Boolean).length, 1);
+}
+
+export async function outbox(): Promise<void> {
+  await guards();
+  const own = await new OwnScheduler((scheduler) => recordingTask(scheduler, 'row'), { history: { hours: 1 } }).start();
+  const {
+    scheduler,
+    tasks: { task, seen },
+  } = own;
+  const [stalling, failing] = [await createOutbox('stalling'), await createOutbox('failing')];
+  const [claimed, forgotten, rarely] = [new Gate(), new Gate(), { pollMs: 60_000 }];
+
+  const stalled = await task.submit('stalled', { transaction: stalling });
+  const slow = scheduler.relay(async (text, values) => {
+    const rows = await stalling(text, values);
+    if (JSON.stringify(rows).includes(stalled.id)) await (claimed.open(), forgotten.opened);
+    return rows;
+  }, rarely);
+  await claimed.opened;
+  const submittedMs = performance.now();
+  const runs = [
+    await task.submit('delayed', { transaction: stalling, delayMs: 4_000 }),
+    ...(await task.submitMany(upTo(5), { transaction: stalling })),
+  ];
+  await sleep(2_000);
+  const healthy = scheduler.relay(stalling, { pollMs: 3_000 });
+
+  let canDelete = false;
+  runs.push(await task.submit('undeleted', { transaction: failing }));
+  const broken = scheduler.relay(
+    (text, values) => (text.startsWith('DELETE') && !canDelete ? fail() : failing(text, values)),
+    rarely,
+  );
+  await resultsOf([stalled, ...runs]);
+  const startMs = (input: unknown): number => seen.startsMs[seen.inputs.indexOf(input)]! - submittedMs;
+  expectMs('the wait of a backlog of rows', Math.max(...upTo(5).map(startMs)), 2_000, 1_500);
+  expectMs('the delay of a row', startMs('delayed'), 4_000);
+  expectMs('the takeover of a claimed row', startMs('stalled'), 10_000, 4_000);
+  await sleep(15_000);
+  await healthy.close();
+
+  await sleep(FORGOTTEN_MS - (performance.now() - submittedMs));
+  canDelete = true;
+  await failing('UPDATE orrery_outbox SET next_try_at = now()');
+  await broken.close();
+  scheduler.relay(failing);
+  forgotten.open();
+  await sleep(1_500);
+  await slow.close();
+  expect(
+    'the runs and rows after retention',
+    [seen.inputs.length, await stalled.state(), await failing('SELECT id FROM orrery_outbox')],
+    [8, undefined, []],
+  );
+  await own.close();
+}

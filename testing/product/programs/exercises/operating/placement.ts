@@ -1,0 +1,126 @@
+// Shards and broadcasts while workers join and leave.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { PermanentFailure, type Scheduler } from '../../../../../service/tasks/index.js';
+import { remoteScheduler } from '../api.js';
+import { expect, expectMs, expectSoon, outcomeOf, REACTION_MS, recordingTask, resultsOf, upTo } from '../expect.js';
+import { OwnScheduler } from '../interruptions.js';
+import { resultOf, sideBySide } from './parts.js';
+
+async function startWorker(name: string, concurrency: number) {
+  const worker = remoteScheduler({ concurrency });
+  const recorded = recordingTask(worker, name);
+  await worker.start();
+  return { worker, ...recorded };
+}
+
+export async function shardOwners(scheduler: Scheduler): Promise<void> {
+  const task = scheduler.task('owned');
+  const route = { shard: 'one' };
+  const workers = await Promise.all([startWorker('owned', 2), startWorker('owned', 2)]);
+  const runs = await task.submitMany(['hold', 'hold', 'hold'], { route });
+  await sleep(2 * REACTION_MS);
+  const [owner, other] = workers.sort((left, right) => right.seen.running - left.seen.running);
+  expect('the attempts of a shard on two workers', [owner.seen.running, other.seen.running], [2, 0]);
+  const closing = owner.worker.close();
+  const states = await Promise.all(runs.map((run) => run.state()));
+  await runs[states.indexOf('RUNNING')]!.cancel();
+  await sleep(REACTION_MS);
+  await resultOf(task.submit('other namespace', { route, namespace: 'other' }));
+  expect('the starts on the next owner during a drain', other.seen.inputs, ['other namespace']);
+  const endedMs = performance.now();
+  for (const { gate } of workers) gate.open();
+  await Promise.all([resultsOf(runs), closing]);
+  expectMs('the move of a shard', other.seen.startsMs[1]! - endedMs, 0);
+  const larger = await startWorker('owned', 9);
+  await sleep(REACTION_MS);
+  await resultsOf(await task.submitMany(upTo(3)));
+  expect('the starts on the freest worker', larger.seen.inputs.length, 3);
+  await Promise.all([other.worker.close(), larger.worker.close()]);
+}
+
+export async function leavingWorkers(scheduler: Scheduler): Promise<void> {
+  const task = scheduler.task('everywhere').broadcast({ graceMs: 1_000 });
+  const early = await task.submit('early');
+  const staying = await startWorker('everywhere', 2);
+  expect('a broadcast that waited for a worker', Object.values(await early.result()), ['early']);
+  const leaving = await startWorker('everywhere', 2);
+  await sleep(REACTION_MS);
+  const run = await task.submit('hold');
+  await leaving.started(1);
+  const late = await startWorker('everywhere', 2);
+  staying.gate.open();
+  const leftMs = performance.now();
+  await leaving.worker.close({ graceMs: 0 });
+  expect('a broadcast that a worker has left', Object.values(await run.result()), ['hold']);
+  expectMs('the wait for that worker', performance.now() - leftMs, 1_000, 3_000);
+  expect('the starts of broadcasts', [staying.seen.inputs, late.seen.inputs], [['early', 'hold'], []]);
+  await staying.worker.close();
+  await sleep(REACTION_MS);
+  const abandoned = await task.submit('hold');
+  await late.started(1);
+  await late.worker.close({ graceMs: 0 });
+  expect('a broadcast that all workers have left', await outcomeOf(abandoned.result()), 'FAILED');
+}
+
+async function failingShard(scheduler: Scheduler): Promise<void> {
+  const starts = [0, 0, 0, 0];
+  let [running, peak] = [0, 0];
+  const task = scheduler.handle('parts', async (input: Date, { shard }) => {
+    const { index, count } = shard!;
+    peak = Math.max(peak, ++running);
+    await sleep(index === 0 ? 700 : 200).then(() => running--);
+    if (++starts[index]! === 1 && index === 1) throw new PermanentFailure('once');
+    return [input, index, count];
+  });
+  const run = await task.sharded({ count: 4, concurrency: 2 }).submit(new Date(7));
+  expect('a run with a failed shard', [await outcomeOf(run.result()), starts, peak], ['FAILED', [1, 1, 1, 1], 2]);
+  expect(
+    'the retry of that run',
+    [await resultOf(run.retry()), starts],
+    [upTo(4).map((index) => [new Date(7), index, 4]), [1, 2, 1, 1]],
+  );
+}
+
+async function cancelledShards(scheduler: Scheduler): Promise<void> {
+  const { task, seen, started } = recordingTask(scheduler, 'cancelled');
+  const run = await task.sharded({ count: 3, concurrency: 2 }).submit('hold');
+  await started(2);
+  await run.cancel();
+  await expectSoon('the shards of a cancelled run', () => [seen.running, seen.inputs.length], [0, 2]);
+}
+
+async function returningWorker(): Promise<void> {
+  const own = await new OwnScheduler((scheduler) => ({
+    ...recordingTask(scheduler, 'returns'),
+    flow: scheduler.workflow<null>('routed', { route: { labels: ['gpu'] } }).step('only', [], () => 1),
+  })).start();
+  const { task, flow, started } = own.tasks;
+  const runs = [await task.broadcast().submit('hold'), await flow.submit(null)];
+  const routed = await Promise.all(
+    [{ node: 'n1' }, { node: 'n2' }, { queue: 'video' }, { labels: ['gpu=large'] }].map((route) =>
+      task.submit(0, { route }),
+    ),
+  );
+  const states = (): Promise<unknown[]> =>
+    Promise.all([...runs, ...routed].map(({ id }) => own.scheduler.run(id).state()));
+  await started(2);
+  await sleep(REACTION_MS);
+  expect('the routed runs', await states(), ['RUNNING', 'RUNNING', 'SUCCEEDED', 'PENDING', 'PENDING', 'PENDING']);
+  await own.close();
+  await own.start({ labels: ['gpu=small'], queues: ['default', 'video'] });
+  own.tasks.gate.open();
+  expect('a broadcast to a worker that returned', await own.scheduler.run(runs[0]!.id).result(), { n1: 'hold' });
+  await expectSoon('the routed runs after a change of labels', states, [
+    'SUCCEEDED',
+    'SUCCEEDED',
+    'SUCCEEDED',
+    'PENDING',
+    'SUCCEEDED',
+    'PENDING',
+  ]);
+  await own.close();
+}
+
+export function shards(): Promise<void> {
+  return sideBySide([failingShard, cancelledShards, returningWorker]);
+}

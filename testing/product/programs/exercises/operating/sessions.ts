@@ -1,0 +1,194 @@
+// A remote worker that keeps its lease loses nothing and repeats nothing, whatever happens to its requests.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Scheduler, SchedulerSettings } from '../../../../../service/tasks/index.js';
+import { remoteScheduler } from '../api.js';
+import { expect, expectMs, expectSoon, fail, Gate, REACTION_MS, recordingTask, resultsOf, upTo } from '../expect.js';
+import { withFaults } from '../interruptions.js';
+import { linesOf, QUICK_RETRY } from './parts.js';
+import { ScriptedProxy, type Fate } from './scripted-proxy.js';
+
+async function behindProxy(
+  settings: Partial<SchedulerSettings>,
+  script: (worker: Scheduler, proxy: ScriptedProxy) => Promise<void>,
+): Promise<void> {
+  const proxy = await new ScriptedProxy().start();
+  const worker = remoteScheduler({ url: proxy.url, ...settings });
+  await script(worker, proxy);
+  proxy.rule = () => 'pass';
+  await worker.close();
+  proxy.stop();
+}
+
+/** Uses every kind of a worker's request. */
+async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: string): Promise<void> {
+  const value = new Map([[1n, new Date(7)]]);
+  const [calls, steps, events]: [unknown[], unknown[], string[]] = [[], [], []];
+  worker.handle(
+    name,
+    async (input: typeof value, { checkpoint, log, progress }) => {
+      const call = calls.push(checkpoint ?? 'none');
+      log.info(`start ${call}`);
+      if (call === 1) progress(input);
+      await sleep(700);
+      log.info(`end ${call}`);
+      return call === 1 ? fail() : input;
+    },
+    { retry: QUICK_RETRY },
+  );
+  worker.on('completed', ({ runId }) => events.push(runId));
+  await worker.start();
+  const run = await scheduler.task(name, { retry: QUICK_RETRY }).submit(value);
+  const durable = worker.durable(`${name}-steps`, async (_input: null, context) => {
+    await context.step('first', () => steps.push('first'));
+    const item = await context.waitFor('item');
+    return context.step('second', () => steps.push(item));
+  });
+  const journey = await durable.submit(null);
+  await journey.signal('item', value);
+  expect(`the results after ${name}`, await resultsOf([run, scheduler.run(journey.id)]), [value, 2]);
+  await expectSoon(`the log after ${name}`, () => linesOf(run), ['start 1', 'end 1', 'start 2', 'end 2']);
+  expect(`the calls after ${name}`, [calls, steps, events], [['none', value], ['first', value], [...new Set(events)]]);
+}
+
+/** The first and third request of each kind meet the fate. */
+function meet(scheduler: Scheduler, fate: Fate & string): Promise<void> {
+  return behindProxy({}, (worker, proxy) => {
+    const counts = new Map<string, number>();
+    proxy.rule = (kind) => ([1, 3].includes(counts.set(kind, (counts.get(kind) ?? 0) + 1).get(kind)!) ? fate : 'pass');
+    return everyRequest(scheduler, worker, fate);
+  });
+}
+
+export async function lostRequests(scheduler: Scheduler): Promise<void> {
+  await Promise.all((['lose-request', 'lose-response', 'repeat'] as const).map((fate) => meet(scheduler, fate)));
+}
+
+export function failingSessions(scheduler: Scheduler): Promise<void> {
+  const when = (visit: number): boolean => visit < 40 && Math.random() < 0.2;
+  const points = ['store.refuse-request', 'store.lose-response'] as const;
+  return withFaults(
+    points.map((point) => ({ point, actor: 'sessions', when })),
+    () => behindProxy({}, (worker) => everyRequest(scheduler, worker, 'store-failures')),
+  );
+}
+
+/** Runs are cancelled, finished, signalled and submitted while their worker cannot connect. */
+export function missedCommands(scheduler: Scheduler): Promise<void> {
+  return behindProxy({}, async (worker, proxy) => {
+    const [cancelled, finished, fresh] = ['cancelled', 'finished', 'fresh'].map((name) =>
+      recordingTask(worker, `missed-${name}`, { retry: { maxAttempts: 1 }, limit: { concurrency: 1 } }),
+    );
+    const [down, up] = [new Gate(), new Gate()];
+    const chatty = worker.handle('missed-reports', async (_input: null, { log, progress }) => {
+      progress('before');
+      await down.opened;
+      log.info('meanwhile');
+      progress(new Date(7));
+      await up.opened;
+    });
+    const waiting = worker.durable('missed-signal', (_input: null, run) =>
+      Promise.all([run.waitFor('go').then(up.open), run.step('busy', () => up.opened)]).then(() => 'woken'),
+    );
+    await worker.start();
+    const runs = (
+      await Promise.all([
+        cancelled!.task.submit('hold'),
+        finished!.task.submit('hold'),
+        chatty.submit(null),
+        waiting.submit(null),
+      ])
+    ).map(({ id }) => scheduler.run(id));
+    await sleep(1_000);
+    proxy.stop();
+    down.open();
+    finished!.gate.open();
+    const unstarted = scheduler.task(fresh!.task.name, { retry: { maxAttempts: 1 } });
+    runs.push(await unstarted.submit('kept'), await unstarted.submit('withdrawn'));
+    await Promise.all([runs[0]!.cancel(), runs[5]!.cancel()]);
+    await sleep(1_000);
+    await proxy.start();
+    await expectSoon('the attempts after a missed cancellation', () => cancelled!.seen.running, 0);
+    await expectSoon(
+      'the reports after an outage',
+      async () => [(await runs[2]!.progress())?.value, await linesOf(runs[2]!)],
+      [new Date(7), ['meanwhile']],
+    );
+    proxy.stop();
+    await runs[3]!.signal('go');
+    await proxy.start();
+    const restoredMs = performance.now();
+    runs.push(await cancelled!.task.submit('next'));
+    expect('the results after an outage', await resultsOf(runs), [
+      'CANCELLED',
+      'hold',
+      null,
+      'woken',
+      'kept',
+      'CANCELLED',
+      'next',
+    ]);
+    expectMs('the recovery from an outage', performance.now() - restoredMs, 0, 4_000);
+    expect('the starts around an outage', [finished!.seen.inputs, fresh!.seen.inputs], [['hold'], ['kept']]);
+  });
+}
+
+function keepsLease(scheduler: Scheduler, name: string, disturb: (proxy: ScriptedProxy) => unknown): Promise<void> {
+  return behindProxy({ leaseMs: 3_000 }, async (worker, proxy) => {
+    const { task, started } = recordingTask(worker, name, { retry: { maxAttempts: 1 } }, 4_500);
+    await worker.start();
+    const { id } = await task.submit('kept');
+    await started(1);
+    disturb(proxy);
+    expect(`the attempt behind a ${name}`, await resultsOf([scheduler.run(id)]), ['kept']);
+  });
+}
+
+/** The member still gets this worker's requests, and must reclaim its attempt all the same. */
+function deafWorker(scheduler: Scheduler): Promise<void> {
+  return behindProxy({ leaseMs: 1_500 }, async (worker, proxy) => {
+    const { task, seen, started } = recordingTask(worker, 'deaf', { retry: { maxAttempts: 1 } });
+    await worker.start();
+    const { id } = await task.submit('hold');
+    await started(1);
+    const deafMs = performance.now();
+    proxy.rule = () => (performance.now() < deafMs + 9_000 ? 'lose-response' : 'pass');
+    expect('the attempt of a deaf worker', [await resultsOf([scheduler.run(id)]), seen.running], [['FAILED'], 0]);
+    expectMs('the time to reclaim that attempt', performance.now() - deafMs, 1_000, 5_000);
+  });
+}
+
+function smallProxy(scheduler: Scheduler): Promise<void> {
+  return behindProxy({}, async (worker, proxy) => {
+    const lines = upTo(5).map((index) => String(index).repeat(2_000));
+    let starts = 0;
+    worker.handle('sized', (size: number, { log }) => {
+      starts++;
+      if (size === 0) for (const line of lines) log.info(line);
+      return sleep(REACTION_MS, 'x'.repeat(size));
+    });
+    await worker.start();
+    proxy.rule = (_kind, body) => (body.length > 5_000 ? { status: 413 } : 'pass');
+    const runs = await scheduler.task('sized').submitMany([0, 3_000, 3_000, 6_000]);
+    expect(
+      'the results behind a small proxy',
+      [await resultsOf(runs), starts],
+      [['', 'x'.repeat(3_000), 'x'.repeat(3_000), { notKept: '' }], 4],
+    );
+    expect('the log behind a small proxy', await linesOf(runs[0]!), lines);
+    worker.handle('last-words', (_input: null, { log }) => log.info('done'));
+    const run = await scheduler.task('last-words').submit(null);
+    expect('the log at the end of a run', await run.result().then(() => linesOf(run)), ['done']);
+  });
+}
+
+export async function awkwardProxies(scheduler: Scheduler): Promise<void> {
+  await Promise.all([
+    keepsLease(scheduler, 'busy-proxy', (proxy) =>
+      proxy.script('heartbeat', { status: 503, headers: { 'retry-after': '60' } }),
+    ),
+    keepsLease(scheduler, 'refusing-proxy', (proxy) => proxy.script('heartbeat', { status: 401 }, 'ignore')),
+    keepsLease(scheduler, 'slow-proxy', (proxy) => (proxy.rule = () => ({ lateMs: 700 }))),
+    deafWorker(scheduler),
+    smallProxy(scheduler),
+  ]);
+}
