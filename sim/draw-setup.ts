@@ -5,11 +5,11 @@ import type { WriteAheadLogOptions } from '../runtime/storage/index.js';
 import type { Scenario } from './scenario.js';
 import type { Setup } from './setup.js';
 
-const seeds = new WeakMap<Random, number>();
+type SetupStream = Random & { readonly seed?: number };
 
 /** The seed of a stream that `drawSetup` has passed to a scenario, which can then spread its cases evenly over seeds. */
-export function seedOf(random: Random): number | undefined {
-  return seeds.get(random);
+export function seedOf(random: SetupStream): number | undefined {
+  return random.seed;
 }
 
 /**
@@ -17,8 +17,7 @@ export function seedOf(random: Random): number | undefined {
  * random streams are used, so the run's other random choices do not affect the result.
  */
 export function drawSetup(scenario: Pick<Scenario, 'setup'>, seed: number, params: Plain = {}): Setup {
-  const random = randomStream(`${seed}/setup`);
-  seeds.set(random, seed);
+  const random: SetupStream = { ...randomStream(`${seed}/setup`), seed };
   const setup = scenario.setup(random, params);
   if (setup.storage !== undefined) return setup;
   const storage = drawStorage(randomStream(`${seed}/storage`));

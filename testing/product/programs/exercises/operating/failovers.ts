@@ -21,6 +21,7 @@ import { OwnScheduler, withFaults } from '../interruptions.js';
 import { QUICK_RETRY, resultOf, sideBySide } from './parts.js';
 
 const INTERVAL_MS = 7_000;
+const FAULTS_MS = 4_000;
 const PAUSE_MS = 4_000;
 /** A new dispatcher adds a margin to a stored start, because clocks differ. */
 const MARGIN_MS = 1_200;
@@ -124,6 +125,7 @@ async function limitsHold(scheduler: Scheduler): Promise<void> {
     ['rated', { limit: { starts: 2, perMs: 1_400 } }, 1],
   ];
   await Promise.all([
+    sleep(FAULTS_MS),
     rolled.submitMany(upTo(5)).then(resultsOf),
     ...cases.map(async ([name, options, peak]) => {
       const { task, seen } = recordingTask(scheduler, name, options, 300);
@@ -141,7 +143,7 @@ async function limitsHold(scheduler: Scheduler): Promise<void> {
 }
 
 function withSome(faults: readonly AimedFault[], oneIn: number): Promise<void> {
-  const untilMs = performance.now() + 4_000;
+  const untilMs = performance.now() + FAULTS_MS;
   const when = (): boolean => performance.now() < untilMs && randomInt(oneIn) === 0;
   return withFaults(
     faults.map((fault) => ({ ...fault, when })),

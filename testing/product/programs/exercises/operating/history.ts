@@ -15,6 +15,8 @@ const HOUR_MS = 60_000;
 /** The store drops a run within this time, if it keeps runs for an hour. */
 const EXPIRED_MS = 2 * HOUR_MS + 10_000;
 const VALUE = new Map([[1n, new Date(7)]]);
+/** Only the step's own run keeps a result of this size. */
+const LARGE = 'x'.repeat(40_000);
 
 function register(scheduler: Scheduler) {
   const echo = scheduler.handle('echo', (input: unknown, { log }) => (log.info('echoed'), input ?? fail()), {
@@ -25,11 +27,12 @@ function register(scheduler: Scheduler) {
     await run.waitFor('go');
     return [first, await run.waitFor('early')];
   });
+  const undone: unknown[] = [];
   const flow = scheduler
-    .workflow<null>('flow')
-    .step('first', [], () => VALUE)
-    .step('pauses', ['first'], (): Promise<void> => scheduler.task('flow').pause())
-    .step('last', ['first', 'pauses'], (_input, { first }) => first);
+    .workflow<boolean>('flow')
+    .step('first', [], (fails) => (fails ? LARGE : VALUE), { undo: (_fails, result) => undone.push(result) })
+    .step('pauses', [], () => sleep(200).then(() => scheduler.task('flow').pause()))
+    .step('last', ['pauses'], (fails) => (fails ? fail() : VALUE), { retry: { maxAttempts: 1 } });
   const rolled = scheduler.handle('rolled', () => 'stable', {
     rollout: { versions: [{ name: 'next', run: scheduler.handle('next', () => 'next'), weight: 100 }] },
   });
@@ -37,7 +40,7 @@ function register(scheduler: Scheduler) {
     attempt === 1 ? untilAborted(signal) : fencingToken,
   );
   const token = scheduler.handle('token', (_input: unknown, { fencingToken }) => fencingToken);
-  return { echo, late, flow, rolled, fenced, token };
+  return { echo, late, flow, undone, rolled, fenced, token };
 }
 
 type Own = OwnScheduler<ReturnType<typeof register>>;
@@ -49,10 +52,11 @@ function statesOf({ scheduler }: Own, runs: readonly Run<unknown>[]): Promise<un
 /** Starts work that depends on finished runs and old records. The returned function finishes it. */
 async function leaveOpenWork(own: Own): Promise<(when: string) => Promise<void>> {
   const { echo, late, flow, rolled } = own.tasks;
-  const [keyed, durable, workflow, delayed] = await Promise.all([
+  const [keyed, durable, workflow, saga, delayed] = await Promise.all([
     echo.submit(1, { key: 'kept' }),
     late.submit(null),
-    flow.submit(null),
+    flow.submit(false),
+    flow.submit(true),
     echo.submit(1, FAR_AHEAD),
   ]);
   await Promise.all([
@@ -71,25 +75,29 @@ async function leaveOpenWork(own: Own): Promise<(when: string) => Promise<void>>
       [VALUE, VALUE],
       { first: VALUE, pauses: null, last: VALUE },
     ]);
+    expect(`a saga ${when}`, [await resultsOf([scheduler.run(saga.id)]), tasks.undone], [['FAILED'], [LARGE]]);
   };
 }
 
 async function byAge(): Promise<void> {
   const own = await new OwnScheduler(register, { history: { hours: 2 } }).start();
   const finish = await leaveOpenWork(own);
-  const reusable = own.scheduler.task('echo', { dedupeWhileOpen: true });
-  const runs = [...(await own.tasks.echo.submitMany([1, 2, 3, null])), await reusable.submit(1, { key: 'reused' })];
-  await resultsOf(runs);
-  await reusable.submit(2, { key: 'reused', ...FAR_AHEAD });
+  const reusable = own.scheduler.task('unhandled', { dedupeWhileOpen: true });
+  const runs = await own.tasks.echo.submitMany([1, 2, 3, null]);
+  const lasting = own.scheduler.task('echo', { dedupeForMs: 9 * HOUR_MS });
+  await resultsOf([...runs, await lasting.submit(1, { key: 'lasting' })]);
+  await (await reusable.submit(1, { key: 'reused' })).cancel();
+  await reusable.submit(2, { key: 'reused' });
   await sleep(2 * HOUR_MS - 5_000);
   expect('whether a young run is gone', (await statesOf(own, runs)).includes(undefined), false);
   const young = await own.tasks.echo.submit(1);
   await sleep(HOUR_MS + 15_000);
-  expect('the states of old and young runs', await statesOf(own, [...runs.slice(0, 4), young]), [
+  expect('the states of old and young runs', await statesOf(own, [...runs, young]), [
     ...upTo(4).map(() => undefined),
     'SUCCEEDED',
   ]);
   expect('whether a reused key is still held', (await reusable.submit(3, { key: 'reused' })).isDuplicate, true);
+  expect('whether a key outlasts its run', (await lasting.submit(2, { key: 'lasting' })).isDuplicate, true);
   await finish('after retention');
   await own.close();
 }
@@ -205,9 +213,7 @@ export async function backups(): Promise<void> {
   ]);
   await sleep(2 * REACTION_MS);
   // These runs move between keys while the backup reads its pages.
-  const moving = await Promise.all(
-    upTo(10).map((index) => own.scheduler.task('echo').submit(index, { delayMs: 30 + 12 * index })),
-  );
+  const moving = await own.scheduler.task('echo', { limit: { concurrency: 1 } }).submitMany(upTo(16));
   const backup = await buffer(await open(`POST ${base}backup`));
   await running.cancel();
   const lastToken = await resultOf(token.submit(null));
@@ -226,9 +232,13 @@ export async function backups(): Promise<void> {
     true,
   );
   expect('whether a restored schedule is paused', (await scheduler.schedules.get('leap'))?.isPaused, true);
-  expect('the runs that moved during a backup', await resultsOf(moving.map(({ id }) => scheduler.run(id))), upTo(10));
+  expect('the runs that moved during a backup', await resultsOf(moving.map(({ id }) => scheduler.run(id))), upTo(16));
   await finish('after a restore');
-  const ids = idsOf(await collect(scheduler.runs({})));
-  expect('the restored list', [ids, await collect(scheduler.runs({ state: 'RUNNING' }))], [[...new Set(ids)], []]);
+  const listed = await collect(scheduler.runs({}));
+  expect(
+    'the repeated and the open runs after a restore',
+    [listed.length - new Set(idsOf(listed)).size, listed.filter(({ endedAt }) => !endedAt).length],
+    [0, 1],
+  );
   await own.close();
 }

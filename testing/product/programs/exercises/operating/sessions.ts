@@ -90,6 +90,7 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
       Promise.all([run.waitFor('go').then(up.open), run.step('busy', () => up.opened)]).then(() => 'woken'),
     );
     await worker.start();
+    proxy.script('report', 'lose-request');
     const runs = (
       await Promise.all([
         cancelled!.task.submit('hold'),
@@ -99,6 +100,7 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
       ])
     ).map(({ id }) => scheduler.run(id));
     await sleep(1_000);
+    await expectSoon('progress whose report was lost', async () => (await runs[2]!.progress())?.value, 'before');
     proxy.stop();
     down.open();
     finished!.gate.open();
