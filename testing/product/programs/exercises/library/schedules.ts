@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
+import { application } from '../../environment.js';
 import { collect } from '../../host/probes.js';
 import { expect, expectMs, expectSoon, fail, REACTION_MS, recordingTask, upTo } from '../expect.js';
 import { tickResults, Ticks } from './ticks.js';
@@ -20,19 +21,21 @@ export async function overlaps(scheduler: Scheduler): Promise<void> {
   const [ticks, holder] = [new Ticks(), randomInt(OVERLAPS.length)];
   const checks = OVERLAPS.map(async ([overlap, results], index) => {
     const id = `overlap-${overlap}`;
+    // In a replicated cluster, each of the two queued ticks can wait for a poll of the planner.
+    const lateMs = REACTION_MS + (overlap === 'queue-one' && application.members.length > 1 ? 2_000 : 0);
     let hasSnoozed = false;
     const task = scheduler.handle(id, async (_input: null, { dueAt, signal }) => {
       const tick = ticks.numberOf(dueAt);
       if (tick === 0 && hasSnoozed) return tick;
       const delayMs = overlap === 'queue-one' && tick === 2 ? 400 : 0;
-      expectMs(`the delay of tick ${tick} with ${overlap}`, Date.now() - Number(dueAt), delayMs);
+      expectMs(`the delay of tick ${tick} with ${overlap}`, Date.now() - Number(dueAt), delayMs, lateMs);
       if (tick > 0) return tick;
       if (index === holder) return sleep(ticks.msUntil(2.4), tick, { signal });
       hasSnoozed = true;
-      throw new Snooze({ ms: ticks.msUntil(2.3) });
+      throw new Snooze({ ms: ticks.msUntil(2.4) });
     });
     await task.schedule(id, { ...ticks.first(4), overlap }, null);
-    await sleep(ticks.msUntil(4) + REACTION_MS);
+    await sleep(ticks.msUntil(4) + lateMs);
     expect(`the ticks with ${overlap}`, await tickResults(scheduler, id), results);
     const [ended, [last]] = await Promise.all([scheduler.schedules.get(id), scheduler.schedules.ticks(id, 1)]);
     expect('a schedule that has ended', [ended?.nextAt, ended?.lastRunId], [undefined, last?.runId]);

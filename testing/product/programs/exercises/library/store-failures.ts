@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SchedulerUnavailable, Snooze, type Run, type Scheduler } from '../../../../../service/tasks/index.js';
 import type { AimedFault } from '../../host/fault-points.js';
-import { expect, Gate, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
+import { expect, Gate, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { withFaults } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
 import { endOf, Ledger, typed } from './ledger.js';
@@ -72,22 +72,20 @@ export async function failingLeaders(scheduler: Scheduler): Promise<void> {
   ]);
 }
 
-/** The conductor's first requests to cancel a step fail. */
+/** At a workflow's deadline, the conductor's first requests to cancel its step fail. */
 export async function failingCancellations(scheduler: Scheduler): Promise<void> {
-  for (const options of [{}, { undo: () => undefined, leaseMs: 1_500 }]) {
-    const [started, aborted] = [new Gate(), new Gate()];
+  for (const options of [{}, { undo: () => undefined }]) {
     const run = await scheduler
-      .workflow<null>('undo' in options ? 'stubborn-saga' : 'stubborn-workflow')
-      .step('a', [], (_input, _before, { signal }) => (started.open(), untilAborted(signal).finally(aborted.open)), {
-        ...options,
-        timeoutMs: 600_000,
-      })
+      .workflow<null>('undo' in options ? 'overdue-saga' : 'overdue-workflow', { timeoutMs: 1_000 })
+      .step('first', [], () => 1, options)
+      .step('second', ['first'], () => 2, { route: { queue: 'nobody' } })
       .submit(null);
-    await started.opened;
     const fault = { point: 'store.refuse-request', actor: 'scheduler', when: (visit: number) => visit <= 2 } as const;
-    await run.cancel();
-    await withFaults([fault], () => aborted.opened);
-    expect('the end of a cancelled workflow', await endOf(run), 'CANCELLED');
+    await withFaults([fault], () => sleep(1_000 + REACTION_MS));
+    expect('an overdue workflow and its step', await resultsOf([run, scheduler.run(`${run.id}+second`)]), [
+      'FAILED',
+      'CANCELLED',
+    ]);
   }
 }
 
