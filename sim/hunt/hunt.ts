@@ -112,10 +112,11 @@ export interface ScenarioReport {
  */
 export async function hunt(options: HuntOptions): Promise<readonly ScenarioReport[]> {
   const { workers, placement, limits } = options;
-  return huntOn(new HuntPool(workers, placement.kind === 'threads', limits.memoryMb), options);
+  const pool = new HuntPool(workers, placement.kind === 'threads', limits.memoryMb);
+  return huntOn(pool, options).finally(() => pool.close());
 }
 
-/** Like `hunt`, on a pool that has already been started. Closes the pool. */
+/** Like `hunt`, on a pool that the caller starts and closes. */
 export async function huntOn(pool: HuntPool, options: HuntOptions): Promise<readonly ScenarioReport[]> {
   const { scenarios } = options;
   const endsMs = performance.now() + (options.timeBudgetMs ?? Infinity);
@@ -135,7 +136,6 @@ export async function huntOn(pool: HuntPool, options: HuntOptions): Promise<read
   } finally {
     options.signal?.removeEventListener('abort', interrupt);
     options.state?.flush();
-    await pool.close();
   }
 }
 

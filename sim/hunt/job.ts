@@ -1,7 +1,7 @@
 import type { Candidate, SeedStrategyName } from '../exploration/strategy.js';
 import type { FaultPlan } from '../faults/plan.js';
-import type { Placement } from '../run.js';
-import type { ScenarioReference } from '../scenario.js';
+import type { Placement, RunSettings } from '../run.js';
+import type { RunSpec, ScenarioReference } from '../scenario.js';
 import type { SeedOutcome } from './outcomes/seed-outcome.js';
 
 /** A batch of seeds for one worker, as plain data. */
@@ -27,6 +27,12 @@ export interface Job {
   readonly limits: RunLimits;
   /** See `RunHooks.searchMemory`. */
   readonly searchMemory?: SharedArrayBuffer;
+}
+
+/** One run whose whole result is wanted, for example with its trace. */
+export interface RerunJob extends Pick<Job, 'scenario' | 'placement' | 'isGuarded' | 'limits'> {
+  readonly spec: RunSpec;
+  readonly settings: RunSettings;
 }
 
 /** Resource limits. A run that exceeds one fails. */

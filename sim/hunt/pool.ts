@@ -1,7 +1,8 @@
 import { Piscina } from 'piscina';
 import { heapLimitsOf } from '../../runtime/heap-limits.js';
 import { RunPosition, type Position } from '../placement/run-position.js';
-import type { Job, JobResult } from './job.js';
+import type { RunResult } from '../run.js';
+import type { Job, JobResult, RerunJob } from './job.js';
 
 /** Describes a job that produced no result. */
 export interface LostJob {
@@ -15,7 +16,7 @@ export interface LostJob {
 
 /** The message sent to a worker. */
 export interface SentJob {
-  readonly job: Job;
+  readonly job: Job | RerunJob;
   /** The shared memory in which the worker records its current seed, node and step. See `RunPosition`. */
   readonly position: SharedArrayBuffer;
 }
@@ -26,7 +27,7 @@ const LOADING_MS = 60_000;
 
 /** Worker threads that execute jobs. A worker that crashes or hangs loses only its own job. */
 export class HuntPool {
-  private readonly pool: Piscina<SentJob, JobResult>;
+  private readonly pool: Piscina<SentJob, unknown>;
   private readonly interrupted = new AbortController();
 
   /**
@@ -35,7 +36,7 @@ export class HuntPool {
    * @param memoryMb The heap limit of each worker. Default: Node's own limit.
    */
   constructor(workers: number, placementUsesThreads: boolean, memoryMb?: number) {
-    this.pool = new Piscina<SentJob, JobResult>({
+    this.pool = new Piscina<SentJob, unknown>({
       filename: new URL('./worker-entry.cjs', import.meta.url).href,
       minThreads: workers,
       maxThreads: workers,
@@ -50,7 +51,16 @@ export class HuntPool {
    * Runs a job on a worker. Never rejects. If a run exceeds the job's timeout, the worker is terminated and the result
    * is a `LostJob`.
    */
-  async run(job: Job): Promise<JobResult | LostJob> {
+  run(job: Job): Promise<JobResult | LostJob> {
+    return this.send<JobResult>(job);
+  }
+
+  /** Like `run`, but returns the whole result of one run. */
+  rerun(job: RerunJob): Promise<RunResult | LostJob> {
+    return this.send<RunResult>(job);
+  }
+
+  private async send<Result>(job: Job | RerunJob): Promise<Result | LostJob> {
     const { timeoutMs, memoryMb } = job.limits;
     const position = new RunPosition();
     const hang = new AbortController();
@@ -58,7 +68,7 @@ export class HuntPool {
     const lost = (reason: string): LostJob => ({ reason, position: position.read(), isHang: hang.signal.aborted });
     try {
       const signal = AbortSignal.any([hang.signal, this.interrupted.signal]);
-      return await this.pool.run({ job, position: position.memory }, { signal });
+      return (await this.pool.run({ job, position: position.memory }, { signal })) as Result;
     } catch (error) {
       if (this.interrupted.signal.aborted) return lost('interrupted');
       if (hang.signal.aborted) return lost(`did not finish within ${timeoutMs / 1000} s`);
@@ -82,7 +92,7 @@ export class HuntPool {
  * How long a run may take. A run whose nodes are spread over threads gets extra time, so that the run's own watchdog
  * fires first. That watchdog knows which thread hung.
  */
-function allowedMs({ placement, limits }: Job): number {
+function allowedMs({ placement, limits }: Job | RerunJob): number {
   return placement.kind === 'threads' ? 2 * limits.timeoutMs + 10_000 : limits.timeoutMs;
 }
 

@@ -1,7 +1,8 @@
 // The code of a pool worker. It loads each scenario once and runs seeds one at a time.
 import { specOfSeed } from '../exploration/strategy.js';
 import { RunPosition } from '../placement/run-position.js';
-import type { Job, JobResult } from './job.js';
+import type { RunResult } from '../run.js';
+import type { Job, JobResult, RerunJob } from './job.js';
 import { PlacedRun } from '../placement/placed-run.js';
 import type { SentJob } from './pool.js';
 import { runSeed } from './run-seed.js';
@@ -24,7 +25,7 @@ interface Loaded {
 
 const loaded = new Map<string, Loaded>();
 
-function loadedFor({ scenario, placement, isGuarded, limits }: Job): Loaded {
+function loadedFor({ scenario, placement, isGuarded, limits }: Job | RerunJob): Loaded {
   const key = JSON.stringify([scenario, placement, isGuarded, limits.memoryMb]);
   const found = loaded.get(key);
   if (found !== undefined) return found;
@@ -33,9 +34,18 @@ function loadedFor({ scenario, placement, isGuarded, limits }: Job): Loaded {
   return made;
 }
 
-export default async function runJob({ job, position: memory }: SentJob): Promise<JobResult> {
-  const outcomes: JobResult['outcomes'][number][] = [];
+export default function runJob({ job, position: memory }: SentJob): Promise<JobResult | RunResult> {
   const position = new RunPosition(memory);
+  return 'spec' in job ? rerun(job, position) : runSeeds(job, position);
+}
+
+async function rerun(job: RerunJob, position: RunPosition): Promise<RunResult> {
+  const placed = await loadedFor(job).placed;
+  return (await placed.run(job.spec, { ...job.settings, position })).result;
+}
+
+async function runSeeds(job: Job, position: RunPosition): Promise<JobResult> {
+  const outcomes: JobResult['outcomes'][number][] = [];
   try {
     const { placed: loading, before } = loadedFor(job);
     const placed = await loading;

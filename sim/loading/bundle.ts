@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildFailure, Message, Plugin } from 'esbuild';
 import { BadInputError } from '../artifact/bad-input.js';
 import { hashFiles } from '../artifact/build-hash.js';
@@ -56,6 +56,35 @@ export async function plainJavaScript(file: string): Promise<Bundle> {
   const { hash } = await bundle(file, join(bundleFolder(), 'unwritten.mjs'));
   return { url: pathToFileURL(file).href, hash };
 }
+
+/**
+ * Bundles the module of a built-in scenario of actors, which otherwise costs each thread hundreds of imports. The runtime
+ * and the simulator stay outside, because the thread has its own instance of them. Takes and returns a `file:` URL.
+ */
+export async function bundleBuiltIn(module: string): Promise<string> {
+  const { build } = await import('esbuild');
+  const outfile = join(bundleFolder(), `built-in-${process.hrtime.bigint()}.mjs`);
+  await build({
+    entryPoints: [fileURLToPath(module)],
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    logLevel: 'silent',
+    plugins: [simulatorOutside, packagesOutside],
+  });
+  return pathToFileURL(outfile).href;
+}
+
+const simulatorOutside: Plugin = {
+  name: 'simulator-outside',
+  setup(build) {
+    build.onResolve({ filter: /^(\.\.\/)+(runtime|sim)\// }, ({ path, resolveDir }) => ({
+      path: pathToFileURL(resolve(resolveDir, path)).href,
+      external: true,
+    }));
+  },
+};
 
 async function bundle(
   file: string,

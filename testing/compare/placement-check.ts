@@ -1,29 +1,38 @@
 import type { RunSummary } from '../../sim/hunt/outcomes/seed-outcome.js';
-import { PlacedRun } from '../../sim/placement/placed-run.js';
+import { bundleBuiltIn } from '../../sim/loading/bundle.js';
 import { runInThreads } from '../../sim/placement/run-in-threads.js';
-import type { ThreadPool } from '../../sim/placement/thread-pool.js';
+import { ThreadPool } from '../../sim/placement/thread-pool.js';
 import type { PlacementCheck } from '../../web/report/comparison.js';
 import type { OpenedScenario } from '../simulate/open-scenario.js';
+import type { Rerun } from './rerun.js';
 
-/**
- * Reruns seeds with one worker thread per node. Returns two fingerprints for each seed: one from the rerun, and one
- * from the single-threaded run. A fingerprint is a hash of the simulation's events.
- * @param cutAtMs Stops each rerun at this simulated time. The single-threaded run is then repeated up to that time too.
- */
-export async function checkPlacements(
-  { name, reference }: OpenedScenario,
-  runs: readonly RunSummary[],
-  pool: ThreadPool,
-  cutAtMs?: number,
-): Promise<readonly PlacementCheck[]> {
-  const checks: PlacementCheck[] = [];
-  const cut = cutAtMs === undefined ? {} : { cutAtMs };
-  for (const run of runs) {
+/** Reruns seeds of built-in scenarios with one worker thread per node. It reuses its threads until it is closed. */
+export class PlacementChecker {
+  private readonly pool = new ThreadPool();
+  /** The URL of each scenario module's bundle. */
+  private readonly bundles = new Map<string, string>();
+
+  /** @param cutAtMs Stops each rerun at this simulated time. The single-threaded run is then repeated up to it too. */
+  constructor(
+    private readonly rerun: Rerun,
+    private readonly cutAtMs: number | undefined,
+  ) {}
+
+  /** Returns the seed's fingerprints on one thread and with a thread per node. */
+  async check({ name, reference }: OpenedScenario, run: RunSummary): Promise<PlacementCheck> {
+    const { pool, bundles, cutAtMs } = this;
+    const module = bundles.get(reference.module) ?? (await bundleBuiltIn(reference.module));
+    bundles.set(reference.module, module);
+    const cut = cutAtMs === undefined ? {} : { cutAtMs };
     const spec = { seed: run.seed, params: reference.params, ...cut };
-    const here = await PlacedRun.load(reference, { kind: 'inline' }, false);
-    const inline = cutAtMs === undefined ? run : here.runHere(spec, {}).result;
-    const again = await runInThreads(reference, spec, { threads: 'per-node', pool });
-    checks.push({ scenario: name, seed: run.seed, inline: inline.fingerprint, threads: again.fingerprint, ...cut });
+    const [inline, threads] = await Promise.all([
+      cutAtMs === undefined ? run : this.rerun(reference, spec, {}),
+      runInThreads({ ...reference, module }, spec, { threads: 'per-node', pool }),
+    ]);
+    return { scenario: name, seed: run.seed, inline: inline.fingerprint, threads: threads.fingerprint, ...cut };
   }
-  return checks;
+
+  close(): Promise<void> {
+    return this.pool.close();
+  }
 }

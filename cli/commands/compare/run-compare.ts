@@ -8,12 +8,12 @@ import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../../scheduler/index.js';
 import { schedulerRaftScenario } from '../../../props/scenarios/scheduler/basic.js';
 import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
-import { hunt, type ScenarioReport } from '../../../sim/hunt/hunt.js';
+import { huntOn, type ScenarioReport } from '../../../sim/hunt/hunt.js';
 import { countSeeds, parseSeedRange } from '../../../sim/hunt/seed-range.js';
 import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
-import { ThreadPool } from '../../../sim/placement/thread-pool.js';
+import { HuntPool } from '../../../sim/hunt/pool.js';
 import { comparisonPage } from '../../../web/report/page.js';
-import type { Comparison, CoordinatorFigures, PlacementCheck, WorstSeed } from '../../../web/report/comparison.js';
+import type { Comparison, CoordinatorFigures, PlacementCheck } from '../../../web/report/comparison.js';
 import type { CompareFlags } from './flags.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import { writeFailure } from '../../../testing/simulate/failure-artifact.js';
@@ -29,12 +29,14 @@ import { progressDisplay } from '../../../terminal/progress.js';
 import { orreryCommand } from '../../../terminal/orrery-command.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { coordinatorFigures } from '../../../testing/compare/coordinator-figures.js';
-import { checkPlacements } from '../../../testing/compare/placement-check.js';
+import { rerunOn, type Rerun } from '../../../testing/compare/rerun.js';
+import { PlacementChecker } from '../../../testing/compare/placement-check.js';
 import { printComparison, printPlacementChecks } from './print-comparison.js';
 import { tasksTooLong } from './tasks-too-long.js';
-import { pictureWorstSeed } from './worst-seed.js';
+import { pictureWorstSeed, type TracedSeed } from './worst-seed.js';
 
 const FAILURES_SHOWN = 5;
+const LIMITS = Object.freeze({ timeoutMs: 120_000 });
 const COORDINATORS = Object.freeze([raftCoordinator, leaseCoordinator, etcdCoordinator, gossipCoordinator]);
 
 interface Contestant {
@@ -46,6 +48,7 @@ interface Contestant {
 interface Hunted {
   readonly reports: readonly ScenarioReport[];
   readonly runsOf: ReadonlyMap<string, readonly RunSummary[]>;
+  readonly rerun: Rerun;
 }
 
 /** Runs `orrery compare` and returns the exit code. */
@@ -60,23 +63,33 @@ export async function runCompare(flags: CompareFlags): Promise<number> {
     const scenario = await openScenario(`scheduler-${coordinator.name}`);
     contestants.push({ coordinator, scenario: { ...scenario, reference: { ...scenario.reference, params } } });
   }
+  const pool = new HuntPool(workerCountOf(flags), false);
   return interruptible(async (signal) => {
     const files = new OutputFiles(output);
-    const hunted = await huntAll(contestants, flags, output, files, signal);
+    const hunted = await huntAll(pool, contestants, flags, output, files, signal);
     const figures = hunted.reports.map((report, index) => figuresOf(contestants[index]!, report, hunted));
     printComparison(output, figures);
-    const placements = signal.aborted ? [] : await checkAllPlacements(contestants, hunted, flags, output);
-    const comparison = { ...comparisonOf(flags, figures), placements, worst: [] };
+    // A threaded run mostly waits for one node at a time, which leaves a core for tracing.
+    const [placements, traced] = await Promise.all([
+      signal.aborted ? [] : checkAllPlacements(contestants, hunted, flags, output),
+      flags.report === undefined && flags.json === undefined ? [] : worstSeeds(contestants, hunted, flags, output),
+    ]);
     printPlacementChecks(output, placements);
-    await writeResults(flags, comparison, contestants, hunted, output, files);
+    const worst = traced.map(({ picture }) => picture);
+    writeResults(flags, { ...comparisonOf(flags, figures), placements, worst }, output, files);
     const code = exitCodeOf({
-      nondeterministic: placements.some(({ inline, threads }) => inline !== threads),
+      nondeterministic:
+        placements.some(({ inline, threads }) => inline !== threads) || traced.some((seed) => !seed.isDeterministic),
       failed: figures.some(({ failedSeeds }) => failedSeeds.length > 0),
       vacuous: false,
       interrupted: signal.aborted,
     });
     return files.exitCode(code);
-  });
+  }).finally(() => pool.close());
+}
+
+function workerCountOf({ workers, seeds }: CompareFlags): number {
+  return Math.min(workers ?? defaultWorkers(false), countSeeds(parseSeedRange(seeds)));
 }
 
 /** How many times each non-cron task is submitted. */
@@ -93,6 +106,7 @@ function readParams(tasksFile: string | undefined): Plain {
 }
 
 async function huntAll(
+  pool: HuntPool,
   contestants: readonly Contestant[],
   flags: CompareFlags,
   output: Output,
@@ -105,15 +119,16 @@ async function huntAll(
   const scenarioOf = new Map(contestants.map(({ scenario }) => [scenario.name, scenario]));
   const madeBy = madeByThis();
   let reported = 0;
-  const reports = await hunt({
+  const reports = await huntOn(pool, {
     seeds,
     scenarios: contestants.map(({ scenario }) => scenario),
     placement: { kind: 'inline' },
-    workers: Math.min(flags.workers ?? defaultWorkers(false), countSeeds(seeds)),
+    workers: workerCountOf(flags),
     failuresWanted: Infinity,
-    verify: 'tenth',
+    // Of ten seeds or fewer, the hunt would repeat only the first, which is rerun in threads anyway.
+    verify: flags.threadSeeds > 0 && countSeeds(seeds) <= 10 ? 'none' : 'tenth',
     isGuarded: true,
-    limits: { timeoutMs: 120_000 },
+    limits: LIMITS,
     signal,
     onOutcome: ({ name }, outcome) => {
       const { run, details } = outcome;
@@ -136,7 +151,7 @@ async function huntAll(
     },
     onScenario: () => display.clear(),
   });
-  return { reports, runsOf };
+  return { reports, runsOf, rerun: rerunOn(pool, LIMITS) };
 }
 
 function replayCommand(what: string): string {
@@ -149,12 +164,12 @@ function figuresOf({ coordinator }: Contestant, report: ScenarioReport, { runsOf
 
 async function checkAllPlacements(
   contestants: readonly Contestant[],
-  { runsOf }: Hunted,
+  { runsOf, rerun }: Hunted,
   flags: CompareFlags,
   output: Output,
 ): Promise<readonly PlacementCheck[]> {
   const checks: PlacementCheck[] = [];
-  const pool = new ThreadPool();
+  const checker = new PlacementChecker(rerun, flags.threadMs);
   try {
     for (const { scenario } of contestants) {
       const runs = (runsOf.get(scenario.name) ?? [])
@@ -162,10 +177,10 @@ async function checkAllPlacements(
         .slice(0, flags.threadSeeds);
       if (runs.length > 0)
         output.note(`${scenario.name}: rerunning ${formatCount(runs.length, 'seed')} with one thread per node`);
-      checks.push(...(await checkPlacements(scenario, runs, pool, flags.threadMs)));
+      for (const run of runs) checks.push(await checker.check(scenario, run));
     }
   } finally {
-    await pool.close();
+    await checker.close();
   }
   return checks;
 }
@@ -185,19 +200,10 @@ function comparisonOf(
   };
 }
 
-async function writeResults(
-  flags: CompareFlags,
-  comparison: Comparison,
-  contestants: readonly Contestant[],
-  { runsOf }: Hunted,
-  output: Output,
-  files: OutputFiles,
-): Promise<void> {
-  if (flags.report === undefined && flags.json === undefined) return;
-  const worst = await worstSeeds(flags, contestants, runsOf, output);
-  const isReported = files.write(flags.report, () => comparisonPage({ ...comparison, worst }));
+function writeResults(flags: CompareFlags, comparison: Comparison, output: Output, files: OutputFiles): void {
+  const isReported = files.write(flags.report, () => comparisonPage(comparison));
   if (flags.report !== undefined && isReported) output.print(`report: ${flags.report}`);
-  files.write(flags.json, () => comparisonDocument({ ...comparison, worst }));
+  files.write(flags.json, () => comparisonDocument(comparison));
 }
 
 /**
@@ -210,16 +216,16 @@ function comparisonDocument(comparison: Comparison): string {
 }
 
 async function worstSeeds(
-  flags: CompareFlags,
   contestants: readonly Contestant[],
-  runsOf: ReadonlyMap<string, readonly RunSummary[]>,
+  { runsOf, rerun }: Hunted,
+  flags: CompareFlags,
   output: Output,
-): Promise<readonly WorstSeed[]> {
-  const worst: WorstSeed[] = [];
+): Promise<readonly TracedSeed[]> {
+  const worst: TracedSeed[] = [];
   for (const { coordinator, scenario } of contestants) {
     const runs = runsOf.get(scenario.name) ?? [];
-    const picture = await pictureWorstSeed(coordinator.name, scenario, runs, { folder: flags.out, output });
-    if (picture !== undefined) worst.push(picture);
+    const traced = await pictureWorstSeed(coordinator.name, scenario, runs, { folder: flags.out, rerun, output });
+    if (traced !== undefined) worst.push(traced);
   }
   return worst;
 }

@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { factOf } from '../../../props/scheduler/index.js';
-import { PlacedRun } from '../../../sim/placement/placed-run.js';
+import type { Rerun } from '../../../testing/compare/rerun.js';
 import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
 import type { RunResult, TraceRecord } from '../../../sim/run.js';
 import type { WorstSeed } from '../../../web/report/comparison.js';
@@ -35,6 +35,12 @@ function isWorse(a: RunSummary, b: RunSummary): boolean {
   return at >= 0 && left[at]! > right[at]!;
 }
 
+export interface TracedSeed {
+  readonly picture: WorstSeed;
+  /** Whether the traced run had the fingerprint of the first run. */
+  readonly isDeterministic: boolean;
+}
+
 /**
  * Picks a coordinator's worst seed and reruns it with tracing, for the diagram in the HTML report. The diagram is
  * centred on the worst event, such as a violation. This function also finds the time of that event.
@@ -43,20 +49,26 @@ export async function pictureWorstSeed(
   coordinator: string,
   scenario: OpenedScenario,
   runs: readonly RunSummary[],
-  { folder, output }: { readonly folder: string; readonly output: Output },
-): Promise<WorstSeed | undefined> {
-  const [first, ...rest] = runs;
+  { folder, rerun, output }: { readonly folder: string; readonly rerun: Rerun; readonly output: Output },
+): Promise<TracedSeed | undefined> {
+  // A seed that hung or ended its thread would do so again.
+  const [first, ...rest] = runs.filter(({ verdict }) => verdict !== 'died');
   if (first === undefined) return undefined;
   const worst = rest.reduce((found, run) => (isWorse(run, found) ? run : found), first);
   output.note(`${scenario.name}: tracing the worst seed (${worst.seed})`);
-  const placed = await PlacedRun.load(scenario.reference, { kind: 'inline' }, false);
-  const { result } = placed.runHere({ seed: worst.seed, params: scenario.reference.params }, { keepTrace: true });
+  const { reference } = scenario;
+  const result = await rerun(reference, { seed: worst.seed, params: reference.params }, { keepTrace: true });
+  const isDeterministic = result.fingerprint === worst.fingerprint;
+  if (!isDeterministic) {
+    const fingerprints = `fingerprint ${worst.fingerprint}, then ${result.fingerprint}`;
+    output.print(output.colours.red(`${scenario.name}, seed ${worst.seed} is not deterministic: ${fingerprints}`));
+  }
   const trace = result.trace ?? [];
   const artifact = new OutputFiles(output).attempt(folder, () =>
     writeFailure(folder, scenario, { placement: 'inline' }, madeByThis(), worst, result),
   );
   const { why, atMs } = momentOf(result, trace);
-  return {
+  const picture = {
     coordinator,
     seed: worst.seed,
     why,
@@ -66,6 +78,7 @@ export async function pictureWorstSeed(
     trace,
     replayCommand: `${orreryCommand()} replay ${artifact ?? `${scenario.name} --seed ${worst.seed}`}`,
   };
+  return { picture, isDeterministic };
 }
 
 interface Moment {

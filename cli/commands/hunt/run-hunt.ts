@@ -130,7 +130,7 @@ class HuntSession {
         onOutcome: (scenario, outcome) => this.takeOutcome(scenario, outcome),
         onProgress: (progress) => this.showProgress(progress),
         onScenario: (report) => this.takeReport(report),
-      });
+      }).finally(() => pool.close());
     } finally {
       this.display.clear();
       state?.close();
