@@ -69,11 +69,7 @@ export async function runCompare(flags: CompareFlags): Promise<number> {
     const hunted = await huntAll(pool, contestants, flags, output, files, signal);
     const figures = hunted.reports.map((report, index) => figuresOf(contestants[index]!, report, hunted));
     printComparison(output, figures);
-    // A threaded run mostly waits for one node at a time, which leaves a core for tracing.
-    const [placements, traced] = await Promise.all([
-      signal.aborted ? [] : checkAllPlacements(contestants, hunted, flags, output),
-      flags.report === undefined && flags.json === undefined ? [] : worstSeeds(contestants, hunted, flags, output),
-    ]);
+    const { placements, traced } = await rerunSeeds(contestants, hunted, flags, output, signal);
     printPlacementChecks(output, placements);
     const worst = traced.map(({ picture }) => picture);
     writeResults(flags, { ...comparisonOf(flags, figures), placements, worst }, output, files);
@@ -162,27 +158,38 @@ function figuresOf({ coordinator }: Contestant, report: ScenarioReport, { runsOf
   return coordinatorFigures(coordinator, report, runsOf.get(report.scenario.name) ?? []);
 }
 
-async function checkAllPlacements(
+/** Reruns each coordinator's first seeds with a thread per node, and its worst seed with tracing. */
+async function rerunSeeds(
   contestants: readonly Contestant[],
   { runsOf, rerun }: Hunted,
   flags: CompareFlags,
   output: Output,
-): Promise<readonly PlacementCheck[]> {
-  const checks: PlacementCheck[] = [];
+  signal: AbortSignal,
+): Promise<{ readonly placements: readonly PlacementCheck[]; readonly traced: readonly TracedSeed[] }> {
+  const placements: PlacementCheck[] = [];
+  const traced: TracedSeed[] = [];
   const checker = new PlacementChecker(rerun, flags.threadMs);
+  const check = async ({ scenario }: Contestant, runs: readonly RunSummary[]): Promise<void> => {
+    const chosen = runs.filter(({ verdict }) => verdict === 'passed').slice(0, flags.threadSeeds);
+    if (signal.aborted || chosen.length === 0) return;
+    output.note(`${scenario.name}: rerunning ${formatCount(chosen.length, 'seed')} with one thread per node`);
+    for (const run of chosen) placements.push(await checker.check(scenario, run));
+  };
+  const trace = async ({ coordinator, scenario }: Contestant, runs: readonly RunSummary[]): Promise<void> => {
+    if (flags.report === undefined && flags.json === undefined) return;
+    const worst = await pictureWorstSeed(coordinator.name, scenario, runs, { folder: flags.out, rerun, output });
+    if (worst !== undefined) traced.push(worst);
+  };
   try {
-    for (const { scenario } of contestants) {
-      const runs = (runsOf.get(scenario.name) ?? [])
-        .filter(({ verdict }) => verdict === 'passed')
-        .slice(0, flags.threadSeeds);
-      if (runs.length > 0)
-        output.note(`${scenario.name}: rerunning ${formatCount(runs.length, 'seed')} with one thread per node`);
-      for (const run of runs) checks.push(await checker.check(scenario, run));
+    for (const contestant of contestants) {
+      const runs = runsOf.get(contestant.scenario.name) ?? [];
+      // A threaded run mostly waits for one node at a time, which leaves a core for tracing.
+      await Promise.all([check(contestant, runs), trace(contestant, runs)]);
     }
   } finally {
     await checker.close();
   }
-  return checks;
+  return { placements, traced };
 }
 
 function comparisonOf(
@@ -213,19 +220,4 @@ function writeResults(flags: CompareFlags, comparison: Comparison, output: Outpu
 function comparisonDocument(comparison: Comparison): string {
   const worst = comparison.worst.map((one) => ({ ...one, trace: undefined }));
   return `${JSON.stringify({ schemaVersion: 1, ...comparison, worst }, null, 1)}\n`;
-}
-
-async function worstSeeds(
-  contestants: readonly Contestant[],
-  { runsOf, rerun }: Hunted,
-  flags: CompareFlags,
-  output: Output,
-): Promise<readonly TracedSeed[]> {
-  const worst: TracedSeed[] = [];
-  for (const { coordinator, scenario } of contestants) {
-    const runs = runsOf.get(scenario.name) ?? [];
-    const traced = await pictureWorstSeed(coordinator.name, scenario, runs, { folder: flags.out, rerun, output });
-    if (traced !== undefined) worst.push(traced);
-  }
-  return worst;
 }
