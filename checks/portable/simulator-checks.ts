@@ -38,6 +38,12 @@ export const SIMULATOR_CHECKS: Readonly<Record<string, Check>> = {
     assert.match(await workspace.run(0, CLI, 'explain', artifact), /server\.ts:\d+/);
   },
 
+  async compare(workspace) {
+    workspace.write('one.yaml', 'tasks: [{ id: a, schedule: now, run: { shell: "true" } }]');
+    const options = '--tasks one.yaml --coordinators gossip --seeds 1..1 --thread-ms 1500 --report report.html';
+    assert.match(await workspace.run(0, CLI, 'compare', ...options.split(' ')), /determinism check passed/);
+  },
+
   async hunt(workspace) {
     await workspace.run(0, CLI, 'hunt', `${SCENARIOS}#files`, '--seeds', '10', '--workers', '2');
     assert.match(await workspace.run(1, CLI, 'hunt', FAILING[0]!, '--workers', '1'), /'201,201' == '201,409'/);
