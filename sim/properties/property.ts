@@ -35,7 +35,8 @@ export interface Monitor {
   checkedCount?(): number;
   /**
    * For a monitor that excuses some items, such as the requests that overlap a crash. Returns the counts of this run
-   * under a name for each exemption. A hunt prints the totals, and warns if an exemption covered every item.
+   * under a name for each exemption. Each item is either `checked` or `excused`, never both. A hunt prints the totals,
+   * and warns if an exemption covered every item.
    */
   exemptionCounts?(): Readonly<Record<string, { readonly checked: number; readonly excused: number }>>;
 }

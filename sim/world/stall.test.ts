@@ -48,6 +48,12 @@ describe('a run that must make progress', () => {
     expect(messageOf(300)).toBe('no answer came');
   });
 
+  it('does not blame a stall for a property that throws', () => {
+    const broken: Properties = { ...quiet, eventually: { answered: () => ({ end: () => JSON.parse('') as string }) } };
+    const [violation] = runInline(scenarioOf(5_000, broken), { seed: 1 }, { calendar }).violations;
+    expect(violation!.message).toMatch(/^the property itself threw (?!.*stalled)/);
+  });
+
   it('can go idle if no liveness property fails', () => {
     expect(runInline(scenarioOf(5_000, quiet), { seed: 1 }, { calendar }).violations).toEqual([]);
   });

@@ -379,7 +379,7 @@ export class World {
    */
   private explainStall(violation: Violation, final: FinalState): Violation {
     const { idleFromUs, prepared } = this;
-    if (idleFromUs === undefined || violation.kind !== 'eventually') return violation;
+    if (idleFromUs === undefined || violation.kind !== 'eventually' || violation.propertyError) return violation;
     const up = new Set(this.ledger.upNodes());
     const stall = describeStall(prepared.setup, idleFromUs, (index) =>
       up.has(index) ? final.waits(index) : undefined,

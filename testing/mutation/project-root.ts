@@ -10,7 +10,8 @@ import { UsageError } from '../../terminal/usage-error.js';
  */
 export function findProjectRoot(command: string, otherwise = ''): string {
   let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, 'props/planted')) || !existsSync(join(folder, 'package.json'))) {
+  // The installed package has props/planted too, for its README.
+  while (!existsSync(join(folder, 'props/regressions')) || !existsSync(join(folder, 'package.json'))) {
     const parent = dirname(folder);
     if (parent === folder) {
       throw new UsageError(

@@ -218,12 +218,16 @@ interface FileOperation {
   readonly text?: string;
 }
 
+function byteCount(count = 0): string {
+  return count === 1 ? '1 byte' : `${count} bytes`;
+}
+
 function describeFileOperation(record: FileOperation): string {
   const { operation, path, to, bytes, offset = 0, size, text = '', hasFailed } = record;
   if (hasFailed === true) return `fails to ${operation} ${path}`;
   if (operation === 'write')
-    return `writes ${bytes} bytes to ${path}${offset > 0 ? ` at offset ${offset}` : ''}: ${oneLine(text)}`;
-  if (operation === 'truncate') return `truncates ${path} to ${size} bytes`;
+    return `writes ${byteCount(bytes)} to ${path}${offset > 0 ? ` at offset ${offset}` : ''}: ${oneLine(text)}`;
+  if (operation === 'truncate') return `truncates ${path} to ${byteCount(size)}`;
   if (operation === 'mkdir') return `creates the directory ${path}`;
   return `${operation}s ${path}${to === undefined ? '' : ` to ${to}`}`;
 }

@@ -17,6 +17,8 @@ import {
   type ExecuteRun,
   type ExplainedRun,
 } from '../index.js';
+import type { StoryEvent } from './story-event.js';
+import { inOrder } from './story.js';
 
 const target = { property: 'what was added is kept', kind: 'always' } as const;
 const execute: ExecuteRun = (runCase, options) =>
@@ -34,6 +36,12 @@ describe('the story of a failing run', () => {
       event.kind === 'fault' ? [event.name] : 'turn' in event && event.isViolation ? [event.turn.step] : [],
     );
     expect(marks).toEqual(['jump', 'lost', explained.violation.step]);
+  });
+
+  it('shows a dropped message after the turn that sent it', () => {
+    const sender = events.find((event) => event.kind === 'turn')!;
+    const loss = { kind: 'loss', atUs: sender.atUs, step: sender.turn.step } as StoryEvent;
+    expect([loss, sender].sort(inOrder)).toEqual([sender, loss]);
   });
 
   it('is short and not dominated by repeated turns', () => {

@@ -34,9 +34,9 @@ export function eventsOf(failure: Failure, disks: DiskLog): readonly StoryEvent[
   return [...around, ...ofOthers, ...turns].sort(inOrder);
 }
 
-/** Compares events by time. */
+/** Compares events by time. A dropped message follows the turn that sent it. */
 export function inOrder(a: StoryEvent, b: StoryEvent): number {
-  return a.atUs - b.atUs || countOf(a) - countOf(b);
+  return a.atUs - b.atUs || countOf(a) - countOf(b) || Number(a.kind === 'loss') - Number(b.kind === 'loss');
 }
 
 /** The event's step number, used to order simultaneous events. Faults come first. */
