@@ -6,6 +6,7 @@ import { Noise } from './outcome/noise.js';
 import { byName, entriesFor } from './outcome/problems.js';
 import { EPOCH_MS } from './scenario.js';
 import type { BootKind, Lab } from './trials/lab.js';
+import { hasJobInPause, ranOneAtATime } from './trials/periodic-jobs.js';
 import { quietPeriod, type IdleEvent } from './trials/quiet-period.js';
 import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
 
@@ -50,8 +51,9 @@ export class Baseline {
 
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
     const { lab, comparison, freshRuns } = this;
-    const { operations, isAcross = false, isVaried = false } = trial;
-    const key = kind === 'fresh' && isSerial(trial) ? JSON.stringify([operations, isAcross, isVaried]) : undefined;
+    const { operations, isAcross = false, isVaried = false, isOnTime } = trial;
+    const key =
+      kind === 'fresh' && isSerial(trial) ? JSON.stringify([operations, isAcross, isVaried, isOnTime]) : undefined;
     if (key !== undefined && freshRuns.has(key)) return freshRuns.get(key)!;
     this.beforeTrial();
     const run = await lab.run(trial, kind);
@@ -134,17 +136,33 @@ export class Baseline {
       this.periodic.delete(entry);
       this.accepted.delete(entry);
     }
-    const repetition = await this.repeat(first, 'used');
+    const repeated = await this.repeat(first, 'used');
+    const repetition = repeated.needsFreshBoots ? await this.recheck(name, repeated) : repeated;
     this.alone.set(name, repetition);
-    if (!repetition.needsFreshBoots) return repetition;
-    // A rare job may have run during a trial. Unlike the servers' memory, it does not change the next trials too.
+    return repetition;
+  }
+
+  /** A rare job may have run during a trial. Unlike the servers' memory, it does not change the next trials too. */
+  private async recheck(name: string, repetition: Repetition): Promise<Repetition> {
     const { runs, unstable } = repetition;
     this.lab.forgetWrites(name);
     for (const run of runs) this.noteWrites(run);
-    if ((await this.stillRepeat([name])) && (await this.stillRepeat([name])))
-      this.alone.set(name, { runs, unstable, needsFreshBoots: false });
-    else this.lab.retire();
-    return this.alone.get(name)!;
+    if ((await this.repeats(runs[0]!)) && (await this.repeats(runs[0]!)))
+      return { runs, unstable, needsFreshBoots: false };
+    this.lab.retire();
+    return repetition;
+  }
+
+  /** For each serial run with a periodic job between its operations, the order in which that job follows both. */
+  async withJobsLast(serial: readonly TrialRun[]): Promise<readonly TrialRun[]> {
+    const runs: TrialRun[] = [];
+    for (const { trial } of serial.filter((run) => hasJobInPause(run, this.polls))) {
+      this.beforeTrial();
+      const run = await this.lab.run({ ...trial, skipsPause: true }, 'recorded');
+      this.comparison.noise.notice(run.rows);
+      if (run.failure === undefined && ranOneAtATime(run.accesses)) runs.push(run);
+    }
+    return runs;
   }
 
   /** Runs a serial order again, and learns from the differences. */
@@ -160,8 +178,12 @@ export class Baseline {
       if (this.lab.trialsOfBoot > 1) noise.learn(allRows(used.at(-2)!), allRows(used.at(-1)!), true);
       if (used.every((run) => this.areSame(first, run))) return { runs: used, needsFreshBoots: false, unstable: [] };
     }
-    const runs = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')] as const;
+    const runs: [TrialRun, TrialRun] = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')];
     noise.learn(allRows(runs[0]), allRows(runs[1]), false);
+    if (this.polls.size > 0 && !this.areSame(...runs)) {
+      runs[1] = await this.run({ ...varied, isOnTime: true }, 'fresh');
+      noise.learn(allRows(runs[0]), allRows(runs[1]), false);
+    }
     const unstable = entriesFor(this.comparison.differences(runs[0].rows, runs[1].rows));
     const needsFreshBoots = used.some((run) => !this.areSame(runs[0], run));
     if (!needsFreshBoots) return { runs, needsFreshBoots, unstable };
@@ -173,12 +195,15 @@ export class Baseline {
 
   /** Whether these operations still do on the current boot what they did at first. */
   async stillRepeat(names: readonly string[]): Promise<boolean> {
-    for (const name of new Set(names)) {
-      const repeats = async (waitsFully: boolean): Promise<boolean> =>
-        this.areSame(this.alone.get(name)!.runs[0]!, await this.run({ operations: [name], waitsFully }, 'used'));
-      if (!(await repeats(false)) && !(await repeats(true))) return false;
-    }
+    for (const name of new Set(names)) if (!(await this.repeats(this.alone.get(name)!.runs[0]!))) return false;
     return true;
+  }
+
+  private async repeats(first: TrialRun): Promise<boolean> {
+    const { operations } = first.trial;
+    for (const waitsFully of [false, true])
+      if (this.areSame(first, await this.run({ operations, waitsFully }, 'used'))) return true;
+    return false;
   }
 
   private areSame(a: TrialRun, b: TrialRun): boolean {

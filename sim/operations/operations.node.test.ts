@@ -61,6 +61,9 @@ const queue = { env: { QUEUE: 1 } };
 
 const once = (ONCE: string, AT_MS: number) => ({ env: { ONCE, AT_MS }, replicas: 1 });
 const [NEGATE, AUDIT] = ['UPDATE lines SET count = -count', 'INSERT INTO audit DEFAULT VALUES'];
+const every = (JOB: string, EVERY_MS: number) => ({ env: { JOB, EVERY_MS }, replicas: 1 });
+const BILL = `WITH billed AS (DELETE FROM lines RETURNING count)
+  INSERT INTO tags (uses) SELECT sum(count) FROM billed HAVING count(*) > 0`;
 
 async function fails(_name: string, paths: string, options: object, expected: RegExp) {
   const { hasPassed, report } = await search(paths, options);
@@ -119,6 +122,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
       { env: { HEARTBEAT: 1 } },
       /Race on items[^]*change them: items.version\./,
     ],
+    ['a race beside a periodic job', 'lineOnce', every(BILL, 11_000), /Race on tags/],
     ['a race on a new table', 'createTable', { replicas: 1 }, /Race on notes/],
     ['a race of a short-lived guard', 'guardedRestock', { env }, /Race on items/],
     ['a lost renewal', 'renew', {}, /\+ 30 d>.*\n.*\+ 60 d>/],
@@ -156,10 +160,17 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
   ])('ignores a start-up job that %s', passes);
 
   test.each([
+    ['sums up rows every 3 s', 'addLine', every(BILL, 3_000)],
+    ['sums up rows every 11 s', 'addLine', every(BILL, 11_000)],
+    ['changes rows every 15 s', 'addLine', every(NEGATE, 15_000)],
+  ])('only warns of a periodic job that %s', (...args) => passes(...args, /depends on whether a periodic job/));
+
+  test.each([
     ['a serial order that does not repeat', 'raffle', { replicas: 1 }, /^1 failure[^]*raffle \+ raffle .* audit/],
     ['a wrong port', 'restock', { replicas: 1, port: 81 }, /api listens on port 80, but client connected to port 81/],
     ['how to rerun a pair', 'order/1 health', once(NEGATE, 15_000), /Race on items[^]*operations except order\/1,/],
     ['no statement of a poller', 'order/1', { env: { POLL: 1 }, replicas: 1 }, /^(?![^]*sum\(stock)[^]*SELECT stock/],
+    ['the inserts of duplicate rows', 'lineOnce', { replicas: 1 }, /INSERT INTO lines[^]*INSERT INTO lines/],
     ['lock waits and commits', 'staleRestock', { replicas: 1 }, /\| … waits for a lock[^]*^ +COMMIT[^]*\| → UPDATE 1/m],
   ])('reports %s', fails);
 

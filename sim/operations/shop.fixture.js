@@ -110,6 +110,12 @@ const routes = {
   enqueue: (route, count) => sql('INSERT INTO jobs (route, count) VALUES ($1, $2)', route, count),
   later: (route, count) => void sleep(2000).then(() => routes[route](count)),
   visit: () => sql('UPDATE items SET version = $1 WHERE id = 1', ++visits),
+  addLine: () => sql('INSERT INTO lines (count) VALUES (1)').then(() => 200),
+  async lineOnce() {
+    if ((await sql('SELECT paid FROM items'))[0].paid) return;
+    await routes.addLine();
+    await sql('UPDATE items SET paid = true');
+  },
   async ticket(waitMs = 0) {
     await sleep(Number(waitMs));
     await sql('INSERT INTO lines (count) VALUES ($1)', ++visits);
@@ -143,6 +149,7 @@ async function pollStock() {
 }
 
 if (process.env.ONCE) setTimeout(() => sql(process.env.ONCE), Number(process.env.AT_MS));
+if (process.env.JOB) setInterval(() => sql(process.env.JOB), Number(process.env.EVERY_MS));
 if (process.env.POLL) setInterval(pollStock, 5000);
 if (process.env.QUEUE) setInterval(takeJob, 1000);
 if (process.env.STATISTICS) setInterval(() => sql('INSERT INTO audit DEFAULT VALUES'), 30_000);

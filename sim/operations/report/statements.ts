@@ -54,9 +54,8 @@ function withoutPollers(
   const marked = interruptedAccess(run, accesses);
   // After a race between requests, a poller that sees their rows sends statements that it does not send while idle.
   const endMs = marked && !isUnasked(marked, run) ? Math.max(...run.spans.map((span) => span.endMs)) : Infinity;
-  const isInvolved = ({ shape, touches }: Access): boolean =>
-    shape === marked?.shape ||
-    (!polls.has(shape) && touches.some((touch) => changesData(touch) && tables.has(touch.name)));
+  const isInvolved = (access: Access): boolean =>
+    access.shape === marked?.shape || (!polls.has(access.shape) && changesAny(access, tables));
   const involved = new Set(accesses.filter(isInvolved).map(({ work }) => work.id));
   return accesses.filter((access) => {
     if (access === marked || !isUnasked(access, run)) return true;
@@ -64,6 +63,10 @@ function withoutPollers(
     if (!polls.has(shape)) return involved.has(work.id) || sent.atUs < endMs * 1000;
     return involved.has(work.id) && (reply?.isEmpty !== true || endsTransaction(access));
   });
+}
+
+function changesAny({ touches }: Access, tables: ReadonlySet<string>): boolean {
+  return touches.some((touch) => changesData(touch) && tables.has(touch.name));
 }
 
 function endsTransaction({ id, transaction }: Access): boolean {
@@ -82,7 +85,9 @@ function select(
     access === marked ? 0 : access.wait ? 1 : access.touches.some(({ name }) => tables.has(name)) ? 2 : 3;
   const candidates = columns.flatMap((own, column) => {
     const rivals = new ConflictIndex(columns[1 - column] ?? []);
-    return own.filter((access) => rankOf(access) < 2 || (isRace ? rivals.conflictsWith(access) : isWrite(access)));
+    // The inserts of duplicate rows need not conflict with anything.
+    const races = (access: Access): boolean => changesAny(access, tables) || rivals.conflictsWith(access);
+    return own.filter((access) => rankOf(access) < 2 || (isRace ? races(access) : isWrite(access)));
   });
   const essential = candidates.filter((access) => rankOf(access) < 3).length;
   // If not all fit, two reads and two writes of the wrong rows say more by themselves.

@@ -34,7 +34,7 @@ export class TrialRunner {
     const startMs = run.nowMs;
     const earliestEndMs = startMs + this.waits.leastMs;
     if (trial.isVaried) {
-      run.runFor(VARIED.laterMs);
+      if (!trial.isOnTime) run.runFor(VARIED.laterMs);
       const params = { extraMs: VARIED.extraMs };
       run.inject({ name: 'slow', fault: 'slow-link', at: { ms: run.nowMs }, target: { kind: 'all' }, params });
     }
@@ -50,8 +50,9 @@ export class TrialRunner {
     boot.readChanges();
     const stuck = trial.operations.find((_, slot) => !this.hasEnded(slot));
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
-    const accesses =
-      boot.isRecorded || failure !== undefined ? [] : run.takeAccesses(isSerial(trial) ? startUs : Infinity);
+    // A run that is reported keeps its accesses for its result.
+    const isReported = boot.isRecorded && !trial.skipsPause;
+    const accesses = isReported || failure !== undefined ? [] : run.takeAccesses(isSerial(trial) ? startUs : Infinity);
     return { ...collector.outcome, trial, startMs, endMs, spans, accesses, interrupted: this.interrupted[0], failure };
   }
 
@@ -63,7 +64,7 @@ export class TrialRunner {
     else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
     else {
       for (const slot of operations.keys()) {
-        if (slot > 0) run.runFor(this.waits.betweenMs);
+        if (slot > 0 && !this.trial.skipsPause) run.runFor(this.waits.betweenMs);
         if (slot > 0) this.awaited = undefined;
         this.start(slot);
         this.finish(slot);

@@ -30,9 +30,13 @@ export interface Trial {
   /** Whether the second operation goes to another replica. */
   readonly isAcross?: boolean;
   readonly startsTogether?: boolean;
+  /** Starts the second operation without waiting for the background work of the first. */
+  readonly skipsPause?: boolean;
   readonly interruption?: Interruption;
   /** Runs later, more slowly and with other random values, which shows the noise. */
   readonly isVaried?: boolean;
+  /** With `isVaried`, it does not run later, and so meets the same rounds of periodic jobs. */
+  readonly isOnTime?: boolean;
   /** Waits for `healMs`, however long the operations' background work has taken before. */
   readonly waitsFully?: boolean;
   /** The trial lasts at least this long. */
