@@ -25,9 +25,7 @@ export const search: Searcher['search'] = (scenario, { seed, params = {} }, obse
       onProgress?.();
       return result;
     });
-  // A test may fail in a spare thread only because that thread lacks the test runner.
-  const isShareable = ({ hasFailed }: BlockPlans): boolean => !hasFailed;
   return block.search(seed, () =>
-    memory ? deriveOnce(memory, blockOf(seed), { derive, isShareable, onWait: reportCompile }) : derive(),
+    memory ? deriveOnce(memory, blockOf(seed), { derive, onWait: reportCompile }) : derive(),
   );
 };

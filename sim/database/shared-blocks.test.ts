@@ -8,7 +8,7 @@ import { deriveOnce } from './shared-blocks.js';
 function sharing(memory = new SharedArrayBuffer(256)) {
   const onWait = vi.fn();
   const get = (block: number, derive: (onProgress?: () => void) => string) =>
-    deriveOnce(memory, block, { derive, onWait, isShareable: (value) => value !== 'private' });
+    deriveOnce(memory, block, { derive, onWait });
   return { get, onWait };
 }
 
@@ -17,7 +17,8 @@ test('a block is derived once, until a later one takes its slot', () => {
   expect([0, 1, 0, 4, 1, 0].map((block, call) => get(block, () => `é${call}`)).join(' ')).toBe('é0 é1 é0 é3 é1 é5');
 });
 
-test.each(['private', 'é'.repeat(40)])('other threads do not get %s', (value) => {
+test('other threads do not get a value that is too large', () => {
+  const value = 'é'.repeat(40);
   const { get } = sharing();
   expect([get(0, () => value), get(0, () => 'own')]).toEqual([value, 'own']);
 });

@@ -1,8 +1,9 @@
 // Lets one thread derive a block for all threads of a hunt. Runs are synchronous, so this uses shared memory and not messages.
 import { Buffer } from 'node:buffer';
-import { abandonSearchMemory, isSearchMemoryAbandoned } from '../world/inputs/searched-run.js';
+import { threadId } from 'node:worker_threads';
+import { abandonSearchMemory, isSearchMemoryAbandoned, mayObserve } from '../world/inputs/searched-run.js';
 
-/** The slots follow the flag that `abandonSearchMemory` sets. This size keeps them aligned. */
+/** The slots follow the flags that `abandonSearchMemory` and `reserveSearchMemory` set. This size keeps them aligned. */
 const FLAG_BYTES = 16;
 /** Threads work on neighbouring blocks, so later blocks can reuse a slot. */
 const SLOTS = 4;
@@ -16,30 +17,34 @@ const WAITS_MAX = 1_200;
 
 interface Derivation<T> {
   readonly derive: (onProgress?: () => void) => T;
-  readonly isShareable: (value: T) => boolean;
   readonly onWait: (durationMs: number) => void;
 }
 
 /** Returns the value that a thread has stored for this block, or else derives it while the other threads wait. */
 export function deriveOnce<T>(memory: SharedArrayBuffer, block: number, derivation: Derivation<T>): T {
-  const { derive, isShareable, onWait } = derivation;
+  const { derive, onWait } = derivation;
   const slotBytes = (memory.byteLength - FLAG_BYTES) / SLOTS;
   const offset = FLAG_BYTES + (Math.abs(block) % SLOTS) * slotBytes;
   const header = new Int32Array(memory, offset, 3);
   const body = Buffer.from(memory, offset + HEADER_BYTES, slotBytes - HEADER_BYTES);
-  if (!lock(memory, header, onWait)) return derive();
-  try {
-    const [stored, known] = JSON.parse(body.toString('utf8', 0, header[LENGTH]) || '[]') as [number?, T?];
-    if (stored !== block) {
-      const value = derive(() => Atomics.add(header, PROGRESS, 1));
-      const json = JSON.stringify([block, value]);
-      header[LENGTH] = body.write(isShareable(value) && Buffer.byteLength(json) <= body.length ? json : `[${block}]`);
-      return value;
+  while (lock(memory, header, onWait)) {
+    try {
+      const [stored = -Infinity, known] = JSON.parse(body.toString('utf8', 0, header[LENGTH]) || '[]') as [number?, T?];
+      if (stored === block && known !== undefined) return known;
+      if (stored !== block && mayObserve(memory, threadId)) {
+        const value = derive(() => Atomics.add(header, PROGRESS, 1));
+        const json = JSON.stringify([block, value]);
+        header[LENGTH] = body.write(Buffer.byteLength(json) <= body.length ? json : `[${block}]`);
+        return value;
+      }
+      if (stored >= block || isSearchMemoryAbandoned(memory)) break;
+    } finally {
+      Atomics.store(header, STATE, FREE);
+      Atomics.notify(header, STATE);
     }
-    if (known !== undefined) return known;
-  } finally {
-    Atomics.store(header, STATE, FREE);
-    Atomics.notify(header, STATE);
+    // The observing thread has not reached this block yet.
+    Atomics.wait(header, PROGRESS, header[PROGRESS]!, WAIT_MS);
+    onWait(WAIT_MS);
   }
   return derive();
 }

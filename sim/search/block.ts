@@ -39,8 +39,6 @@ export interface BlockPlans {
   /** One for each seed that the search may plan. Without a plan, the seed stays random. */
   readonly trials: readonly { readonly plan?: FaultPlan; readonly name?: string | undefined }[];
   readonly facts: SearchFacts;
-  /** Whether an observed run failed. */
-  readonly hasFailed: boolean;
 }
 
 export function blockOf(seed: number): number {
@@ -79,11 +77,10 @@ export class Block {
     const trials: SeededTrial[] = [];
     const requests: string[] = [];
     const unreadSchemas: string[] = [];
-    let [hasStatements, hasFailed] = [false, false];
+    let hasStatements = false;
     for (let seed = firstSeed; seed < firstSeed + WORKLOADS_MAX; seed++) {
       const { workload, runs, isRandom } = this.observeWorkload(seed, observe);
       unreadSchemas.push(...runs.flatMap(({ log }) => log.unreadSchemas ?? []));
-      hasFailed ||= runs.some((run) => run.hasFailed);
       requests.push(...workload.concurrentRequests);
       hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
       for (const trial of named(trialsOf(workload), seed, isRandom)) trials.push(trial);
@@ -98,7 +95,6 @@ export class Block {
       trials: assigned.map((trial, place) =>
         trial ? { plan: planOf(trial.faults!, trial.routing, trial.seed - seeds[place]!), name: trial.name } : {},
       ),
-      hasFailed,
       facts: {
         unreadSchemas,
         hasStatements,

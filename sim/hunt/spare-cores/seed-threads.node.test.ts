@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { deriveOnce } from '../../../dist/sim/database/shared-blocks.js';
 import { explore, exploreHere } from '../../../dist/sim/hunt/explore.js';
 import { ServersTest } from '../../../dist/sim/hunt/servers-test.js';
 import { SeedThreads } from '../../../dist/sim/hunt/spare-cores/seed-threads.js';
@@ -61,6 +63,32 @@ test.each([
   ],
 ])('no pass of another thread counts if %s', async (_name, fields, given) => {
   expect((await exploreAfterThread(fields, given)).ranHere).toHaveLength(range.last);
+});
+
+test('a thread that would die while it observes cannot hold up the test', async () => {
+  const { place, test: declared } = declare('');
+  const threads = new SeedThreads({
+    place,
+    scenario: declared.scenario,
+    range,
+    plan: undefined,
+    hasOwnProperties: false,
+  });
+  const source = `const { parentPort, workerData } = require('node:worker_threads');
+    const { deriveOnce } = require('./dist/sim/database/shared-blocks.js');
+    const onWait = () => parentPort.postMessage('arrived');
+    let code = 1;
+    const derive = () => (onWait(), process.exit(code));
+    for (const block of [0, 1]) code = deriveOnce(workerData, block, { derive, onWait });`;
+  const worker = new Worker(source, { eval: true, workerData: threads.searchMemory });
+  onTestFinished(async () => void (await worker.terminate()));
+  const exited = once(worker, 'exit');
+  await once(worker, 'message');
+  let waits = 0;
+  deriveOnce(threads.searchMemory, 0, { derive: () => 7, onWait: () => expect(++waits).toBeLessThan(100) });
+  await threads.close();
+  // It got the first block from the test's thread, and stopped waiting for the second when the test ended.
+  expect(await exited).toEqual([7]);
 });
 
 test('a long test shows its progress', async () => {

@@ -1,11 +1,11 @@
 import { rmSync } from 'node:fs';
-import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort } from 'node:worker_threads';
+import { MessageChannel, receiveMessageOnPort, threadId, Worker, type MessagePort } from 'node:worker_threads';
 import { bundleTypeScript } from '../../loading/bundle.js';
 import { testExportName } from '../../loading/test-file.js';
 import type { GuardedResult } from '../../placement/placed-run.js';
 import type { TestPlace } from '../../process/inline-client/servers-scenario.js';
 import type { Scenario, ScenarioReference } from '../../scenario.js';
-import { SEARCH_MEMORY_BYTES } from '../../world/inputs/searched-run.js';
+import { abandonSearchMemory, reserveSearchMemory, SEARCH_MEMORY_BYTES } from '../../world/inputs/searched-run.js';
 import { watchIdleCores } from './idle-cores.js';
 import { describeScenario, hasPassed, SeedClaims, type SeedWorkerData } from './shared-seeds.js';
 
@@ -22,8 +22,8 @@ interface SharedTest extends Pick<SeedWorkerData, 'hasOwnProperties' | 'range' |
 
 /**
  * Runs the later seeds of a long `simulateServers` test on idle cores. The test's thread runs every seed for which it
- * has no pass, so a thread that fails, hangs or cannot load the test changes no result. It waits only for the search's
- * observed runs, and gives up after a minute without progress.
+ * has no pass, so a thread that fails, hangs or cannot load the test changes no result. It also makes the search's
+ * observed runs, because it could not notice the death of another thread while it waited for them.
  */
 export class SeedThreads {
   private readonly claims: SeedClaims;
@@ -39,6 +39,7 @@ export class SeedThreads {
 
   constructor(private readonly test: SharedTest) {
     this.claims = new SeedClaims(test.range);
+    reserveSearchMemory(this.searchMemory, threadId);
   }
 
   /** Returns the outcome of a seed. Call it for each seed in order. */
@@ -93,6 +94,7 @@ export class SeedThreads {
 
   async close(): Promise<void> {
     this.claims.close();
+    abandonSearchMemory(this.searchMemory);
     // Node aborts the process if a thread is terminated while it requires an ES module, so each may finish its seed.
     const timer = setTimeout(() => this.workers.forEach(({ worker }) => void worker.terminate()), STOP_TIMEOUT_MS);
     await Promise.all(this.workers.map(({ exited }) => exited));

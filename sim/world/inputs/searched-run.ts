@@ -24,13 +24,22 @@ export interface Searcher {
 
 export const SEARCH_MEMORY_BYTES = 1024 * 1024;
 
-/** Call when a thread has died, because it may hold a lock in this memory. Other threads then stop waiting for locks. */
+/** Call when a thread for which others may be waiting has died or finished. They then stop waiting. */
 export function abandonSearchMemory(memory: SharedArrayBuffer): void {
   new Uint8Array(memory)[0] = 1;
 }
 
 export function isSearchMemoryAbandoned(memory: SharedArrayBuffer): boolean {
   return new Uint8Array(memory)[0] === 1;
+}
+
+/** From now on, only this thread observes runs, and the others wait for its plans until the memory is abandoned. */
+export function reserveSearchMemory(memory: SharedArrayBuffer, threadId: number): void {
+  new Int32Array(memory)[1] = threadId + 1;
+}
+
+export function mayObserve(memory: SharedArrayBuffer, threadId: number): boolean {
+  return [0, threadId + 1].includes(new Int32Array(memory)[1]!);
 }
 
 /** Like `prepareRun`, but also lets the search choose the plan, for which it may call `run`. */
