@@ -87,7 +87,7 @@ describe('simulate', () => {
     expect(message).toMatch(
       /^register: seed (\d+) failed\n {2}remembers at the end of the run, 2000 ms: wrote \d, read 0/,
     );
-    expect(message).toMatch(/still fails with 1 of \d+ faults and 1 of 3 requests on 1 of 1 nodes/);
+    expect(message).toMatch(/still fails with 1 of \d+ faults? and 1 of 3 requests on 1 of 1 nodes/);
     expect(message.match(/"fault":"crash"/g)).toHaveLength(1);
     const [story] = message.split('still fails with');
     expect(story).toMatch(
@@ -134,7 +134,7 @@ describe('simulate', () => {
         { name: 'a', fault: 'crash', at: { ms }, target: { kind: 'node' as const, node: 'n1' }, forMs: 5, params: {} },
       ],
     });
-    expect(await failureOf(forgets, { seeds: 3, plan: plan(995) })).toContain('1 of 1 faults');
+    expect(await failureOf(forgets, { seeds: 3, plan: plan(995) })).toContain('1 of 1 fault and');
     expect(await failureOf(forgets, { seeds: 3, plan: plan(1) })).toBe('');
   });
 

@@ -24,7 +24,7 @@ import {
 } from '../sim/index.js';
 import type { Cause } from '../sim/access/cause.js';
 import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
-import { Minimiser, runSearch } from '../sim/minimise/index.js';
+import { describeFaultsLeft, Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
 import type { OperationsDefinition } from '../sim/operations/definition.js';
@@ -350,7 +350,7 @@ const SHOWN_MAX = 30;
 
 function describeShrunk(found: RunResult, { best, violation, runs }: Minimiser): readonly string[] {
   const { plan, setup } = best;
-  const faults = `${plan.faults.length} of ${found.plan.faults.length} faults`;
+  const faults = describeFaultsLeft(plan.faults.length, found.plan.faults.length);
   const { length } = found.setup.workload;
   const requests = length === 0 ? '' : ` and ${setup.workload.length} of ${length} requests`;
   const seed = best.seed === found.seed ? '' : `, using seed ${best.seed}`;

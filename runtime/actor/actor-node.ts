@@ -198,8 +198,8 @@ export class ActorNode implements TurnHost {
   }
 
   /** Human-readable descriptions of everything that the actors are waiting for. */
-  waits(): readonly string[] {
-    return this.pending.describe();
+  waits(exceptTimersOf?: string): readonly string[] {
+    return this.pending.describe(exceptTimersOf);
   }
 
   /**

@@ -145,14 +145,18 @@ export class PendingTable {
     return works;
   }
 
-  /** Returns one sentence for each pending `ask`, external operation and timer. */
-  describe(): readonly string[] {
+  /** Returns one sentence for each pending `ask`, external operation and timer, except for the timers of one actor. */
+  describe(exceptTimersOf?: string): readonly string[] {
     return [
       ...this.questions.values().map(({ cell, to }) => `${cell.path} waits for a reply from ${to}`),
       ...this.works.values().map(({ cell }) => `${cell.path} waits for work to end`),
       ...this.timers
         .values()
-        .flatMap((timer) => (isQuestion(timer) ? [] : [`${timer.cell.path} waits for its timer ${timer.name}`])),
+        .flatMap((timer) =>
+          isQuestion(timer) || timer.cell.path === exceptTimersOf
+            ? []
+            : [`${timer.cell.path} waits for its timer ${timer.name}`],
+        ),
     ];
   }
 

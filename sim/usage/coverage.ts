@@ -107,6 +107,6 @@ export function describeCoverage({ orders, lostConnections, requests, ruledOut, 
   if (lostConnections.total > 0) lines.push(share(lostConnections, 'lost connection'));
   const open = orders.total - orders.tried + lostConnections.total - lostConnections.tried - ruledOut;
   if (ruledOut > 0) lines.push(`skipped ${ruledOut} that would need a larger faultMs or maxFaults, such as ${left[0]}`);
-  if (open > 0) lines.push(`left ${open} for further seeds, such as ${left.at(-1)}`);
+  if (open > 0) lines.push(`left ${open} untried (raise \`seeds\` or --seeds), such as ${left.at(-1)}`);
   return lines;
 }

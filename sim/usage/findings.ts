@@ -68,8 +68,12 @@ function warningsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): 
   };
   return [
     ...sentence('probe', 'probes of features that cannot be simulated (the program continued without them)'),
-    ...(hasDefaultDelays ? [] : sentence('connection', 'connections that no fault hit')),
-    ...(hasDefaultDelays ? [] : sentence('file', 'files that no fault hit')),
+    ...(hasDefaultDelays
+      ? []
+      : sentence('connection', 'connections that were never tested under a fault (run more seeds)')),
+    ...(hasDefaultDelays
+      ? []
+      : sentence('file', 'files whose writes were never interrupted by a fault (run more seeds)')),
     ...sentence('unfired-timer', 'timers that were due after the end of a run (set healMs to wait for them)'),
     ...sentence(
       'periodic-timer',

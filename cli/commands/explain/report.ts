@@ -6,7 +6,9 @@ import {
   type ExplainedRun,
   type WithoutFault,
 } from '../../../sim/explanation/index.js';
+import { isDelay } from '../../../sim/explanation/cause/faults.js';
 import { LEAST_SEEDS, SEEDS_MAX } from '../../../sim/explanation/what-if/no-return.js';
+import { describeFaultsLeft } from '../../../sim/minimise/describe-faults.js';
 import { describeSeed } from '../../../sim/minimise/describe-seed.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
@@ -92,21 +94,23 @@ function describeSizes({ found, runCase, isSmall }: Explanation): string {
   return (
     `minimised to ${small.nodes.length} of ${formatCount(whole.nodes.length, 'node')}` +
     (hasWorkload ? `, ${small.workload.length} of ${formatCount(whole.workload.length, 'request')}` : '') +
-    ` and ${runCase.plan.faults.length} of ${formatCount(found.plan.faults.length, 'fault')}`
+    ` and ${describeFaultsLeft(runCase.plan.faults.length, found.plan.faults.length)}`
   );
 }
 
-function describeWithout(without: Explanation['withoutFault'], { runCase, traced }: Explanation): string {
+function describeWithout(without: Explanation['withoutFault'], { runCase }: Explanation): string {
   if (runCase.plan.faults.length === 0)
     return 'No fault is needed: the requests and the message timing alone cause this failure.';
   if (without === undefined) return 'No fault had started before the violation.';
   if (without === 'given-up') return 'There was no time to rerun without the last fault. Raise --budget-s.';
   const { fault, violation, difference } = without;
   const outcome = violation === undefined ? 'the run does not fail' : 'the run still fails';
-  if (difference === undefined) return `Without ${fault}, ${outcome}. The traces are otherwise identical.`;
   // Between processes, the first difference is a TCP segment, which means nothing to the reader.
-  if (runCase.plan.processes !== undefined)
-    return `Without ${traced.story.cause ? 'the fault ' : ''}${fault}, ${outcome}.`;
+  if (runCase.plan.processes !== undefined) {
+    const noun = runCase.plan.faults.some((one) => one.name === fault && isDelay(one)) ? 'delay' : 'fault';
+    return `Without the injected ${noun} "${fault}", ${outcome}.`;
+  }
+  if (difference === undefined) return `Without ${fault}, ${outcome}. The traces are otherwise identical.`;
   const { step, atMs, first, second } = difference;
   const text = (record: typeof first): string => (record === undefined ? 'the run ends' : traceLine(record).text);
   const where = `Without ${fault}, ${outcome}. The runs with and without this fault first differ at ${step}, ${formatNumber(atMs)} ms.`;

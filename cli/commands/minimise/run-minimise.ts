@@ -2,6 +2,7 @@ import { formatArtifact, readArtifact, type Artifact } from '../../../sim/artifa
 import { recordedRun } from '../../../sim/artifact/run-artifact.js';
 import { runSpecOf } from '../../../sim/artifact/regressions.js';
 import { minimiseFailure, type MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
+import { describeFaultsLeft } from '../../../sim/minimise/describe-faults.js';
 import type { Violation } from '../../../sim/properties/property.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
 import { describeMoment, describeTarget } from '../../../sim/trace/trace-lines.js';
@@ -165,7 +166,7 @@ function report(output: Output, before: Artifact, small: Artifact, found: Minimi
   const { runs, wallMs, ending, violation } = found;
   const [was, now] = [sizeOf(before), sizeOf(small)];
   const size =
-    `${now.faults} of ${formatCount(was.faults, 'fault')}` +
+    describeFaultsLeft(now.faults, was.faults) +
     (was.requests === 0 ? '' : `, ${now.requests} of ${formatCount(was.requests, 'request')}`) +
     ` and ${now.nodes} of ${formatCount(was.nodes, 'node')}`;
   const spent = `${formatCount(runs, 'run')}, ${formatDuration(wallMs)}`;

@@ -80,7 +80,7 @@ describe.skipIf(!hasDatabases)('the search', () => {
     [
       BUGS['a stale value in a cache in memory']!,
       {},
-      /^tried 1 of 3 orders with one interruption, between 2 requests\nleft 2 /,
+      /^tried 1 of 3 orders with one interruption, between 2 requests\nleft 2 untried \(raise `seeds`/,
     ],
     [
       { ...lostUpdate, routes: 'raise: async (n) => [await sleep((n - 1) * 3500), await get(1), await add(1, 1)]' },

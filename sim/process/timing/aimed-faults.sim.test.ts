@@ -69,8 +69,8 @@ describe('aimed faults', () => {
     const programs = { ...payment(5000), server: `serve(() => (fs.writeFileSync('order-17.json', '{}'), 1));` };
     const { warnings } = await explore(cluster(programs, { faults: {}, faultMs: 3000 }), { seeds: 10 });
     expect(warnings).toEqual([
-      'connections that no fault hit: "client -> server:80"',
-      'files that no fault hit: "*.json on server"',
+      'connections that were never tested under a fault (run more seeds): "client -> server:80"',
+      'files whose writes were never interrupted by a fault (run more seeds): "*.json on server"',
     ]);
     expect((await explore(cluster(programs, { faults: {} }), { seeds: 10 })).warnings).toEqual([]);
   });

@@ -84,6 +84,7 @@ export class NodeHost {
   private readonly recorder: NodeRecorder;
   /** Set once the node has run a process. */
   machineHost: MachineHost | undefined;
+  private machineActor: string | undefined;
 
   constructor(
     private readonly world: NodeWorld,
@@ -195,7 +196,8 @@ export class NodeHost {
 
   /** Describes what the node's actors and its process are waiting for. */
   waits(): readonly string[] {
-    return [...(this.machineHost?.machine?.waits() ?? []), ...(this.actorNode?.waits() ?? [])];
+    // The timers of a process's actor are the simulator's, and mean nothing to the reader.
+    return [...(this.machineHost?.machine?.waits() ?? []), ...(this.actorNode?.waits(this.machineActor) ?? [])];
   }
 
   /** Ends the node's process, if it has one, because the run is over. */
@@ -361,6 +363,7 @@ export class NodeHost {
   private bindToMachine(spec: ActorSpec): ActorSpec {
     if (!needsMachine(spec.definition)) return spec;
     const { world } = this;
+    this.machineActor = spec.name;
     this.machineHost ??= {
       ...machineFacts(world, this.plan),
       machine: undefined,
