@@ -57,6 +57,8 @@ export interface Access {
   /** The same in runs with other interleavings: the work, the shape, and how often the work has used that shape. */
   readonly id: string;
   readonly work: Work;
+  /** Its request started the code that sent it, but that code may have been running another request's task. */
+  readonly mayBeQueued?: true;
   readonly database: NodeId;
   readonly session: string;
   /** For example `api:32768->db:5432`. */

@@ -96,27 +96,6 @@ describe.skipIf(!hasDatabases)('the accesses of a run', () => {
     expect(chainsOf(log)).toEqual(['', 'a a', 'b b']);
   });
 
-  test.each([
-    ['a loop', 'for (; line.length > 0; line.shift()) line[0].resolve(await line[0].task());'],
-    ['recursion', 'line[0].resolve(await line[0].task()); await next();'],
-    ['a chain', 'line[0].task().then(line[0].resolve).finally(next);'],
-    ['a mutex', 'line[0].resolve(next);'],
-  ])('stay with a request that waits in memory for %s', async (_, drain) => {
-    const log = await run(`
-      const [db, line] = [await connect(), []];
-      const drain = async () => { ${drain} };
-      const next = () => (line.shift(), line.length > 0 && drain());
-      load('http').createServer(async ({ url }, response) => {
-        const query = async () => void (await db.query('select pg_sleep(0.1) as ' + url[1]));
-        const task = async () => { await query(); await query(); };
-        const release = await new Promise((resolve) => line.push({ task, resolve }) === 1 && drain());
-        if (release) release(await task());
-        response.end(await query());
-      }).listen(80);
-      await Promise.all([...'abc'].map((name) => fetch('http://localhost/' + name)));`);
-    expect(chainsOf(log).sort()).toEqual(['a a a', 'b b b', 'c c c']);
-  });
-
   test('leave a request when they repeat after its response', async () => {
     const { accesses } = await run(`
       const db = await connect();
@@ -133,7 +112,7 @@ describe.skipIf(!hasDatabases)('the accesses of a run', () => {
       for (const id of [1, 2]) await (await pool.connect()).query('begin; delete from t where id = ' + id);
       for (const id of [2, 1]) pool.query('update t set n = 1 where id = $1', [id]);
       await new Promise(() => {});`,
-      expect.stringMatching(/^clientsFinish/),
+      expect.stringMatching(/^clientsFinish(?!.*its timer).*waits for a lock held by/),
     );
     expect(accesses.map(({ wait }) => wait)).toEqual([undefined, undefined, { holder: 'client#2' }]);
     expect(works.filter(({ waitsForPool }) => waitsForPool)).toHaveLength(1);

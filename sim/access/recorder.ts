@@ -5,6 +5,7 @@ import { callerOf, findWrappers } from './callers.js';
 import { Connection, type Call } from './connection.js';
 import type { AccessRecord, Origin, RequestRecord, SocketEvent } from './records.js';
 import { addTransactions, type Footprint, type Mutable } from './transactions.js';
+import { findUncertain, type Batch } from './uncertain-owners.js';
 import { displayed, hostsOf } from './wire/exchange.js';
 import { Numbering, Works, type Owned } from './works.js';
 
@@ -15,6 +16,8 @@ interface Request {
   readonly isHttp: boolean;
   /** The order in which the client issued it. Unlike the order of arrival, the network does not change it. */
   readonly issued: number;
+  /** The origin of the last write of its response. */
+  response?: Origin | undefined;
 }
 
 /** A connection between two processes. */
@@ -33,6 +36,7 @@ export class AccessRecorder {
   private readonly open = { client: new Map<string, Connection>(), server: new Map<string, Connection>() };
   private readonly sessionCounts = new Map<string, number>();
   private readonly inbound = new Map<string, Inbound>();
+  private readonly batches: Batch[] = [];
   // These four are keyed by a node and the id of its record.
   private readonly requests = new Map<string, Request>();
   private readonly settled = new Map<string, Origin>();
@@ -44,7 +48,7 @@ export class AccessRecorder {
 
   /** Takes the records since the last call, and returns their accesses. Ids start afresh with each call. */
   take(records: readonly ObservedRecord[], footprintOf: (call: Call) => Footprint): AccessLog {
-    for (const record of records) this.add(record);
+    for (const record of withCorrectedOrigins(records)) this.add(record);
     const requests = this.numberRequests();
     const works = new Works(requests, this.settled, this.queued);
     const calls = this.connections.flatMap((connection) => connection.take());
@@ -57,11 +61,18 @@ export class AccessRecorder {
         statements.push({ owned: works.add(call, command.shape, footprint.queue), footprint });
       }
     }
-    const wrappers = findWrappers(statements.map(({ owned }) => owned));
+    const sent = statements.map(({ owned }) => owned);
+    const wrappers = findWrappers(sent);
+    const responses = new Map([...this.requests].map(([key, { response }]) => [requests.get(key)!, response]));
+    const uncertain = findUncertain(sent, works, responses, this.batches.splice(0));
     const numbering = new Numbering();
     const entries = statements.map(({ owned, footprint }) => {
       const id = numbering.next(`${owned.work.id}: ${owned.shape}`);
-      return { access: accessOf(id, owned, footprint, wrappers), call: owned.call, footprint };
+      const access: Access = {
+        ...accessOf(id, owned, footprint, wrappers),
+        ...(uncertain.has(owned) && { mayBeQueued: true }),
+      };
+      return { access, call: owned.call, footprint };
     });
     addTransactions(entries);
     const accesses = entries.map(({ access }) => access);
@@ -99,6 +110,8 @@ export class AccessRecorder {
         return client.get(record.connection)?.settle(record);
       case 'process-queued':
         return void this.queued.set(`${node} ${record.delivered}`, record.request);
+      case 'process-batch':
+        return void this.batches.push({ ...record, node });
       case 'process-pool':
         if (record.origin === undefined) return void this.poolWaits.delete(`${node} ${record.id}`);
         return void this.poolWaits.set(`${node} ${record.id}`, { node, origin: record.origin, since: now() });
@@ -120,13 +133,14 @@ export class AccessRecorder {
     else if (open.client.has(name)) open[side].set(name, open.client.get(name)!);
   }
 
-  private addInbound({ event, side, connection, id }: SocketEvent, moment: Moment): void {
+  private addInbound({ event, side, connection, id, origin }: SocketEvent, moment: Moment): void {
     if (event === 'connect') this.inbound.set(connection, { issued: id });
     if (event === 'close' && side === 'server') this.inbound.delete(connection);
     const inbound = this.inbound.get(connection);
     if (event !== 'write' || inbound === undefined) return;
     if (side === 'client') inbound.issued ??= id;
-    else if (inbound.request !== undefined) [inbound.request.work.ended, inbound.issued] = [moment, undefined];
+    else if (inbound.request !== undefined)
+      [inbound.request.work.ended, inbound.request.response, inbound.issued] = [moment, origin, undefined];
   }
 
   private addRequest(node: string, { id, connection, label, isStream }: RequestRecord, started: Moment): void {
@@ -163,6 +177,19 @@ export class AccessRecorder {
       if (request.work.ended || this.inbound.get(request.work.connection!)?.request !== request)
         this.requests.delete(key);
   }
+}
+
+function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly ObservedRecord[] {
+  const origins = new Map<string, Origin>();
+  for (const { node, observation } of records) {
+    const record = observation as AccessRecord;
+    if (record.type === 'process-origin') origins.set(`${node} ${record.id}`, record.origin);
+  }
+  return records.map((record) => {
+    const { node, observation } = record;
+    const origin = observation['origin'] && origins.get(`${node} ${observation['id'] as number}`);
+    return origin ? { ...record, observation: { ...observation, origin } } : record;
+  });
 }
 
 function accessOf(

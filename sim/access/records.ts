@@ -8,8 +8,11 @@ export type Origin = {
   readonly after?: number;
   /** A later reply that other code awaited before it woke this code, as through a pool or a queue. */
   readonly wokenBy?: number;
-  /** The last promise that the code settled for a waiting caller before it went on, as the loop of a queue does. */
-  readonly delivered?: number;
+  /**
+   * Identifies the last time that the code settled a caller's promise and went on, as the loop of a queue does. The key is
+   * the site that created the promise.
+   */
+  readonly delivered?: Readonly<Record<number, number>>;
   /** Only in a narrated run. */
   readonly stack?: Stack;
 };
@@ -20,7 +23,7 @@ export type Stack = {
   readonly frames: readonly { readonly place: string; readonly source: string }[];
 };
 
-/** What a process adds to the record of a read or write on a connection to a database. */
+/** What a process adds to the record of a read or write on a connection to a database, or of a response. */
 export type Attribution = {
   readonly id?: number;
   readonly origin?: Origin;
@@ -50,11 +53,17 @@ export type SettledRecord = {
 /** A wait for a connection of a pool has started, or has succeeded if there is no `origin`. */
 export type PoolRecord = { readonly type: 'process-pool'; readonly id: number; readonly origin?: Origin };
 
-/** Code with this `Origin.delivered` has settled a promise of another request, so it was running that request's entry of a queue. */
-export type QueuedRecord = { readonly type: 'process-queued'; readonly delivered: number; readonly request: number };
+/** What a queue in memory has revealed about earlier statements. */
+export type QueueRecord =
+  /** Code with this id in `Origin.delivered` was running a task of this request. */
+  | { readonly type: 'process-queued'; readonly delivered: number; readonly request: number }
+  /** Replaces the origin of a write, or of a wait for a pool. */
+  | { readonly type: 'process-origin'; readonly id: number; readonly origin: Origin }
+  /** The statements that led to the reply `after` have served several requests, from the id `since` on. */
+  | { readonly type: 'process-batch'; readonly after: number; readonly since: number };
 
 export type AccessRecord =
-  | QueuedRecord
+  | QueueRecord
   | RequestRecord
   | { readonly type: 'process-response'; readonly id: number }
   | SettledRecord

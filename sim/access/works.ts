@@ -8,6 +8,10 @@ export interface Owned {
   readonly shape: string;
   /** The queue from which it tried to take a job. */
   readonly queue: string | undefined;
+  /** The last statement that its code had awaited. */
+  readonly awaited: Owned | undefined;
+  /** Whether a queue passed its result to the request. */
+  readonly isDelivered: boolean;
   work: Work;
 }
 
@@ -47,7 +51,11 @@ export class Works {
   add(call: Call, shape: string, queue: string | undefined): Owned {
     const { node, session } = call.connection;
     call.origin = this.resolved(node, call.origin);
-    const owned = { call, shape, queue, work: this.ownerOf(call, shape, queue) };
+    const [awaited, isDelivered] = [
+      this.awaitedBy(node, call.origin),
+      this.receiverOf(node, call.origin) !== undefined,
+    ];
+    const owned = { call, shape, queue, awaited, isDelivered, work: this.ownerOf(call, shape, queue) };
     for (const id of call.replyIds) this.replies.set(`${node} ${id}`, owned);
     this.latest.set(owned.work, owned);
     this.transactions.set(session, call.exchange.isInTransaction ? owned.work : undefined);
@@ -59,6 +67,16 @@ export class Works {
     const resolved = this.resolved(node, origin);
     const known = this.requests.get(`${node} ${resolved.request}`) ?? this.previous(node, resolved)?.work;
     return known ?? this.start('background', 'background work', node, 'pool', since);
+  }
+
+  awaitedBy(node: string, origin: Origin): Owned | undefined {
+    return this.replies.get(`${node} ${this.resolved(node, origin).after}`);
+  }
+
+  /** The request to which a queue passed the result of this code. With nested queues, the innermost one decides. */
+  private receiverOf(node: string, { delivered = {} }: Origin): number | undefined {
+    const ids = Object.values(delivered).filter((id) => this.queued.has(`${node} ${id}`));
+    return this.queued.get(`${node} ${Math.max(...ids)}`);
   }
 
   private resolved(node: string, origin: Origin): Origin {
@@ -81,7 +99,7 @@ export class Works {
     const { node, session } = connection;
     const previous = this.previous(node, origin);
     const inherited = previous?.work.kind === 'request' ? previous.work : undefined;
-    const requestId = this.queued.get(`${node} ${origin.delivered}`) ?? origin.request;
+    const requestId = this.receiverOf(node, origin) ?? origin.request;
     const request = this.requests.get(`${node} ${requestId}`) ?? inherited;
     const transaction = this.transactions.get(session);
     const background = (): Work => this.start('background', 'background work', node, shape, sent);

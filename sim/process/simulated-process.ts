@@ -104,7 +104,9 @@ export class SimulatedProcess implements Process {
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
     this.origins =
-      system.host.narratesAccesses() && !system.host.omitsOwners ? new (loadOrigins().Origins)(this) : undefined;
+      system.host.narratesAccesses() && !system.host.omitsOwners
+        ? new (loadOrigins().Origins)(this, () => this.tracer.takeSite())
+        : undefined;
     keepWarm(this);
     trackProcess(this, {
       place: () => this.tracer.lastPlace(),

@@ -30,6 +30,7 @@ export class CallbackTracer {
   /** Only the client of a test has this. */
   testWork: TestWork | undefined;
   private lastSite = NO_SITE;
+  private untakenSite = NO_SITE;
   private recorder: LineRecorder | undefined;
   /** Only set in a narrated run. */
   private origins: Process['origins'];
@@ -50,6 +51,7 @@ export class CallbackTracer {
   start(cause: string, resource: AsyncResource | undefined): void {
     this.testWork?.startCallback(cause, resource);
     const { host, isNarrated } = this.process.system;
+    this.untakenSite = NO_SITE;
     this.hasRunOwnCode = false;
     this.microtasks = 0;
     this.iterations = 0;
@@ -106,8 +108,16 @@ export class CallbackTracer {
     return this.lastSite === NO_SITE ? shortPath(this.process.mainFile) : describeSite(this.lastSite);
   }
 
+  /** The last of the user's statements that has started since the previous call, or `NO_SITE`. */
+  takeSite(): number {
+    const site = this.untakenSite;
+    this.untakenSite = NO_SITE;
+    return site;
+  }
+
   /** Called before each of the user's statements and functions. Returns true if a debugger should pause there. */
   line(site: number): boolean {
+    this.untakenSite = site;
     this.lastSite = site;
     this.hasRunOwnCode = true;
     if (!this.isWatched) return false;

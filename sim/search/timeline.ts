@@ -4,6 +4,7 @@ import type { Access, AccessLog, Touch, Work } from '../access/access.js';
 import { isMessage, type LoggedActivity, type Message } from '../faults/ordering/messages.js';
 import { inCallOrder } from '../faults/ordering/request-queue.js';
 import type { ProcessPlan } from '../faults/plan.js';
+import { withWorkerTasks } from './worker-tasks.js';
 
 /** The part of a plan in which the observed runs of a workload differ. */
 export type Routing = Pick<ProcessPlan, 'order' | 'replicas'>;
@@ -85,7 +86,9 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
   };
   const chains = new Map<string, Statement[]>();
   const statements: Statement[] = [];
-  for (const access of run.log.accesses) {
+  const turnAt = (atUs: number): ClientRequest | undefined =>
+    requests[countUpTo(requests, ({ startUs }) => startUs, atUs) - 1];
+  for (const access of withWorkerTasks(run.log.accesses, turnAt)) {
     const { work, connection, offset, database, shape, reply } = access;
     const message = messageAt('socket:request', connection, offset);
     if (message === undefined) continue;

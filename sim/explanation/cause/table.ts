@@ -98,9 +98,11 @@ export class Table {
       });
       previous = index;
     }
-    const titles = this.works.map(
-      ({ node, label }, column) => `${letterOf(column)}: ${node}, ${cut(label, NAME_LENGTH_MAX)}`,
-    );
+    const titles = this.works.map(({ id, node, label, kind }, column) => {
+      const isUncertain =
+        kind === 'request' && [...this.keys].some(({ work, mayBeQueued }) => mayBeQueued && work.id === id);
+      return `${letterOf(column)}: ${node}, ${isUncertain ? 'work started by ' : ''}${cut(label, NAME_LENGTH_MAX)}`;
+    });
     return { titles, rows, keySteps: rows.filter(({ isKey }) => isKey).map(({ step }) => step) };
   }
 

@@ -116,6 +116,7 @@ export class SocketHandle implements EndpointOwner {
     const isDatabase = system.host.databaseAt(endpoint.peer) !== undefined;
     if (isDatabase) Object.assign(record, event === 'write' ? origins?.ofWrite() : origins?.enterReply(label));
     else if (event === 'read' && side === 'server') origins?.enterRequest(this, label);
+    else if (side === 'server') Object.assign(record, origins?.ofWrite());
     // The program may reuse its buffer.
     system.narrate({ ...record, bytes: new Uint8Array(system.isNarrated || isDatabase ? details.bytes : []) });
   }

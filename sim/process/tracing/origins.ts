@@ -1,35 +1,13 @@
 import { executionAsyncId, executionAsyncResource } from 'node:async_hooks';
 import { types } from 'node:util';
 import { promiseHooks } from 'node:v8';
-import type {
-  Attribution,
-  Origin,
-  PoolRecord,
-  QueuedRecord,
-  RequestRecord,
-  SettledRecord,
-} from '../../access/records.js';
+import type { Attribution, Origin, PoolRecord, RequestRecord, SettledRecord } from '../../access/records.js';
 import { runningProcess } from '../globals.js';
 import { StackTraces } from '../stacks/stack-traces.js';
 import type { Device, OriginTracker, Process } from '../process.js';
 import { applicationFrames } from './application-frames.js';
-
-/** A promise, a timer or another asynchronous resource, or the handling of one read. */
-interface Context {
-  readonly id: number;
-  origin: Origin;
-  /** A long chain of creators is cut, so that a loop does not keep all its promises' contexts. `depth` is 0 at a cut. */
-  readonly creator?: Context | undefined;
-  readonly depth?: number;
-  /** The promise whose callback this is, until that callback runs. */
-  awaited?: Context | undefined;
-  settler?: Context;
-  /** The id of the `SettledRecord`, if a driver settled this promise. */
-  reply?: number;
-  /** Set while a driver handles a read, including the ticks that it schedules. */
-  readonly read?: { readonly id: number; readonly connection: string; readonly step: number } | undefined;
-  readonly isExact?: boolean;
-}
+import { isStartedBetween, type Context } from './context.js';
+import { MemoryQueues } from './memory-queues.js';
 
 /** Reading the stack is slow, so a step does it only this often. */
 const STACKS_MAX = 500;
@@ -71,11 +49,20 @@ export class Origins implements OriginTracker {
   /** The `reply` of recent contexts, by their id. */
   private readonly replies = new Map<number, number>();
   private ownCode = { asyncId: -1, step: -1, stacks: 0 };
+  private readonly queues: MemoryQueues;
 
-  constructor(private readonly process: Process) {
+  /** @param takeSite See `CallbackTracer.takeSite`. */
+  constructor(
+    private readonly process: Process,
+    takeSite: () => number,
+  ) {
     this.ids = process.system.device(Ids);
+    this.queues = new MemoryQueues(process.system);
     const stop = promiseHooks.createHook({
-      init: (promise, parent) => runningProcess() === process && this.add(promise, this.contexts.get(parent)),
+      init: (promise, parent) =>
+        runningProcess() === process &&
+        this.add(promise, { awaited: this.contexts.get(parent), isPlain: parent === undefined, site: takeSite() }),
+      before: takeSite,
       settled: (promise) => runningProcess() === process && this.settle(promise),
     });
     process.onDispose(stop as () => void);
@@ -88,7 +75,7 @@ export class Origins implements OriginTracker {
   }
 
   created(resource: object): void {
-    if (!types.isPromise(resource)) this.add(resource, undefined, this.current().read);
+    if (!types.isPromise(resource)) this.add(resource, { read: this.current().read });
   }
 
   /** Orders the creation of a resource, or else the present, among the node's events. */
@@ -97,8 +84,11 @@ export class Origins implements OriginTracker {
   }
 
   ofWrite(): Attribution {
-    const { origin, isExact } = this.current();
-    return { id: ++this.ids.last, ...(isExact ? { origin, isExact } : { origin: this.withStack(origin) }) };
+    const creator = this.current();
+    const { isExact } = creator;
+    const [id, origin] = [++this.ids.last, isExact ? creator.origin : this.withStack(creator.origin)];
+    this.queues.created({ id, origin, creator, isReported: true });
+    return { id, origin, ...(isExact && { isExact }) };
   }
 
   /** Call this before a driver gets bytes from its database, and `leave` afterwards. */
@@ -170,7 +160,9 @@ export class Origins implements OriginTracker {
     const push = (entry: Entry): number => {
       const creator = this.current();
       const [id, origin] = [++this.ids.last, this.withStack(creator.origin)];
-      this.bind(entry, method, { id, origin, creator, isExact: method === 'submit' });
+      const context = { id, origin, creator, isExact: method === 'submit', isReported: method === 'callback' };
+      this.queues.created(context);
+      this.bind(entry, method, context);
       waits.set(entry, id);
       report(id, origin);
       return Array.prototype.push.call(entries, entry);
@@ -211,11 +203,13 @@ export class Origins implements OriginTracker {
     return { request: id };
   }
 
-  private add(resource: object, awaited: Context | undefined, read?: Context['read']): void {
+  private add(resource: object, details: Pick<Context, 'awaited' | 'isPlain' | 'read' | 'site'>): void {
     const creator = this.current();
     const [id, origin] = [++this.ids.last, this.withStack(creator.origin)];
     const depth = ((creator.depth ?? 0) + 1) % DEPTH_MAX;
-    this.contexts.set(resource, { id, origin, creator: depth === 0 ? undefined : creator, depth, awaited, read });
+    const context = { id, origin, creator: depth === 0 ? undefined : creator, depth, ...details };
+    this.contexts.set(resource, context);
+    this.queues.created(context);
   }
 
   private settle(promise: object): void {
@@ -225,30 +219,15 @@ export class Origins implements OriginTracker {
     const { read } = (context.settler = this.current());
     if (read?.step !== system.host.step() || context.id > read.id) {
       if (context === context.settler) return;
-      const { request } = context.origin;
       // If an async function returns a query builder, the query starts in the context of the function's promise.
       context.origin = this.returned(context);
-      return this.deliver(context.id, request, context.settler);
+      return this.queues.settled(context, context.settler);
     }
     const id = (context.reply = ++this.ids.last);
     if (this.replies.size === REPLIES_MAX) this.replies.clear();
     this.replies.set(context.id, id);
     const record = { id, connection: read.connection, promise: context.id, origin: context.origin };
     system.narrate({ type: 'process-settled', ...record } satisfies SettledRecord);
-  }
-
-  /**
-   * The loop of a queue inherits the request that started it. It settles that request's promise, runs the next entry and
-   * settles another request's promise. Code that releases a mutex or a connection only does the latter.
-   */
-  private deliver(promise: number, request: number | undefined, settler: Context): void {
-    const { request: own, after = 0, delivered } = settler.origin;
-    if (request === undefined || own === undefined || promise > after) return;
-    if (request !== own) {
-      if (delivered === undefined) return;
-      this.process.system.narrate({ type: 'process-queued', delivered, request } satisfies QueuedRecord);
-    }
-    settler.origin = { ...settler.origin, delivered: promise };
   }
 
   private returned({ origin, settler }: Context): Origin {
@@ -284,11 +263,4 @@ export class Origins implements OriginTracker {
     const frames = ownCode.stacks++ < STACKS_MAX ? applicationFrames(process) : undefined;
     return frames?.length === 0 ? origin : { ...origin, stack: { step, frames: frames ?? [] } };
   }
-}
-
-/** The work behind a promise starts after its creation and before it is awaited. Any other settler merely wakes the waiter. */
-function isStartedBetween(settler: Context, firstId: number, lastId: number): boolean {
-  let context: Context | undefined = settler;
-  for (; context !== undefined && context.id > lastId; context = context.creator) if (context.depth === 0) return true;
-  return context !== undefined && context.id >= firstId;
 }

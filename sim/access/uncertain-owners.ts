@@ -1,0 +1,51 @@
+// A queue that returns nothing looks like any other work that a request starts and does not await.
+import type { Work } from './access.js';
+import type { Origin } from './records.js';
+import type { Owned, Works } from './works.js';
+
+/** See the `process-batch` record. */
+export interface Batch {
+  readonly node: string;
+  readonly after: number;
+  readonly since: number;
+}
+
+/**
+ * The statements that count for a request, but may have been sent for another one.
+ * @param responses All requests in the order of their arrival, with the origin of the response if that is known.
+ */
+export function findUncertain(
+  statements: readonly Owned[],
+  works: Works,
+  responses: ReadonlyMap<Work, Origin | undefined>,
+  batches: readonly Batch[],
+): ReadonlySet<Owned> {
+  const [awaited, uncertain] = [new Set<Owned>(), new Set<Owned>()];
+  for (const [work, origin = {}] of responses)
+    for (let one = works.awaitedBy(work.node, origin); one?.work === work; one = one.awaited) awaited.add(one);
+  for (const { node, after, since } of batches) {
+    const isNew = (one: Owned): boolean => !uncertain.has(one) && one.call.replyIds.some((id) => id > since);
+    for (let one = works.awaitedBy(node, { after }); one && isNew(one); one = one.awaited) uncertain.add(one);
+  }
+  const aloneUntil = findAloneUntil(responses.keys());
+  for (const one of statements) {
+    const { work, call, isDelivered } = one;
+    const isAside = responses.get(work) ? !awaited.has(one) : call.sent.order > (work.ended?.order ?? Infinity);
+    if (isAside && !isDelivered && call.sent.order > (aloneUntil.get(work) ?? Infinity)) uncertain.add(one);
+  }
+  return uncertain;
+}
+
+/** For each request, the `order` from which another request on its node could have added a task to its queue. */
+function findAloneUntil(requests: Iterable<Work>): ReadonlyMap<Work, number> {
+  const orders = new Map<Work, number>();
+  const nodes = new Map<string, { readonly last: Work; readonly busyUntil: number }>();
+  for (const work of requests) {
+    const { node, started, ended } = work;
+    const { last, busyUntil = 0 } = nodes.get(node) ?? {};
+    if (last !== undefined && !orders.has(last)) orders.set(last, started.order);
+    if (busyUntil > started.order) orders.set(work, started.order);
+    nodes.set(node, { last: work, busyUntil: Math.max(busyUntil, ended?.order ?? Infinity) });
+  }
+  return orders;
+}
