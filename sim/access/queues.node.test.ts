@@ -48,6 +48,11 @@ describe.skipIf(!hasDatabases)('a statement that waits in memory', () => {
     expect((await ownersBehind(queue)).join().replaceAll(/.\?/g, '')).toMatch(/^a+,b+,c+$/);
   });
 
+  test("is its request's own inside that request's transaction, even if nothing awaits it", async () => {
+    const queue = `const enqueue = async (_, query) => { await db.query('begin'); await query(); void query(); };`;
+    expect(await ownersBehind(queue)).toEqual(['aaa', 'bbb', 'ccc']);
+  });
+
   test.each(Object.entries(OPAQUE_QUEUES))('races with a request behind %s', { tags: 'long' }, async (_, queue) => {
     const routes = 'queued: () => enqueue(raise), direct: () => raise()';
     const cause = await searchedCause(queue, routes, "call('queued'), call('direct')");

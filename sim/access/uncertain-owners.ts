@@ -30,6 +30,8 @@ export function findUncertain(
   const aloneUntil = findAloneUntil(responses.keys());
   for (const one of statements) {
     const { work, call, isDelivered } = one;
+    // A transaction does not change hands, even if a lost connection hides who awaited its statement.
+    if (one.awaited?.call.exchange.isInTransaction && awaited.has(one.awaited)) awaited.add(one);
     const isAside = responses.get(work) ? !awaited.has(one) : call.sent.order > (work.ended?.order ?? Infinity);
     if (isAside && !isDelivered && call.sent.order > (aloneUntil.get(work) ?? Infinity)) uncertain.add(one);
   }
