@@ -1,7 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
-import { application } from '../../environment.js';
 import { collect } from '../../host/probes.js';
 import { expect, expectMs, expectSoon, fail, REACTION_MS, recordingTask, upTo } from '../expect.js';
 import { tickResults, Ticks } from './ticks.js';
@@ -21,8 +20,8 @@ export async function overlaps(scheduler: Scheduler): Promise<void> {
   const [ticks, holder] = [new Ticks(), randomInt(OVERLAPS.length)];
   const checks = OVERLAPS.map(async ([overlap, results], index) => {
     const id = `overlap-${overlap}`;
-    // In a replicated cluster, each of the two queued ticks can wait for a poll of the planner.
-    const lateMs = REACTION_MS + (overlap === 'queue-one' && application.members.length > 1 ? 2_000 : 0);
+    // Each of the two queued ticks can wait for a poll of the planner.
+    const lateMs = REACTION_MS + (overlap === 'queue-one' ? 2_000 : 0);
     let hasSnoozed = false;
     const task = scheduler.handle(id, async (_input: null, { dueAt, signal }) => {
       const tick = ticks.numberOf(dueAt);
@@ -68,6 +67,8 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
     await schedules.backfill(ids[0]!, { from: new Date(fromMs), to: new Date(fromMs + 4 * DAY_MS) }),
     4,
   );
+  // Each run can wait for a poll of the planner.
+  await expectSoon('the first days of a backfill', () => days.slice(0, 2), [0, 1]);
   await expectSoon('the days of a backfill', () => days, [0, 1, 3, 4]);
   await expectSoon(
     'the results of a schedule',
