@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import type { FaultPoints } from '../../application/application.js';
 import { application } from '../environment.js';
 import { changeState, readState } from './state.js';
@@ -5,7 +6,10 @@ import { changeState, readState } from './state.js';
 /** These delay nothing, so they stay on in calm periods. */
 const SHRINKING: FaultPoints = application.batchSize ? { 'store.shrink-batch': 80, 'store.shrink-page': 50 } : {};
 
-let percents = readState().faultPoints ?? application.faultPoints;
+/** A remote application has actors only while an exercise runs a scheduler of its own. */
+const isRemote = application.cluster !== undefined && application.apps.includes(hostname());
+
+let percents = readState().faultPoints ?? (isRemote ? {} : application.faultPoints);
 
 /** A fault point that fires on chosen visits. The store's points are visited once for each request. */
 export interface AimedFault {
