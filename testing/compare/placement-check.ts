@@ -21,7 +21,9 @@ export class PlacementChecker {
   /** Returns the seed's fingerprints on one thread and with a thread per node. */
   async check({ name, reference }: OpenedScenario, run: RunSummary): Promise<PlacementCheck> {
     const { pool, bundles, cutAtMs } = this;
-    const module = bundles.get(reference.module) ?? (await bundleBuiltIn(reference.module));
+    // The bundle only saves time, so the check also runs without a writable temporary folder.
+    const module =
+      bundles.get(reference.module) ?? (await bundleBuiltIn(reference.module).catch(() => reference.module));
     bundles.set(reference.module, module);
     const cut = cutAtMs === undefined ? {} : { cutAtMs };
     const spec = { seed: run.seed, params: reference.params, ...cut };

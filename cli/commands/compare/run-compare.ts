@@ -70,18 +70,32 @@ export async function runCompare(flags: CompareFlags): Promise<number> {
     const figures = hunted.reports.map((report, index) => figuresOf(contestants[index]!, report, hunted));
     printComparison(output, figures);
     const { placements, traced } = await rerunSeeds(contestants, hunted, flags, output, signal);
-    printPlacementChecks(output, placements);
+    const different = placements.filter(({ inline, threads }) => inline !== threads);
+    const nondeterministic = different.length > 0 || traced.some((seed) => !seed.isDeterministic);
+    printPlacementChecks(output, nondeterministic ? different : placements);
+    const reported = figures.map((each) => withTracedFailure(each, traced));
     const worst = traced.map(({ picture }) => picture);
-    writeResults(flags, { ...comparisonOf(flags, figures), placements, worst }, output, files);
+    writeResults(flags, { ...comparisonOf(flags, reported), placements, worst }, output, files);
     const code = exitCodeOf({
-      nondeterministic:
-        placements.some(({ inline, threads }) => inline !== threads) || traced.some((seed) => !seed.isDeterministic),
+      nondeterministic,
       failed: figures.some(({ failedSeeds }) => failedSeeds.length > 0),
       vacuous: false,
       interrupted: signal.aborted,
     });
     return files.exitCode(code);
   }).finally(() => pool.close());
+}
+
+function isTraced({ report, json }: CompareFlags): boolean {
+  return report !== undefined || json !== undefined;
+}
+
+/** A seed that ran differently when it was traced counts as failed, as it does in a hunt. */
+function withTracedFailure(figures: CoordinatorFigures, traced: readonly TracedSeed[]): CoordinatorFigures {
+  const failed = traced.find(
+    ({ picture, isDeterministic }) => !isDeterministic && picture.coordinator === figures.coordinator,
+  );
+  return failed ? { ...figures, failedSeeds: [...new Set([...figures.failedSeeds, failed.picture.seed])] } : figures;
 }
 
 function workerCountOf({ workers, seeds }: CompareFlags): number {
@@ -121,8 +135,8 @@ async function huntAll(
     placement: { kind: 'inline' },
     workers: workerCountOf(flags),
     failuresWanted: Infinity,
-    // Of ten seeds or fewer, the hunt would repeat only the first, which is rerun in threads anyway.
-    verify: flags.threadSeeds > 0 && countSeeds(seeds) <= 10 ? 'none' : 'tenth',
+    // Of ten seeds or fewer, the hunt would repeat only the first, and tracing repeats a whole seed anyway.
+    verify: isTraced(flags) && flags.threadSeeds > 0 && countSeeds(seeds) <= 10 ? 'none' : 'tenth',
     isGuarded: true,
     limits: LIMITS,
     signal,
@@ -176,7 +190,7 @@ async function rerunSeeds(
     for (const run of chosen) placements.push(await checker.check(scenario, run));
   };
   const trace = async ({ coordinator, scenario }: Contestant, runs: readonly RunSummary[]): Promise<void> => {
-    if (flags.report === undefined && flags.json === undefined) return;
+    if (!isTraced(flags)) return;
     const worst = await pictureWorstSeed(coordinator.name, scenario, runs, { folder: flags.out, rerun, output });
     if (worst !== undefined) traced.push(worst);
   };
