@@ -8,14 +8,14 @@ import { UsageError } from '../../terminal/usage-error.js';
  * there, next to the sources.
  * @throws UsageError if the build is not inside a clone.
  */
-export function findProjectRoot(command: string, otherwise = ''): string {
+export function findProjectRoot(command: string): string {
   let folder = dirname(fileURLToPath(import.meta.url));
-  // The installed package has props/planted too, for its README.
-  while (!existsSync(join(folder, 'props/regressions')) || !existsSync(join(folder, 'package.json'))) {
+  // Only a clone has this file. An installed package has some of the same folders.
+  while (!existsSync(join(folder, 'testing/mutation/project-root.ts'))) {
     const parent = dirname(folder);
     if (parent === folder) {
       throw new UsageError(
-        `orrery ${command} needs Orrery's sources. Run it in a clone, after \`npm ci && npm run build\`${otherwise}`,
+        `orrery ${command} needs Orrery's sources. Run it in a clone, after \`npm ci && npm run build\``,
       );
     }
     folder = parent;

@@ -1,6 +1,8 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runHere } from '../../../dist/cli/command-line.fixture.js';
 
@@ -65,6 +67,24 @@ describe.each([
     expect(code).toBe(0);
     await orrery('regressions', copy, '--keep', join(copy, 'unpaid.json'));
     expect((await orrery('regressions', copy)).stdout).toMatch(/1 of 1 pass on this build\n$/);
+  });
+
+  it.runIf(fault === 'crash')('is kept without a folder in an installed package, with a warning', () => {
+    const [root, installed] = [
+      fileURLToPath(new URL('../../..', import.meta.url)),
+      join(folder, 'my app/node_modules/orrery'),
+    ];
+    cpSync(join(root, 'package.json'), join(installed, 'package.json'));
+    for (const name of ['dist', 'node_modules']) symlinkSync(join(root, name), join(installed, name), 'junction');
+    const main = ['--preserve-symlinks', '--preserve-symlinks-main', join(installed, 'dist/cli/main.js')];
+    const args = ['regressions', '--keep', join(kept, 'unpaid.json'), '--name', 'unpaid', '--broke', 'no retry'];
+    const { stderr } = spawnSync(process.execPath, [...main, ...args], {
+      cwd: folder,
+      encoding: 'utf8',
+      timeout: 60_000,
+    });
+    expect(stderr).toContain('the default folder is in node_modules');
+    expect(readdirSync(join(installed, 'props/regressions'))).toEqual(['unpaid.json']);
   });
 
   it('also warns about an artifact that records no hits', async () => {

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { createRequire } from 'node:module';
+import { basename, dirname, join, resolve } from 'node:path';
 import { readArtifact, writeArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { faultHitsOf, type FaultHits } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
@@ -7,7 +8,6 @@ import { readRegressions, runSpecOf, type KeptRegression } from '../../../sim/ar
 import { PlacedRun } from '../../../sim/placement/placed-run.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { originOf } from '../../../testing/simulate/failure-artifact.js';
-import { findProjectRoot } from '../../../testing/mutation/project-root.js';
 import { openOrigin } from '../../../testing/simulate/open-scenario.js';
 import { formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
@@ -41,7 +41,7 @@ export async function runRegressions(given: string | undefined, flags: Regressio
   checkOutputFile('--json', flags.json);
   refuseWithoutKeep(flags);
   const output = processOutput(flags.json);
-  const folder = given ?? join(findProjectRoot('regressions', ', or specify your own folder'), 'props/regressions');
+  const folder = given ?? defaultFolder(output);
   if (flags.keep !== undefined) return keep(output, folder, flags.keep, flags);
   const all = selected(readRegressions(folder), flags.only);
   if (all.length === 0) throw new UsageError(`${folder} contains no artifacts. Add one with --keep ARTIFACT.`);
@@ -56,6 +56,15 @@ export async function runRegressions(given: string | undefined, flags: Regressio
   const files = new OutputFiles(output);
   files.write(flags.json, () => documentOf(reports));
   return files.exitCode(exitCodeFor(reports));
+}
+
+function defaultFolder(output: Output): string {
+  const root = dirname(createRequire(import.meta.url).resolve('orrery/package.json'));
+  if (basename(dirname(root)) === 'node_modules')
+    output.note(
+      'warning: the default folder is in node_modules, so an install may delete it. Name your own: orrery regressions FOLDER',
+    );
+  return join(root, 'props/regressions');
 }
 
 function exitCodeFor(reports: readonly RegressionReport[]): number {
