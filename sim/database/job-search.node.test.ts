@@ -67,7 +67,8 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
     ['redis', FINISHED_JOB],
   ])('%s without jobs is followed only by an older plan', async (kind, code) => {
     const idle = polling(kind, code);
-    const { result, violation } = await simulate(idle);
+    const { result, violation } = await simulate(idle, { seed: 1 }, { trackUsage: true });
+    expect(result.usage.join()).toContain('periodic-timer');
     expect([violation, result.simulatedMs]).toEqual([undefined, 33_040]);
     expect((await simulate(idle, { seed: 1, plan: result.plan })).result.fingerprint).toBe(result.fingerprint);
     const older = await simulate(idle, olderRun);

@@ -181,7 +181,7 @@ export interface Process {
 
 /** Follows the work that the client of a test starts. See `tracing/leftover-work.ts`. */
 export interface WorkTracker {
-  noteTimer(timer: Callback): void;
+  noteTimer(timer: Callback, handler: () => void): void;
   /** @param request A request of `node:http`, or the result of `fetch`. */
   noteRequest(request: object): void;
 }

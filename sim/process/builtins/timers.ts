@@ -73,7 +73,7 @@ class Timeout extends Scheduled {
     });
     super(timers.loop, callback);
     callback.phase = 'timers';
-    if (!promiseHandlers.has(handler)) timers.process.leftover?.noteTimer(callback);
+    if (!promiseHandlers.has(handler)) timers.process.leftover?.noteTimer(callback, handler);
     this.#timers = timers;
     this.#callback = callback;
     this._idleTimeout = delayMs;
@@ -131,6 +131,7 @@ export class Timers {
   readonly setImmediate = (handler: Handler, ...args: unknown[]): Immediate => {
     requireFunction('callback', handler);
     const callback = this.loop.immediately('setImmediate', () => Reflect.apply(handler, immediate, args));
+    this.process.leftover?.noteTimer(callback, handler);
     const immediate: Immediate = new Immediate(this.loop, callback);
     return immediate;
   };

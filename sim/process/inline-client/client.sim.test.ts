@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { hasDatabases } from '../../database/database.fixture.js';
-import { postgres } from '../../database/databases.js';
+import { postgres, redis } from '../../database/databases.js';
 import type { RunSpec } from '../../scenario.js';
 import { olderRun, simulate, writeProject } from '../simulate.fixture.js';
 import { diffLines } from './assertion-diff.js';
 import { serversScenario, type ServersDefinition } from './servers-scenario.js';
 
+// Tests declare `[verify]` in an array so that the instrumentation cannot tell that a call of it asserts.
 const PING = `const ping = async (path) => { if (!(await fetch('http://api/' + path)).ok) throw new Error('down'); };`;
 
 function run(
@@ -93,14 +94,14 @@ test.each([
   '[1].forEach(async (one) => expect(await sleep(50, one)).toBe(2))',
   'if (sleep) (sleep(50, 1)).then((one) => expect(one).toBe(2)).finally(() => {}); else;',
   `void fetch('http://api/25000').then(() => expect(1).toBeOneOf([2]))`,
-  `const verify = () => expect(1).toBe(2); [1].map(() => fetch('http://api').then(verify))`,
+  `const [verify] = [() => expect(1).toBe(2)]; [1].map(() => fetch('http://api').then(verify))`,
   `(await import('node:http')).get('http://api', () => expect(1).toBe(2))`,
   'setTimeout(() => setTimeout(() => expect(1).toBe(2), 900_000), 60_000)',
   `(async () => { for (let i = 0; i < 500; i++) await sleep(50); throw new Error('never ready'); })()`,
   `process.on('unhandledRejection', () => {}); sleep(5).then(() => expect(1).toBe(2))`,
   'setInterval(() => {}, 1); sleep(500).then(() => expect(sleep(5, 1)).resolves.toBe(2))',
   '(async () => { for (let i = 0; i < 2500; i++) await sleep(1000); expect(1).toBe(2); })()',
-  'const verify = () => expect(1).toBe(2); (async () => { let n = 2500; while (n--) await sleep(1); verify(); })()',
+  'const [verify] = [() => expect(1).toBe(2)]; (async () => { let n = 2500; while (n--) await sleep(1); verify(); })()',
   'let n = 0; setInterval(() => expect(1).toBe(++n < 2500 ? 1 : 2), 1)',
   `setTimeout(() => { throw new Error('never ready'); }, 5000)`,
   `setInterval(() => { throw 'never ready'; }, 60_000)`,
@@ -109,8 +110,8 @@ test.each([
   'setInterval(() => {}, 1); sleep(7000).then(() => expect(1).toBe(2))',
   'setInterval(() => {}, 1); setTimeout(() => expect(1).toBe(2), 500)',
   `setInterval(() => {}, 1); (await import('node:http')).get('http://api/500', () => expect(1).toBe(2))`,
-  `const verify = () => expect(1).toBe(2); setInterval(() => {}, 1); fetch('http://api/500').then(verify)`,
-  'const verify = () => expect(1).toBe(2), step = (n) => (n ? setImmediate(step, n - 1) : verify()); step(6000)',
+  `const [verify] = [() => expect(1).toBe(2)]; setInterval(() => {}, 1); fetch('http://api/500').then(verify)`,
+  'const [verify] = [() => expect(1).toBe(2)], step = (n) => (n ? setImmediate(step, n - 1) : verify()); step(6000)',
 ])('an assertion that was not awaited fails the seed: %s', async (source) => {
   expect((await run(source)).violation).toMatch(/^process-failed: .*(expected 1 to be 2|be one of|never ready)/);
 });
@@ -122,9 +123,15 @@ test.each([
   `(async () => { await fetch('http://api/reset'); })()`,
   `(await import('node:http')).get('http://api/reset')`,
   `(await import('node:net')).connect(80, 'api').on('data', () => {}); setInterval(() => {}, 1)`,
-  'const verify = () => expect(1).toBe(2); let n = 0; setInterval(() => ++n > 1e6 && verify(), 1)',
+  'const [verify] = [() => expect(1).toBe(2)]; let n = 0; setInterval(() => ++n > 1e6 && verify(), 1)',
   '(async () => { for (;;) expect(await sleep(1000, 1)).toBe(1); })()',
   `${PING} let stop; (async () => { while (true) { if (stop) break; await ping(1); await sleep(1000); } })()`,
+  'setTimeout(() => expect(1).toBe(2), 50).unref()',
+  'setImmediate(() => expect(1).toBe(2)).unref()',
+  'function verify() { expect(1).toBe(2); } setInterval(() => verify(), 50).unref()',
+  'const verify = () => expect(1).toBe(2); sleep(50, 1, { ref: false }).then(verify)',
+  `const { later } = await import('later'), poll = () => [later(poll, 1)]; poll()`,
+  'setInterval(() => {}, 1); setTimeout(() => {}, 60_000)',
   'setTimeout(() => expect(1).toBe(2), 50); setTimeout(() => process.exit(), 5)',
 ])('a client passes with a warning if it leaves %s', async (source) => {
   for (const options of [{}, { healMs: 100 }]) {
@@ -143,6 +150,10 @@ test.each([
   `let timer; const poll = () => { fetch('http://api/100'); timer = setTimeout(poll, 50); }; poll(); await sleep(500); clearTimeout(timer)`,
   `let stop; (async () => { while (!stop) await fetch('http://api/100'); })(); await sleep(500); stop = true`,
   'setInterval(() => {}, 1000).unref()',
+  `setTimeout(() => { throw new Error('too slow'); }, 1000).unref()`,
+  'clearTimeout(setTimeout(() => expect(1).toBe(2), 5).unref()); setImmediate(() => expect(1).toBe(1))',
+  'setInterval(() => expect(1).toBe(1), 5).unref(); await sleep(50)',
+  'const done = () => expect(1).toBe(1); done(); new Promise((done) => setTimeout(() => done(), 5).unref())',
   `await Promise.race([sleep(5), sleep(5000).then(() => { throw new Error('too slow'); })])`,
   `process.on('uncaughtException', () => {}); setTimeout(() => { throw new Error('handled'); })`,
   `sleep(5).then(() => expect(1).toBe(1)).then(() => process.exit())`,
@@ -203,15 +214,29 @@ test.skipIf(!hasDatabases).each([
   [`await (await import('postgres')).default('postgres://postgres@db').unsafe('select 1')`, false],
   [`(await import('later')).later(verify, 60_000)`, true],
   ['setTimeout(verify, 60_000)', true],
+  [
+    `const sql = (await import('postgres')).default('postgres://postgres@db', { max: 1 });
+    const nap = (s) => sql\`select pg_sleep(\${s})\`.execute(); await nap(0); nap(0); nap(60).then(verify)`,
+    true,
+  ],
   ['sleep(60_000).then(verify)', true],
   ['new Promise((resolve) => setTimeout(resolve, 60_000)).then(verify)', true],
   [`fetch('http://api/60000').then(verify)`, true],
   [`pool.query('select pg_sleep(60)', verify)`, true],
 ])('an open pool followed by %j gets a warning: %s', async (source, warns) => {
   const client = `const pool = new (await import('pg')).default.Pool({ host: 'db', user: 'postgres' });
-    const verify = () => expect(1).toBe(2); await Promise.all([1, 2].map(() => pool.query('select 1'))); ${source}`;
+    const [verify] = [() => expect(1).toBe(2)]; await Promise.all([1, 2].map(() => pool.query('select 1'))); ${source}`;
   const servers = { api: './api.cjs', db: postgres() };
   const { violation, result } = await run(client, 'describe', 0, { servers, healMs: 1000 });
+  expect([violation, result.usage.join().includes('abandoned-await')]).toEqual([undefined, warns]);
+});
+
+test.skipIf(!hasDatabases).each([
+  [`await db.pipeline().rpush('q', 1).blpop('q', 0).exec()`, false],
+  [`db.pipeline().get('a').blpop('q', 0).exec(() => expect(1).toBe(2))`, true],
+])('the pipeline in %s gets a warning: %s', async (source, warns) => {
+  const client = `const db = new (await import('ioredis')).default({ host: 'db' }); await db.ping(); ${source}`;
+  const { violation, result } = await run(client, 'describe', 0, { servers: { db: redis() }, healMs: 1000 });
   expect([violation, result.usage.join().includes('abandoned-await')]).toEqual([undefined, warns]);
 });
 

@@ -78,6 +78,13 @@ const functions = WRAPPED.flatMap(([owner, wrappers]) =>
   }),
 );
 
+const originalToString = Reflect.get(Function.prototype, 'toString');
+
+/** A function's source with the instrumentation that the wrapper hides. */
+export function instrumentedSource(target: () => void): string {
+  return apply(originalToString, target, []);
+}
+
 /** Installs the wrappers, which change nothing for the host's code. Returns a function that removes them. */
 export function wrapReflection(): () => void {
   for (const { owner, name, wrapper } of functions) owner[name] = wrapper;

@@ -8,6 +8,33 @@ const ASSERTION_NAME = /(^|_)(expect|assert)(?![a-z])/;
 /** How code checks a result. A guard is a `throw` statement, which pollers have too. */
 export type Check = 'assertion' | 'guard' | undefined;
 
+/** The identifiers that `findAssertionHelpers` has found. */
+const helpers = new WeakSet<AnyNode>();
+
+/** Makes the name of each function that asserts count as an assertion in its block, as in `promise.then(verify)`. */
+export function findAssertionHelpers(node: AnyNode, outer: ReadonlySet<string> = new Set()): void {
+  if (node.type === 'Identifier' && outer.has(node.name)) helpers.add(node);
+  const declared = declarationsOf(node);
+  const names = declared.length === 0 ? undefined : new Set(outer);
+  for (const [id, value] of declared) {
+    const isHelper = value?.type.includes('Function') && checkIn([value]) === 'assertion';
+    for (const name of boundNames(id)) names![isHelper ? 'add' : 'delete'](name);
+  }
+  if (node.type === 'MemberExpression') findAssertionHelpers(node.object, outer);
+  else forEachChild(node, (child) => findAssertionHelpers(child, names ?? outer));
+}
+
+type Declaration = readonly [id: AnyNode, value?: AnyNode | null | undefined];
+
+function declarationsOf(scope: AnyNode): readonly Declaration[] {
+  if ('params' in scope) return scope.params.map((id) => [id]);
+  if (scope.type !== 'Program' && scope.type !== 'BlockStatement') return [];
+  return scope.body.flatMap((node): Declaration[] => {
+    if (node.type === 'FunctionDeclaration') return [[node.id, node]];
+    return node.type === 'VariableDeclaration' ? node.declarations.map(({ id, init }) => [id, init]) : [];
+  });
+}
+
 export function checkIn(nodes: readonly AnyNode[]): Check {
   let check: Check;
   function visit(node: AnyNode): void {
@@ -22,7 +49,7 @@ export function checkIn(nodes: readonly AnyNode[]): Check {
 export function namesAssertion(node: AnyNode): boolean {
   if (node.type === 'MemberExpression') return namesAssertion(node.object) || namesAssertion(node.property);
   if (node.type === 'SequenceExpression') return node.expressions.some(namesAssertion);
-  return node.type === 'Identifier' && ASSERTION_NAME.test(node.name);
+  return node.type === 'Identifier' && (ASSERTION_NAME.test(node.name) || helpers.has(node));
 }
 
 /** Whether a function's body ends with a loop, or by starting the function again, and only other code can stop it. */

@@ -1,5 +1,5 @@
 import type { AnyNode, ExpressionStatement, Function as FunctionNode, Program, VariableDeclarator } from 'acorn';
-import { checkIn, namesAssertion, repeatsForever, type Check } from './checks.js';
+import { checkIn, findAssertionHelpers, namesAssertion, repeatsForever, type Check } from './checks.js';
 import { boundNames, forEachChild, type Edits } from './edits.js';
 import { NO_SITE, type SiteCollector } from './source-places.js';
 
@@ -8,6 +8,8 @@ export const TRACER = '$orreryTracer';
 export const SCOPE = '$orreryModule';
 /** A module numbers its sites from this variable, so its code does not depend on the modules that were loaded before. */
 export const FIRST_SITE = '$orrerySite';
+/** Marks the source of a function that asserts. */
+export const ASSERTS = '/*$orreryAsserts*/';
 
 /** A function that pauses a debugger on the current line. It can stand where a statement cannot. */
 const PAUSE = '(()=>{debugger})';
@@ -114,6 +116,7 @@ export function instrument(
     for (const [, , end, after] of wrappings.reverse()) if (after !== '') edits.append(end, after);
   }
 
+  if (isUsers && edits.source.includes('simulateServers')) findAssertionHelpers(program);
   visit(program, {}, program);
 }
 
@@ -202,8 +205,9 @@ function lineReport(site: string): string {
 }
 
 function functionEntry({ body, async }: FunctionNode, site: string, check: Check): Wrapping {
+  const mark = check === 'assertion' ? ASSERTS : '';
   // Heartbeats call async helpers that throw. Such a helper counts as a check only while it waits.
-  const report = `${TRACER}.${check === 'assertion' || (check && !async) ? 'checking' : 'line'}(${site})`;
+  const report = `${TRACER}.${check === 'assertion' || (check && !async) ? 'checking' : 'line'}(${site}${mark})`;
   if (body.type !== 'BlockStatement') return [body.start, `(${report}&&${PAUSE}(),`, body.end, ')'];
   // A directive such as 'use strict' counts only at the start of the body.
   const lastDirective = body.body.findLast((statement) => 'directive' in statement);

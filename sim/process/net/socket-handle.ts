@@ -6,6 +6,7 @@ import type { Process } from '../process.js';
 import { Durations } from '../durations.js';
 import { callingPackageLines } from '../stacks/package-lines.js';
 import { SEGMENT_BYTES } from './connection.js';
+import { DatabaseTraffic } from './database-traffic.js';
 import { cancelIdleTimeout, refreshIdleTimeout } from './idle-timeout.js';
 import type { SocketRecord } from './narration.js';
 import { Network, type Endpoint, type EndpointOwner } from './network.js';
@@ -57,6 +58,7 @@ export class SocketHandle implements EndpointOwner {
   private readonly splitPercent: number;
   label = '';
   private activity: SocketActivity | undefined;
+  private traffic: DatabaseTraffic | undefined;
   private isReading = false;
   private isReadFinished = false;
   private isClosed = false;
@@ -86,7 +88,7 @@ export class SocketHandle implements EndpointOwner {
   }
 
   get isIdle(): boolean {
-    return this.isReading && this.reader.hasRef && !this.awaitsReply;
+    return this.isReading && this.reader.hasRef && !this.awaitsReply && !this.traffic?.mayAwaitReply();
   }
 
   attach(endpoint: Endpoint): void {
@@ -99,6 +101,7 @@ export class SocketHandle implements EndpointOwner {
     this.endpoint = endpoint;
     endpoint.owner = this;
     this.activity = new SocketActivity(this.process.system, endpoint);
+    if (this.process.leftover && this.process.system.host.databaseAt(server)) this.traffic = new DatabaseTraffic();
   }
 
   /** A `read` also sets the origin of the code that handles the bytes, until `Origins.leave`. */
@@ -153,6 +156,7 @@ export class SocketHandle implements EndpointOwner {
     if (code !== undefined) return done(this.failure(code, 'write'));
     this.bytesWritten += bytes.length;
     this.awaitsReply = true;
+    this.traffic?.add('client', bytes);
     this.process.system.host.recordOutput(this.label, bytes);
     this.narrate('write', { bytes });
     this.activity!.write(bytes);
@@ -302,6 +306,7 @@ export class SocketHandle implements EndpointOwner {
     if (isSplit) this.scheduleEvents(random.between(1, SPLIT_GAP_MAX_US));
     this.bytesRead += bytes.length;
     this.awaitsReply = false;
+    this.traffic?.add('server', bytes);
     this.narrate('read', { bytes });
     refreshIdleTimeout(socket);
     try {

@@ -1,6 +1,8 @@
 import { types } from 'node:util';
 import type { PendingTimer } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
+import { instrumentedSource } from '../isolation/reflection.js';
+import { ASSERTS } from '../modules/instrument.js';
 import { describeSite, userPlaceIn } from '../modules/source-places.js';
 import type { Process, WorkTracker } from '../process.js';
 import { callingPackageLines } from '../stacks/package-lines.js';
@@ -17,6 +19,8 @@ const AWAITED_MAX_US = 3_600_000_000;
 const CALLBACKS_MAX = 50_000;
 /** The limits that apply when only periodic work is left. */
 const PERIODIC_CALLBACKS_MAX = { checking: 5_000, other: 200 };
+/** The limits for other work while no check is pending. It may be a poller that was not recognised, as in a package. */
+const OTHER_CALLBACKS_MAX = { checking: 5_000, other: 1_000 };
 /** The timers of these packages only manage connections. Any other package's timer may lead to an assertion. */
 const POOL_PACKAGE = /node_modules\/(pg-pool|postgres|tarn|sequelize-pool|generic-pool)\//;
 const CONNECTION_ERROR = /^(ECONN|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w+_TIMEOUT))/;
@@ -32,12 +36,16 @@ export class LeftoverWork implements WorkTracker {
   private exit: (() => void) | undefined;
   private returnedUs = Infinity;
   private callbacks = 0;
+  /** How many of the callbacks were immediates, which cost little. */
+  private immediates = 0;
   private advances = 0;
   /** Whether a check outside periodic work has been pending ever since the function returned. */
   private hasUnawaitedCheck = true;
   private isCutOff = false;
   private ignoredError: string | undefined;
   private readonly poolTimers = new WeakSet<Callback>();
+  /** The timers whose handlers assert, with the places that set them. A late one may be the next round of a poller. */
+  private assertingTimers: { readonly timer: Callback; readonly place: string; readonly isLate: boolean }[] = [];
   private readonly requests = new TestRequests();
   /** The places of the requests that had no response when the function returned. */
   private unawaitedRequests = new Set<string>();
@@ -53,8 +61,12 @@ export class LeftoverWork implements WorkTracker {
     return this.exit !== undefined;
   }
 
-  noteTimer(timer: Callback): void {
-    if (POOL_PACKAGE.test(callingPackageLines()[0]?.place ?? '')) this.poolTimers.add(timer);
+  noteTimer(timer: Callback, handler: () => void): void {
+    if (instrumentedSource(handler).includes(ASSERTS)) {
+      if (!this.work.isPeriodic)
+        this.assertingTimers.push({ timer, place: this.lastPlace(), isLate: this.hasReturned });
+    } else if (timer.phase === 'timers' && POOL_PACKAGE.test(callingPackageLines()[0]?.place ?? ''))
+      this.poolTimers.add(timer);
   }
 
   noteRequest(request: object): void {
@@ -91,8 +103,8 @@ export class LeftoverWork implements WorkTracker {
     else if (work.hasAdvanced) this.advance();
     work.hasAdvanced = false;
     const isEndless = ++this.callbacks > CALLBACKS_MAX || this.advances > ADVANCES_MAX;
-    const hasRepeatedEnough = this.callbacks > PERIODIC_CALLBACKS_MAX[this.mayCheck ? 'checking' : 'other'];
-    if (!isEndless && !(hasRepeatedEnough && this.hasOnlyPeriodicWork())) return;
+    if (work.isInImmediate) this.immediates++;
+    if (!isEndless && (unawaited.length > 0 || !this.hasRunEnough())) return;
     this.isCutOff = !this.hasOnlyIdlePools();
     const assertion = unawaited.find(({ check }) => check === 'assertion');
     if (assertion === undefined) return this.process.attempt(exit);
@@ -115,6 +127,9 @@ export class LeftoverWork implements WorkTracker {
     const places = [...new Set(checks.map(({ site }) => describeWait(site)))];
     if (places.length === 0 && (this.isCutOff || (this.process.isAlive && !this.hasOnlyIdlePools())))
       places.push(`${this.lastPlace()} (a timer or connection was left open; close it before the client returns)`);
+    if (places.length === 0)
+      for (const place of new Set(this.unfiredAssertions().map((each) => each.place)))
+        places.push(`${place} (a timer with an assertion never fired; await it or clear it)`);
     if (this.ignoredError !== undefined) places.push(this.ignoredError);
     for (const place of this.unawaitedRequests)
       places.push(`${place} (the client returned before this request had a response; await it or abort it)`);
@@ -136,6 +151,20 @@ export class LeftoverWork implements WorkTracker {
 
   private get mayCheck(): boolean {
     return this.work.hasChecked || this.work.waits.some(({ check, isPeriodic }) => check !== undefined || !isPeriodic);
+  }
+
+  private hasRunEnough(): boolean {
+    const kind = this.mayCheck ? 'checking' : 'other';
+    if (this.callbacks > PERIODIC_CALLBACKS_MAX[kind] && this.hasOnlyPeriodicWork()) return true;
+    if (this.callbacks - this.immediates <= OTHER_CALLBACKS_MAX[kind]) return false;
+    return !this.unfiredAssertions().some(({ timer, isLate }) => timer.hasRef && !isLate);
+  }
+
+  private unfiredAssertions(): typeof this.assertingTimers {
+    this.assertingTimers = this.assertingTimers.filter(
+      ({ timer }) => timer.key !== undefined && timer.scheduleCount <= 1,
+    );
+    return this.assertingTimers;
   }
 
   /** A heartbeat must not use up the callbacks of an `await`, a request or a timeout that will end by itself. */
@@ -164,7 +193,7 @@ export class LeftoverWork implements WorkTracker {
   private advance(): void {
     const { system } = this.process;
     this.advances++;
-    this.callbacks = 0;
+    this.callbacks = this.immediates = 0;
     const nextUs = this.timers().reduce(
       (firstUs, [{ hasRef }, dueUs]) => (hasRef ? Math.min(firstUs, dueUs) : firstUs),
       Infinity,

@@ -21,6 +21,7 @@ export class TestWork {
   hasAdvanced = false;
   /** Whether periodic work has run in the current callback. */
   hasRepeated = false;
+  isInImmediate = false;
   private readonly periodicSites = new Set<number>();
   private readonly periodicResources = new WeakSet<object>();
   private readonly timerResources = new WeakSet<object>();
@@ -42,6 +43,7 @@ export class TestWork {
 
   startCallback(cause: string, resource: object | undefined): void {
     this.hasRepeated = false;
+    this.isInImmediate = cause === 'setImmediate';
     if (resource === undefined) return;
     if (cause.startsWith('setInterval')) this.markPeriodic(resource);
     if (cause.startsWith('setTimeout')) this.timerResources.add(resource);
