@@ -6,7 +6,7 @@ import { Noise } from './outcome/noise.js';
 import { byName, entriesFor } from './outcome/problems.js';
 import { EPOCH_MS } from './scenario.js';
 import type { BootKind, Lab } from './trials/lab.js';
-import { hasJobInPause, ranOneAtATime } from './trials/periodic-jobs.js';
+import { runWithJobLast } from './trials/periodic-jobs.js';
 import { quietPeriod, type IdleEvent } from './trials/quiet-period.js';
 import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
 
@@ -39,6 +39,7 @@ export class Baseline {
   /** Why the connections of each refused operation may have failed. */
   readonly advice = new Map<string, readonly string[]>();
   private readonly freshRuns = new Map<string, TrialRun>();
+  private readonly jobsLast = new WeakMap<TrialRun, TrialRun | undefined>();
 
   constructor(
     private readonly lab: Lab,
@@ -60,7 +61,7 @@ export class Baseline {
     if (key !== undefined) freshRuns.set(key, run);
     comparison.noise.notice(run.rows);
     for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
-    if (isSerial(trial)) this.noteWrites(run);
+    if (isSerial(trial) && trial.timing === undefined) this.noteWrites(run);
     return run;
   }
 
@@ -155,14 +156,11 @@ export class Baseline {
 
   /** For each serial run with a periodic job between its operations, the order in which that job follows both. */
   async withJobsLast(serial: readonly TrialRun[]): Promise<readonly TrialRun[]> {
-    const runs: TrialRun[] = [];
-    for (const { trial } of serial.filter((run) => hasJobInPause(run, this.polls))) {
-      this.beforeTrial();
-      const run = await this.lab.run({ ...trial, skipsPause: true }, 'recorded');
-      this.comparison.noise.notice(run.rows);
-      if (run.failure === undefined && ranOneAtATime(run.accesses)) runs.push(run);
+    const record = (trial: Trial): Promise<TrialRun> => this.run(trial, 'recorded');
+    for (const run of serial) {
+      if (!this.jobsLast.has(run)) this.jobsLast.set(run, await runWithJobLast(run, this.polls, record));
     }
-    return runs;
+    return serial.flatMap((run) => this.jobsLast.get(run) ?? []);
   }
 
   /** Runs a serial order again, and learns from the differences. */

@@ -61,7 +61,10 @@ const queue = { env: { QUEUE: 1 } };
 
 const once = (ONCE: string, AT_MS: number) => ({ env: { ONCE, AT_MS }, replicas: 1 });
 const [NEGATE, AUDIT] = ['UPDATE lines SET count = -count', 'INSERT INTO audit DEFAULT VALUES'];
-const every = (JOB: string, EVERY_MS: number) => ({ env: { JOB, EVERY_MS }, replicas: 1 });
+const every = (JOB: string, EVERY_MS: number, replicas = 1, more = {}) => ({
+  env: { JOB, EVERY_MS, ...more },
+  replicas,
+});
 const BILL = `WITH billed AS (DELETE FROM lines RETURNING count)
   INSERT INTO tags (uses) SELECT sum(count) FROM billed HAVING count(*) > 0`;
 
@@ -123,6 +126,13 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
       /Race on items[^]*change them: items.version\./,
     ],
     ['a race beside a periodic job', 'lineOnce', every(BILL, 11_000), /Race on tags/],
+    [
+      'a late write beside an unrelated periodic job',
+      'lineSoon',
+      every('SELECT 1', 1_500, 1, { BUFFER: 1 }),
+      /^1 failure and 0 w[^]*Race on lines/,
+    ],
+    ['a race between the replicas of a periodic job', 'addLine', every('orderLine', 3_000, 2), /Race on items/],
     ['a race on a new table', 'createTable', { replicas: 1 }, /Race on notes/],
     ['a race of a short-lived guard', 'guardedRestock', { env }, /Race on items/],
     ['a lost renewal', 'renew', {}, /\+ 30 d>.*\n.*\+ 60 d>/],
@@ -163,6 +173,8 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['sums up rows every 3 s', 'addLine', every(BILL, 3_000)],
     ['sums up rows every 11 s', 'addLine', every(BILL, 11_000)],
     ['changes rows every 15 s', 'addLine', every(NEGATE, 15_000)],
+    ['two replicas run under a lock', 'addLine', every('bill', 3_000, 2)],
+    ['follows the jobs of a queue', 'enqueue/addLine/1', every(BILL, 3_000, 2, queue.env)],
   ])('only warns of a periodic job that %s', (...args) => passes(...args, /depends on whether a periodic job/));
 
   test.each([

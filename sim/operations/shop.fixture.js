@@ -49,6 +49,7 @@ async function pay(headers) {
 
 const restock = () => sql('UPDATE items SET stock = stock + 1 WHERE id = 1');
 let visits = 0;
+const unsavedLines = [];
 
 const routes = {
   order: (count) => order(sql, count),
@@ -116,6 +117,9 @@ const routes = {
     await routes.addLine();
     await sql('UPDATE items SET paid = true');
   },
+  async lineSoon() {
+    if (!(await sql('SELECT paid FROM items'))[0].paid) unsavedLines.push(1);
+  },
   async ticket(waitMs = 0) {
     await sleep(Number(waitMs));
     await sql('INSERT INTO lines (count) VALUES ($1)', ++visits);
@@ -148,8 +152,29 @@ async function pollStock() {
   if ((await sql('SELECT sum(stock) FROM items'))[0].sum < 3) await sql('SELECT sum(stock), count(*) FROM items');
 }
 
+async function saveLines() {
+  const insert = 'WITH paid AS (UPDATE items SET paid = true) INSERT INTO lines (count) VALUES ($1)';
+  for (const count of unsavedLines.splice(0)) await sql(insert, count);
+}
+
+const jobs = {
+  bill: () =>
+    transaction('READ COMMITTED', async (query) => {
+      await query('SELECT pg_advisory_xact_lock(1)');
+      const { length } = await query('DELETE FROM lines RETURNING count');
+      if (length > 0) await query('INSERT INTO tags (uses) VALUES ($1)', length);
+      await query('UPDATE items SET changed = now()');
+    }),
+  orderLine: () =>
+    transaction('READ COMMITTED', async (query) => {
+      const [line] = await query('SELECT id FROM lines WHERE parent IS NULL LIMIT 1 FOR UPDATE SKIP LOCKED');
+      if (line) await order(query, 1).then(() => query('DELETE FROM lines WHERE id = $1', line.id));
+    }),
+};
+
+if (process.env.BUFFER) setInterval(saveLines, 2000);
 if (process.env.ONCE) setTimeout(() => sql(process.env.ONCE), Number(process.env.AT_MS));
-if (process.env.JOB) setInterval(() => sql(process.env.JOB), Number(process.env.EVERY_MS));
+if (process.env.JOB) setInterval(jobs[process.env.JOB] ?? (() => sql(process.env.JOB)), Number(process.env.EVERY_MS));
 if (process.env.POLL) setInterval(pollStock, 5000);
 if (process.env.QUEUE) setInterval(takeJob, 1000);
 if (process.env.STATISTICS) setInterval(() => sql('INSERT INTO audit DEFAULT VALUES'), 30_000);

@@ -3,36 +3,112 @@ import type { Access } from '../../access/access.js';
 import { isWrite } from '../../access/conflicts.js';
 import { groupBy } from '../../search/timeline.js';
 import { ConflictIndex } from './conflict-index.js';
-import type { TrialRun } from './trial.js';
+import type { Trial, TrialRun } from './trial.js';
 
-/** Whether a poller may have changed data during the pause of a serial order. */
-export function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: ReadonlySet<string>): boolean {
-  if (second === undefined) return false;
-  const paused = accesses.filter(({ sent }) => sent.atUs > first!.endMs * 1000 && sent.atUs < second.startMs * 1000);
-  return paused.some(({ shape }) => polls.has(shape)) && paused.some(isWrite);
+/** The statements of a request, of a job, or of one round of background work. */
+interface Round {
+  readonly accesses: readonly Access[];
+  /** All other work is part of an operation. */
+  readonly isPeriodic: boolean;
+  readonly startMs: number;
+  readonly endMs: number;
 }
 
-/** Whether no two requests or rounds of background work that conflict were in flight together. It needs the owners. */
-export function ranOneAtATime(accesses: readonly Access[]): boolean {
-  // A job from a queue is part of the operation that submitted it.
-  if (accesses.some(({ work }) => work.kind === 'job')) return false;
-  const rounds = [...groupBy(accesses, ({ work }) => work.id).values()]
-    .flatMap(roundsOf)
-    .filter((round) => round.some(({ reply }) => reply?.isEmpty !== true))
-    .sort((a, b) => a[0]!.sent.order - b[0]!.sent.order);
-  let open: Access[][] = [];
-  for (const round of rounds) {
-    open = open.filter((other) => (other.at(-1)!.reply?.sent.order ?? Infinity) > round[0]!.sent.order);
-    const others = new ConflictIndex(open.flat());
-    if (round.some((access) => others.conflictsWith(access))) return false;
-    open.push(round);
+/** Long enough for a reply to arrive, or for a pool to open a connection. */
+const MARGIN_MS = 20;
+const ATTEMPTS_MAX = 2;
+
+/**
+ * If a periodic job ran in the pause of a serial run, repeats that run with a pause that lasts only until the first
+ * operation's own background work has ended. Returns undefined if there was no such job, or if it may have raced.
+ * @param record Runs a trial on a boot that tracks the owners of statements.
+ */
+export async function runWithJobLast(
+  serial: TrialRun,
+  polls: ReadonlySet<string>,
+  record: (trial: Trial) => Promise<TrialRun>,
+): Promise<TrialRun | undefined> {
+  if (!hasJobInPause(serial, polls)) return undefined;
+  for (let attempt = 1, delayMs = 0; ; attempt++) {
+    const alone = await record({ operations: serial.trial.operations.slice(0, 1), timing: { delayMs, pauseMs: 0 } });
+    const first = roundsOf(alone.accesses, polls);
+    if (!first.some(({ isPeriodic }) => isPeriodic)) return undefined;
+    const pauseMs = Math.max(0, ownEndMs(first) - alone.spans[0]!.endMs);
+    const run = await record({ ...serial.trial, timing: { delayMs, pauseMs } });
+    if (run.failure !== undefined) return undefined;
+    const rounds = roundsOf(run.accesses, polls);
+    const endMs = ownEndMs(rounds);
+    const early = rounds.find(({ isPeriodic, startMs }) => isPeriodic && startMs < endMs);
+    if (early === undefined || attempt === ATTEMPTS_MAX) return mayHaveRaced(rounds) ? undefined : run;
+    // The operations have the most time just after a round.
+    delayMs = early.endMs - run.startMs;
   }
-  return true;
+}
+
+/** Whether a poller may have changed data during the pause of a serial order. */
+function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: ReadonlySet<string>): boolean {
+  if (second === undefined) return false;
+  const paused = accesses.filter(({ sent }) => sent.atUs > first!.endMs * 1000 && sent.atUs < second.startMs * 1000);
+  return paused.some(({ shape }) => polls.has(shape)) && paused.some(hasWritten);
+}
+
+function hasWritten(access: Access): boolean {
+  return isWrite(access) && access.reply?.isEmpty !== true && access.transaction?.last !== access.id;
+}
+
+function ownEndMs(rounds: readonly Round[]): number {
+  return rounds.reduce((latest, { isPeriodic, endMs }) => (isPeriodic ? latest : Math.max(latest, endMs)), 0);
+}
+
+/** Leaves out the periodic rounds that changed nothing, such as that of a replica that did not get the lock. */
+function roundsOf(all: readonly Access[], polls: ReadonlySet<string>): readonly Round[] {
+  const isPoll = ({ shape }: Access): boolean => polls.has(shape);
+  const statements = all.filter(({ touches }) => touches.length > 0);
+  /** By node. A job that has found something to do may fork, as with `Promise.all`. */
+  const busyUntilMs = new Map<string, number>();
+  return [...groupBy(statements, ({ work }) => work.id).values()]
+    .flatMap(splitLoop)
+    .sort((a, b) => a[0]!.sent.order - b[0]!.sent.order)
+    .map((accesses): Round => {
+      const [first, last] = [accesses[0]!, accesses.at(-1)!];
+      const { kind, node } = first.work;
+      const [startMs, endMs] = [first.sent.atUs / 1000, Math.ceil((last.reply ?? last).sent.atUs / 1000) + MARGIN_MS];
+      const [onlyPolls, untilMs] = [accesses.every(isPoll), busyUntilMs.get(node) ?? 0];
+      const isPeriodic = kind === 'background' ? isPoll(first) || startMs < untilMs : kind === 'job' && onlyPolls;
+      if (isPeriodic && !onlyPolls) busyUntilMs.set(node, Math.max(untilMs, endMs));
+      return { accesses, isPeriodic, startMs, endMs };
+    })
+    .filter(({ isPeriodic, accesses }) => !isPeriodic || accesses.some(hasWritten));
 }
 
 /** A background loop starts a new round whenever it repeats its first statement. */
-function roundsOf(chain: readonly Access[]): Access[][] {
+function splitLoop(chain: readonly Access[]): Access[][] {
   const { work, shape } = chain[0]!;
   let number = 0;
   return [...groupBy(chain, (one) => (work.kind === 'background' && one.shape === shape ? ++number : number)).values()];
+}
+
+/** Whether a periodic round overlapped with conflicting work. Rounds that take turns under a lock do not overlap. */
+function mayHaveRaced(rounds: readonly Round[]): boolean {
+  let open: Round[] = [];
+  for (const round of rounds.toSorted((a, b) => startOrder(a) - startOrder(b))) {
+    open = open.filter((other) => endOrder(other) > startOrder(round));
+    const rivals = open.filter(({ isPeriodic }) => isPeriodic || round.isPeriodic);
+    const index = new ConflictIndex(rivals.flatMap(({ accesses }) => accesses));
+    if (round.accesses.some((access) => index.conflictsWith(access))) return true;
+    open.push(round);
+  }
+  return false;
+}
+
+/** A round that first waits for a lock starts when it has that lock. */
+function startOrder({ accesses }: Round): number {
+  const first = accesses[0]!;
+  return ((first.wait && !hasWritten(first) ? first.reply?.sent : first.started) ?? first.sent).order;
+}
+
+/** `COMMIT` may release its locks before it replies. */
+function endOrder({ accesses }: Round): number {
+  const last = accesses.at(-1)!;
+  return (last.wait || hasWritten(last) ? last.reply?.sent : last.started)?.order ?? Infinity;
 }

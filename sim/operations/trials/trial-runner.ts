@@ -33,6 +33,7 @@ export class TrialRunner {
     const { run, collector } = boot;
     const startMs = run.nowMs;
     const earliestEndMs = startMs + this.waits.leastMs;
+    if (trial.timing?.delayMs) run.runFor(trial.timing.delayMs);
     if (trial.isVaried) {
       if (!trial.isOnTime) run.runFor(VARIED.laterMs);
       const params = { extraMs: VARIED.extraMs };
@@ -51,7 +52,7 @@ export class TrialRunner {
     const stuck = trial.operations.find((_, slot) => !this.hasEnded(slot));
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
     // A run that is reported keeps its accesses for its result.
-    const isReported = boot.isRecorded && !trial.skipsPause;
+    const isReported = boot.isRecorded && trial.timing === undefined;
     const accesses = isReported || failure !== undefined ? [] : run.takeAccesses(isSerial(trial) ? startUs : Infinity);
     return { ...collector.outcome, trial, startMs, endMs, spans, accesses, interrupted: this.interrupted[0], failure };
   }
@@ -64,7 +65,7 @@ export class TrialRunner {
     else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
     else {
       for (const slot of operations.keys()) {
-        if (slot > 0 && !this.trial.skipsPause) run.runFor(this.waits.betweenMs);
+        if (slot > 0) run.runFor(this.trial.timing?.pauseMs ?? this.waits.betweenMs);
         if (slot > 0) this.awaited = undefined;
         this.start(slot);
         this.finish(slot);

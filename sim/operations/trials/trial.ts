@@ -30,8 +30,8 @@ export interface Trial {
   /** Whether the second operation goes to another replica. */
   readonly isAcross?: boolean;
   readonly startsTogether?: boolean;
-  /** Starts the second operation without waiting for the background work of the first. */
-  readonly skipsPause?: boolean;
+  /** How long to wait before the first operation and between the two, to avoid a periodic job. */
+  readonly timing?: { readonly delayMs: number; readonly pauseMs: number };
   readonly interruption?: Interruption;
   /** Runs later, more slowly and with other random values, which shows the noise. */
   readonly isVaried?: boolean;
