@@ -57,6 +57,8 @@ export const OPAQUE_QUEUES: Readonly<Record<string, string>> = {
   'a queue that returns nothing': `const line = [];
     const drain = async () => { for (; line.length > 0; line.shift()) await line[0](); };
     const enqueue = (task) => (line.push(task) === 1 && drain(), sleep(1000));`,
+  'a queue that takes the newest task first': drained(`await sleep(50);
+    for (const { task, resolve } of line.splice(0).reverse()) resolve(await task());`),
   'a batcher': drained(`await sleep(50);
     const batch = line.splice(0);
     for (const { task } of batch) await task();

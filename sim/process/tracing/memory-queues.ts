@@ -5,6 +5,8 @@ import type { Context } from './context.js';
 
 /** A task's owner can be corrected within its step, until this many later contexts exist. */
 const RECENT_MAX = 256;
+/** In `Origin.delivered`, marks code that has settled only other requests' promises from a site. */
+const OTHERS_ONLY = -1;
 
 /**
  * The loop of a queue in memory inherits the request that started it, whichever request's task it runs. This finds the
@@ -36,12 +38,15 @@ export class MemoryQueues {
     const { origin, served, firstChild } = settler;
     const { request: own, after = 0 } = origin;
     if (request === undefined || own === undefined || id > after) return;
-    if (site !== NO_SITE && served?.site === site && served.request !== request)
-      this.narrate({ type: 'process-batch', after, since: id });
+    const delivered = origin.delivered?.[site] ?? 0;
+    const isBatch = served?.site === site && served.request !== request;
+    // A priority queue may run other tasks before the task of the request that started its loop.
+    const wasOvertaken = request === own && delivered === OTHERS_ONLY;
+    if (site !== NO_SITE && (isBatch || wasOvertaken)) this.narrate({ type: 'process-batch', after, since: id });
     [settler.served, settler.firstChild] = [{ site, request }, undefined];
     if (request !== own) {
-      const delivered = origin.delivered?.[site];
-      if (!delivered) return;
+      if (delivered === 0 && site !== NO_SITE) settler.origin = withDelivery(origin, site, OTHERS_ONLY);
+      if (delivered <= 0) return;
       this.narrate({ type: 'process-queued', delivered, request });
     }
     settler.origin = withDelivery(origin, site, id);
