@@ -198,8 +198,8 @@ export class ActorNode implements TurnHost {
   }
 
   /** Human-readable descriptions of everything that the actors are waiting for. */
-  waits(exceptTimersOf?: string): readonly string[] {
-    return this.pending.describe(exceptTimersOf);
+  waits(): readonly string[] {
+    return this.pending.describe();
   }
 
   /**
@@ -409,4 +409,9 @@ function lostDiskMessage(node: NodeId, incarnation: number, { from, toIncarnatio
     `the disk of ${node} has been lost or replaced: it is at incarnation ${incarnation}, but ${from} replied to incarnation ` +
     `${toIncarnation}; restore the disk, or give the node a new name`
   );
+}
+
+/** Like `node.waits()`, without one actor's timers. This is not a method, because `ActorNode` is a public class. */
+export function waitsExceptTimersOf(node: ActorNode | undefined, path: string | undefined): readonly string[] {
+  return node?.['pending'].describe(path) ?? [];
 }

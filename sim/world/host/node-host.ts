@@ -1,5 +1,5 @@
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
-import { ActorNode } from '../../../runtime/actor/actor-node.js';
+import { ActorNode, waitsExceptTimersOf } from '../../../runtime/actor/actor-node.js';
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import { assert, AssertionFailure } from '../../../runtime/assert.js';
 import { copyPlain, type Message, type Plain } from '../../../runtime/schema/data.js';
@@ -197,7 +197,7 @@ export class NodeHost {
   /** Describes what the node's actors and its process are waiting for. */
   waits(): readonly string[] {
     // The timers of a process's actor are the simulator's, and mean nothing to the reader.
-    return [...(this.machineHost?.machine?.waits() ?? []), ...(this.actorNode?.waits(this.machineActor) ?? [])];
+    return [...(this.machineHost?.machine?.waits() ?? []), ...waitsExceptTimersOf(this.actorNode, this.machineActor)];
   }
 
   /** Ends the node's process, if it has one, because the run is over. */
