@@ -65,6 +65,7 @@ const every = (JOB: string, EVERY_MS: number, replicas = 1, more = {}) => ({
   env: { JOB, EVERY_MS, ...more },
   replicas,
 });
+const MARK_PAID = 'UPDATE items SET paid = true WHERE NOT paid AND EXISTS (SELECT FROM lines)';
 const BILL = `WITH billed AS (DELETE FROM lines RETURNING count)
   INSERT INTO tags (uses) SELECT sum(count) FROM billed HAVING count(*) > 0`;
 
@@ -133,6 +134,13 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
       /^1 failure and 0 w[^]*Race on lines/,
     ],
     ['a race between the replicas of a periodic job', 'addLine', every('orderLine', 3_000, 2), /Race on items/],
+    ['a double click that only a periodic job stops', 'lineUnlessPaid', every(MARK_PAID, 3_000), /Race on lines/],
+    [
+      'a duplicate job that only a periodic job stops',
+      'enqueue/lineUnlessPaid/1',
+      every(MARK_PAID, 7_000, 1, queue.env),
+      /Race on lines/,
+    ],
     ['a race on a new table', 'createTable', { replicas: 1 }, /Race on notes/],
     ['a race of a short-lived guard', 'guardedRestock', { env }, /Race on items/],
     ['a lost renewal', 'renew', {}, /\+ 30 d>.*\n.*\+ 60 d>/],
@@ -172,6 +180,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
   test.each([
     ['sums up rows every 3 s', 'addLine', every(BILL, 3_000)],
     ['sums up rows every 11 s', 'addLine', every(BILL, 11_000)],
+    ['closes the row that the operations add to', 'addToLine', every('bill', 3_000)],
     ['changes rows every 15 s', 'addLine', every(NEGATE, 15_000)],
     ['two replicas run under a lock', 'addLine', every('bill', 3_000, 2)],
     ['follows the jobs of a queue', 'enqueue/addLine/1', every(BILL, 3_000, 2, queue.env)],

@@ -163,7 +163,7 @@ export class OperationSearch implements SearchResult {
           if (needsFreshBoots) return undefined;
           serial.push(...runs);
         }
-        if (!hasRepeated && kind === 'fresh') serial.push(...(await this.jobOrders(check, isAcross)));
+        if (!hasRepeated && kind === 'fresh') serial.push(...(await this.allowedRuns(check, isAcross)));
         hasRepeated = true;
         if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
         suspects.push(...[newProblemOf(run) ?? []].flat());
@@ -184,25 +184,23 @@ export class OperationSearch implements SearchResult {
       const run = await this.baseline.run(trial, 'recorded');
       const result = await this.endRecording({ ...suspect, run });
       // The serial orders come last, so that the next check can use their boot.
-      const { isAcross = false } = trial;
-      const serial = await this.runAll(check.orders(isAcross), 'fresh');
-      const confirmed = suspectOf(check, run, [...serial, ...(await this.jobOrders(check, isAcross))]);
+      const confirmed = suspectOf(check, run, await this.allowedRuns(check, trial.isAcross ?? false));
       if (confirmed !== undefined) await this.report(confirmed, result);
       isConfirmed &&= confirmed?.kind === suspect.kind || suspect.kind === 'response';
     }
     return isConfirmed;
   }
 
-  /** The further serial orders that a periodic job adds. Warns if there are any. */
-  private async jobOrders(check: Check, isAcross: boolean): Promise<readonly TrialRun[]> {
+  /** The serial orders on fresh boots, and those that a periodic job adds. Warns if it adds any. */
+  private async allowedRuns(check: Check, isAcross: boolean): Promise<readonly TrialRun[]> {
     const { baseline, warnings } = this;
     const serial = await this.runAll(check.orders(isAcross), 'fresh');
     const runs = (await baseline.withJobsLast(serial)).filter((run) => check.problemOf(run, serial)?.kind === 'data');
-    if (runs.length === 0) return runs;
+    if (runs.length === 0) return serial;
     const warning = `${check.name}: the data depends on whether a periodic job runs between the two or after both. Both outcomes were allowed.`;
     if (baseline.accepted.hasFinding(check.name)) this.acceptedFindings.add(check.name);
     else if (!warnings.includes(warning)) warnings.push(warning);
-    return runs;
+    return [...serial, ...runs];
   }
 
   private async reportError(name: string, { trial, failure }: TrialRun): Promise<void> {

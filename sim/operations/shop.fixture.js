@@ -117,6 +117,16 @@ const routes = {
     await routes.addLine();
     await sql('UPDATE items SET paid = true');
   },
+  async lineUnlessPaid() {
+    if (!(await sql('SELECT paid FROM items'))[0].paid) await routes.addLine();
+  },
+  async addToLine() {
+    await transaction('READ COMMITTED', async (query) => {
+      await query('SELECT pg_advisory_xact_lock(1)');
+      const { length } = await query('UPDATE lines SET count = count + 1 RETURNING id');
+      if (length === 0) await query('INSERT INTO lines (count) VALUES (1)');
+    });
+  },
   async lineSoon() {
     if (!(await sql('SELECT paid FROM items'))[0].paid) unsavedLines.push(1);
   },

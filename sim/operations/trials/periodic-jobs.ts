@@ -20,7 +20,8 @@ const ATTEMPTS_MAX = 2;
 
 /**
  * If a periodic job ran in the pause of a serial run, repeats that run with a pause that lasts only until the first
- * operation's own background work has ended. Returns undefined if there was no such job, or if it may have raced.
+ * operation's own background work has ended. Returns undefined if there was no such job, if it may have raced, or if
+ * it alone stops a double click.
  * @param record Runs a trial on a boot that tracks the owners of statements.
  */
 export async function runWithJobLast(
@@ -39,7 +40,8 @@ export async function runWithJobLast(
     const rounds = roundsOf(run.accesses, polls);
     const endMs = ownEndMs(rounds);
     const early = rounds.find(({ isPeriodic, startMs }) => isPeriodic && startMs < endMs);
-    if (early === undefined || attempt === ATTEMPTS_MAX) return mayHaveRaced(rounds) ? undefined : run;
+    if (early === undefined || attempt === ATTEMPTS_MAX)
+      return mayHaveRaced(rounds) || jobStopsRepeat(serial, run, polls) ? undefined : run;
     // The operations have the most time just after a round.
     delayMs = early.endMs - run.startMs;
   }
@@ -50,6 +52,17 @@ function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: Re
   if (second === undefined) return false;
   const paused = accesses.filter(({ sent }) => sent.atUs > first!.endMs * 1000 && sent.atUs < second.startMs * 1000);
   return paused.some(({ shape }) => polls.has(shape)) && paused.some(hasWritten);
+}
+
+/** Whether an operation that runs twice has fewer effects of its own when the job runs between the two calls. */
+function jobStopsRepeat(jobBetween: TrialRun, jobLast: TrialRun, polls: ReadonlySet<string>): boolean {
+  if (new Set(jobLast.trial.operations).size > 1) return false;
+  const own = roundsOf(jobLast.accesses, polls).flatMap(({ isPeriodic, accesses }) => (isPeriodic ? [] : accesses));
+  const shapes = new Set(own.map(({ shape }) => shape).filter((shape) => !polls.has(shape)));
+  const effectsOf = ({ accesses, spans }: TrialRun): number =>
+    accesses.filter((access) => shapes.has(access.shape) && hasWritten(access)).length +
+    spans.flatMap(({ messages }) => messages).filter(({ call }) => call).length;
+  return effectsOf(jobBetween) < effectsOf(jobLast);
 }
 
 function hasWritten(access: Access): boolean {

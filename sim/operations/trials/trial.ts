@@ -35,7 +35,7 @@ export interface Trial {
   readonly interruption?: Interruption;
   /** Runs later, more slowly and with other random values, which shows the noise. */
   readonly isVaried?: boolean;
-  /** With `isVaried`, it does not run later, and so meets the same rounds of periodic jobs. */
+  /** Starts a varied trial without the usual delay, so that periodic jobs run at the same points as in the original. */
   readonly isOnTime?: boolean;
   /** Waits for `healMs`, however long the operations' background work has taken before. */
   readonly waitsFully?: boolean;
