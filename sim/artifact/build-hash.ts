@@ -8,15 +8,18 @@ const DECIDING = ['runtime', 'protocols', 'scheduler', 'sim', 'props'];
 /** The files within the `DECIDING` folders that cannot affect a run. */
 const ASIDE = /^(runtime\/node\/(?!calendar\.|zone-)|scheduler\/service\/|sim\/(hunt|artifact)\/)|\.test\.[jt]s$/;
 
+let buildHash: string | undefined;
+
 /** Hashes the names and contents of all files in this package that can affect a run, in name order. */
 export function hashBuild(): string {
+  if (buildHash !== undefined) return buildHash;
   const root = fileURLToPath(new URL('../..', import.meta.url));
   const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
   const files = DECIDING.flatMap((folder) => filesUnder(join(root, folder)))
     .map((file) => ({ file, name: relative(root, file).split(sep).join('/') }))
     .filter(({ name }) => name.endsWith(extension) && !ASIDE.test(name))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  return hashFiles(files);
+  return (buildHash = hashFiles(files));
 }
 
 /** Hashes files. Each `name` must be the same on every machine. */

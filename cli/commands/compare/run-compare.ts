@@ -194,12 +194,12 @@ async function rerunSeeds(
     const worst = await pictureWorstSeed(coordinator.name, scenario, runs, { folder: flags.out, rerun, output });
     if (worst !== undefined) traced.push(worst);
   };
+  const forAll = async (job: typeof check): Promise<void> => {
+    for (const contestant of contestants) await job(contestant, runsOf.get(contestant.scenario.name) ?? []);
+  };
   try {
-    for (const contestant of contestants) {
-      const runs = runsOf.get(contestant.scenario.name) ?? [];
-      // A threaded run mostly waits for one node at a time, which leaves a core for tracing.
-      await Promise.all([check(contestant, runs), trace(contestant, runs)]);
-    }
+    // A threaded run mostly waits for one node at a time, which leaves a core for tracing.
+    await Promise.all([forAll(check), forAll(trace)]);
   } finally {
     await checker.close();
   }
