@@ -24,6 +24,7 @@ import {
 } from './expect.js';
 
 export async function backoff(scheduler: Scheduler): Promise<void> {
+  // `maxMs` shortens the last backoff by more than `REACTION_MS`, so the exercise notices a missing cap.
   const retry = { maxAttempts: 4, initialMs: 500, multiplier: randomInt(2, 4), maxMs: 1_520, jitterPercent: 0 };
   const [startsMs, events]: [number[], unknown[]] = [[], []];
   const task = scheduler.handle(

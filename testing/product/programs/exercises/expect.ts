@@ -11,6 +11,9 @@ const EARLY_MS = 100;
 const POLL_MS = 100;
 const POLLS_MAX = 40;
 
+export const ONCE = { retry: { maxAttempts: 1 } };
+export const LEAP_DAY = { cron: '0 0 29 2 *' };
+
 export function expect(subject: string, actual: unknown, expected: unknown): void {
   if (describe(actual) === describe(expected)) return;
   const [got, wanted] = [actual, expected].map((value) => inspect(value, { breakLength: Infinity, compact: true }));
@@ -48,6 +51,11 @@ export function outcomeOf<T>(call: Promise<T>): Promise<T | string> {
 
 export function resultsOf(runs: readonly Run<unknown>[]): Promise<unknown[]> {
   return Promise.all(runs.map((run) => outcomeOf(run.result())));
+}
+
+/** Waits for the runs. Unlike `resultsOf`, it rejects if one of them does not succeed. */
+export async function allSucceed(runs: readonly Run<unknown>[]): Promise<void> {
+  await Promise.all(runs.map((run) => run.result()));
 }
 
 export function upTo(count: number): number[] {

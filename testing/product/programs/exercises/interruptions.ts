@@ -40,6 +40,16 @@ export class OwnScheduler<Tasks> {
   }
 }
 
+/** Runs the parts of an exercise concurrently, on a new scheduler. */
+export async function sideBySide(
+  parts: readonly ((scheduler: Scheduler) => Promise<unknown>)[],
+  settings: Partial<SchedulerSettings> = {},
+): Promise<void> {
+  const own = await new OwnScheduler(() => undefined, settings).start();
+  await Promise.all(parts.map((part) => part(own.scheduler)));
+  await own.close();
+}
+
 /** Injects faults into every embedded scheduler of this process, until `work` has ended. */
 export async function withFaults<T>(faults: readonly AimedFault[], work: () => Promise<T>): Promise<T> {
   const aimed = faults.map((fault) => ({ ...fault, visits: 0 }));

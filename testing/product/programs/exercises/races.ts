@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../service/tasks/index.js';
 import { collect } from '../host/probes.js';
-import { expect, fail, outcomeOf, REACTION_MS, recordingTask, resultsOf, upTo } from './expect.js';
+import { expect, fail, LEAP_DAY, ONCE, outcomeOf, REACTION_MS, recordingTask, resultsOf, upTo } from './expect.js';
 
 function race<T>(count: number, call: (index: number) => Promise<T>): Promise<T[]> {
   return Promise.all(upTo(count).map((index) => sleep(randomInt(2) * randomInt(120)).then(() => call(index))));
@@ -74,7 +74,7 @@ export async function racingSignals(scheduler: Scheduler): Promise<void> {
   const task = scheduler.durable('raced-signals', async (_input: null, run) => {
     const read: number[] = [];
     while (read.at(-1) !== -1) read.push(await run.waitFor<number>('item'));
-    await run.step('save', () => ++tries > 1 || fail(), { retry: { maxAttempts: 1 } });
+    await run.step('save', () => ++tries > 1 || fail(), ONCE);
     return read;
   });
   const [run] = await race(3, (index) => task.submitWithSignal(null, { name: 'item', payload: index }, { key: 'one' }));
@@ -92,7 +92,7 @@ export async function racingSignals(scheduler: Scheduler): Promise<void> {
 export async function racingSchedules(scheduler: Scheduler): Promise<void> {
   const { schedules } = scheduler;
   const { task } = recordingTask(scheduler, 'raced-schedule');
-  await race(3, () => task.schedule('raced', { cron: '0 0 29 2 *' }, 0));
+  await race(3, () => task.schedule('raced', LEAP_DAY, 0));
   for (const round of [1, 2, 3, 4]) {
     const [cron, isPaused] = [`${round} 0 29 2 *`, round % 2 === 1];
     await race(2, async (index) =>

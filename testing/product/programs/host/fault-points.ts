@@ -13,20 +13,18 @@ let percents = readState().faultPoints ?? (isRemote ? {} : application.faultPoin
 
 /** A fault point that fires on chosen visits. The store's points are visited once for each request. */
 export interface AimedFault {
-  readonly point:
-    | `store.${'refuse-request' | 'lose-response' | 'delay-request' | 'shrink-batch' | 'shrink-page'}`
-    | `${'dispatcher' | 'conductor' | 'planner'}.resign-early`;
+  readonly point: `store.${'refuse-request' | 'lose-response' | 'delay-request'}` | 'dispatcher.resign-early';
   /** Default: all actors. `scheduler` is the API actor, and `judge` is the rollout controller. */
-  readonly actor?: 'scheduler' | 'dispatcher' | 'runner' | 'sessions' | 'conductor' | 'planner' | 'retention' | 'judge';
-  /** Gets the number of the visit, from 1. Default: every visit. */
-  readonly when?: (visit: number) => boolean;
+  readonly actor?: 'scheduler' | 'dispatcher' | 'runner' | 'sessions' | 'conductor' | 'planner' | 'judge';
+  /** Gets the number of the visit, from 1. */
+  readonly when: (visit: number) => boolean;
 }
 
 export const aimedFaults = new Set<AimedFault & { visits: number }>();
 
 export function faultPoint(name: string, actor: string): boolean {
   for (const aimed of aimedFaults)
-    if (aimed.point === name && (aimed.actor ?? actor) === actor && (aimed.when?.(++aimed.visits) ?? true)) return true;
+    if (aimed.point === name && (aimed.actor ?? actor) === actor && aimed.when(++aimed.visits)) return true;
   const percent = percents[name] ?? SHRINKING[name];
   return percent !== undefined && 100 * Math.random() < percent;
 }

@@ -19,6 +19,14 @@ const STALL_MS = 60_000;
 const HISTORY_MS = 4 * 60_000;
 /** A store that needs space can forget a run this long after its end. */
 const RECEIPT_MS = 62_000;
+/** These exercises may take `HISTORY_MS`. They wait for retention, or for seconds after each of many store failures. */
+const SLOW_EXERCISES: readonly Exercise[] = [
+  'retention',
+  'archivedRuns',
+  'outbox',
+  'failingAppends',
+  'failingSessions',
+];
 
 const jobs: Job[] = [];
 const calmWork: (() => Promise<unknown>)[] = [];
@@ -93,6 +101,7 @@ await withinDeadline(async () => {
 if (application.outlivesHistory) await sleep(HISTORY_MS);
 if (application.cluster?.delaysRows) await deliverLateRows();
 await withinDeadline(() => audit(jobs));
-for (const name of exercises) await withinDeadline(() => exercise(name), HISTORY_MS);
+for (const name of exercises)
+  await withinDeadline(() => exercise(name), SLOW_EXERCISES.includes(name) ? HISTORY_MS : STALL_MS);
 if (application.outlivesHistory && isInstalled('node-sqlite3-wasm')) await pruneArchive();
 report({ type: 'user-finished', unfinished: [] });

@@ -1,22 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../service/tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
-import { expect, expectMention, fail, Gate, outcomeOf, recordingTask, untilAborted, upTo } from '../expect.js';
+import { expect, expectMention, fail, Gate, ONCE, outcomeOf, recordingTask, untilAborted, upTo } from '../expect.js';
 import { scriptOf } from './durable-cases.js';
-import { endOf, Ledger, ONCE, typed } from './ledger.js';
+import { endOf, Ledger, typed } from './ledger.js';
 
 async function failedChildren(scheduler: Scheduler): Promise<void> {
   const ledger = new Ledger('failed-children');
   const child = scheduler.handle(
     'failing-child',
-    (kind: string, { signal }) => (kind === 'slow' ? untilAborted(signal) : kind === 'code' ? { fail } : fail('own')),
+    (kind: string, { signal }) =>
+      kind === 'slow' ? untilAborted(signal) : kind === 'code' ? { fail } : fail('card declined'),
     { ...ONCE, timeoutMs: 300 },
   );
   const parent = scheduler.durable(ledger.name, async (_input: null, run) => {
     const { undoing } = scriptOf(run, ledger);
     const call = (kind: string): Promise<string> => run.call(kind, child, kind, undoing(kind)).then(() => '', String);
     const [thrown, unstored] = await Promise.all([call('throws'), call('code')]);
-    expectMention('the error of a child', thrown, 'own');
+    expectMention('the error of a child', thrown, 'card declined');
     expectMention('the error of a child without a result', unstored, 'not stored');
     expectMention('the error of a child that timed out', await call('slow'), 'TaskFailed');
     const sharing = run.call('sharing', child, 'throws', { orderKey: ledger.name });

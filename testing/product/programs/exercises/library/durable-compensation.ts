@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, fail, outcomeOf, untilAborted } from '../expect.js';
+import { expect, fail, ONCE, outcomeOf, untilAborted } from '../expect.js';
 import { durableCases } from './durable-cases.js';
-import { ONCE, typed } from './ledger.js';
+import { typed } from './ledger.js';
 
 const TWICE = { retry: { maxAttempts: 2, initialMs: 10 } };
 

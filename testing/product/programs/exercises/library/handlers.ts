@@ -16,12 +16,13 @@ import {
   expectSoon,
   fail,
   Gate,
+  ONCE,
   outcomeOf,
   REACTION_MS,
   resultsOf,
   untilAborted,
 } from '../expect.js';
-import { endOf, ONCE, typed } from './ledger.js';
+import { endOf, typed } from './ledger.js';
 import type { work as threadWork } from './thread-work.js';
 
 async function finalCheckpoints(scheduler: Scheduler): Promise<void> {

@@ -1,10 +1,10 @@
 // Work that ignores its abort signal for longer than `abortGraceMs`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../service/tasks/index.js';
-import { expect, expectGaps, fail, Gate } from '../expect.js';
-import { OwnScheduler } from '../interruptions.js';
+import { expect, expectGaps, fail, Gate, ONCE } from '../expect.js';
+import { sideBySide } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
-import { Ledger, ONCE, type Round } from './ledger.js';
+import { Ledger, type Round } from './ledger.js';
 
 const [TIMEOUT_MS, GRACE_MS] = [200, 800];
 const TWICE = { timeoutMs: TIMEOUT_MS, retry: { maxAttempts: 2, initialMs: 10 } };
@@ -30,7 +30,11 @@ async function stuckHandler(scheduler: Scheduler): Promise<void> {
     TWICE,
   );
   const run = await task.submit(null);
-  expect('the result and progress beside a stale attempt', [await run.result(), (await run.progress())?.value], [2, 2]);
+  expect(
+    'the result and progress despite a stale attempt',
+    [await run.result(), (await run.progress())?.value],
+    [2, 2],
+  );
   expectGaps('attempts of a stuck handler', startsMs, [TIMEOUT_MS + GRACE_MS]);
 }
 
@@ -65,8 +69,6 @@ function stuckSaga(scheduler: Scheduler): Promise<void> {
   return ledger.play(() => saga.submit(null), ROUNDS);
 }
 
-export async function ignoredAborts(): Promise<void> {
-  const own = await new OwnScheduler(() => undefined, { abortGraceMs: GRACE_MS }).start();
-  await Promise.all([stuckHandler, stuckStep, stuckSaga].map((part) => part(own.scheduler)));
-  await own.close();
+export function ignoredAborts(): Promise<void> {
+  return sideBySide([stuckHandler, stuckStep, stuckSaga], { abortGraceMs: GRACE_MS });
 }

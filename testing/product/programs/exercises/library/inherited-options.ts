@@ -2,8 +2,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, SubmitOptions } from '../../../../../service/tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
-import { expect, expectMention, fail, REACTION_MS, recordingTask, resultsOf, upTo } from '../expect.js';
-import { endOf, ONCE } from './ledger.js';
+import {
+  allSucceed,
+  expect,
+  expectMention,
+  fail,
+  ONCE,
+  REACTION_MS,
+  recordingTask,
+  resultsOf,
+  upTo,
+} from '../expect.js';
+import { endOf } from './ledger.js';
 
 /** Returns the place in which a step or child starts, if it joins a limit behind four other runs. */
 async function placeInLine(scheduler: Scheduler, kind: 'step' | 'child', options: SubmitOptions): Promise<number> {
@@ -22,7 +32,7 @@ async function placeInLine(scheduler: Scheduler, kind: 'step' | 'child', options
   await sleep(2 * REACTION_MS);
   expect(`the starts behind the limit of ${name}`, seen.inputs, ['hold']);
   gate.open();
-  await resultsOf(runs);
+  await allSucceed(runs);
   return seen.inputs.indexOf(kind);
 }
 
@@ -67,14 +77,14 @@ async function workflowOptions(scheduler: Scheduler): Promise<void> {
   await sleep(2 * REACTION_MS);
   expectMention('why a routed step waits', await routed.heldBack('a'), 'outer');
   await routed.cancel();
-  await endOf(routed);
+  expect('the end of a cancelled routed workflow', await endOf(routed), 'CANCELLED');
 }
 
 export async function inheritedOptions(scheduler: Scheduler): Promise<void> {
   for (const kind of ['step', 'child'] as const)
     for (const options of [{ priority: 9 }, { fairnessKey: 'other' }]) {
       const place = await placeInLine(scheduler, kind, options);
-      expect(`whether a ${kind} with ${JSON.stringify(options)} overtakes older runs`, place <= 3, true);
+      expect(`whether a ${kind} with ${JSON.stringify(options)} overtakes older runs`, place > 0 && place <= 3, true);
     }
   await Promise.all([urgentParent(scheduler), workflowOptions(scheduler)]);
 }

@@ -2,8 +2,6 @@ import { PermanentFailure, type Run } from '../../../../../service/tasks/index.j
 import { valueOf } from '../../../application/values.js';
 import { expect, expectMention, outcomeOf } from '../expect.js';
 
-export const ONCE = { retry: { maxAttempts: 1 } };
-
 export interface Keyed {
   readonly idempotencyKey: string;
 }

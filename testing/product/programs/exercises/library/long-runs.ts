@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../service/tasks/index.js';
 import { collect } from '../../host/probes.js';
-import { expect, fail, Gate, outcomeOf, REACTION_MS, upTo } from '../expect.js';
+import { expect, fail, Gate, ONCE, outcomeOf, REACTION_MS, upTo } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
-import { endOf, ONCE } from './ledger.js';
+import { endOf } from './ledger.js';
 
 async function longJournal(scheduler: Scheduler): Promise<void> {
   const resultOf = (index: number): string => String(index).repeat(index < 3 ? 110_000 : 1);

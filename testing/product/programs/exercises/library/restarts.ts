@@ -8,10 +8,10 @@ import {
   type ScheduleOptions,
   type Scheduler,
 } from '../../../../../service/tasks/index.js';
-import { expect, expectMs, expectSoon, fail, Gate, outcomeOf, untilAborted } from '../expect.js';
+import { expect, expectMs, expectSoon, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
-import { endOf, Ledger, ONCE, typed, type Keyed } from './ledger.js';
+import { endOf, Ledger, typed, type Keyed } from './ledger.js';
 import { tickResults, Ticks } from './ticks.js';
 
 type Stop = 'close' | 'crash';

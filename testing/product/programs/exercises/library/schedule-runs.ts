@@ -1,6 +1,6 @@
 // What a schedule does to the runs that it has created.
 import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
-import { expect, expectMs, expectSoon, fail, Gate, outcomeOf, untilAborted } from '../expect.js';
+import { expect, expectMs, expectSoon, fail, Gate, LEAP_DAY, outcomeOf, untilAborted } from '../expect.js';
 import { typed } from './ledger.js';
 import { tickResults, Ticks } from './ticks.js';
 
@@ -48,7 +48,7 @@ async function pausedBackfill(scheduler: Scheduler): Promise<void> {
   const backfill = (to: string) =>
     outcomeOf(schedules.backfill(id, { from: new Date('2000-02-29'), to: new Date(to) }));
   const ticks = new Ticks();
-  await Promise.all([task.pause(), task.schedule(id, { cron: '0 0 29 2 *' }, null)]);
+  await Promise.all([task.pause(), task.schedule(id, LEAP_DAY, null)]);
   const replies = [await backfill('2100-01-01'), await backfill('2008-02-29'), await backfill('2004-02-29')];
   expect('a future, a valid and a second backfill', replies, ['TaskRejected', 3, 'TaskRejected']);
   await expectSoon('the ticks of a waiting backfill', async () => (await schedules.ticks(id)).length, 1);
@@ -70,7 +70,7 @@ async function queuedTick(scheduler: Scheduler, change: 'pause' | 'input' | 'tim
   await task.schedule(id, when, 'old');
   await ticks.until(1.4);
   if (change === 'pause') await scheduler.schedules.pause(id);
-  else await task.schedule(id, change === 'input' ? when : { cron: '0 0 29 2 *' }, 'new');
+  else await task.schedule(id, change === 'input' ? when : LEAP_DAY, 'new');
   await ticks.until(3.2);
   await expectSoon(`a queued tick after a change of ${change}`, () => tickResults(scheduler, id), [
     'old',
@@ -160,7 +160,7 @@ async function failureCounts(scheduler: Scheduler): Promise<void> {
   await expectResults('CANCELLED', 1);
   await failed.retry({ input: 'succeeds' });
   await expectResults('SUCCEEDED', 0);
-  await outcomeOf((await task.submit('succeeds')).result());
+  await (await task.submit('succeeds')).result();
   expect('a schedule after a submission with its id', (await schedules.get(id))?.id, id);
 }
 

@@ -2,10 +2,11 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
 import { collect } from '../../host/probes.js';
-import { expect, expectMs, expectSoon, fail, REACTION_MS, recordingTask, upTo } from '../expect.js';
+import { expect, expectMs, expectSoon, fail, ONCE, REACTION_MS, recordingTask, upTo } from '../expect.js';
 import { tickResults, Ticks } from './ticks.js';
 
 const DAY_MS = 86_400_000;
+const PLANNER_POLL_MS = 1_000;
 
 /** The first of four ticks takes 2.4 seconds. */
 const OVERLAPS = [
@@ -20,21 +21,22 @@ export async function overlaps(scheduler: Scheduler): Promise<void> {
   const [ticks, holder] = [new Ticks(), randomInt(OVERLAPS.length)];
   const checks = OVERLAPS.map(async ([overlap, results], index) => {
     const id = `overlap-${overlap}`;
-    // Each of the two queued ticks can wait for a poll of the planner.
-    const lateMs = REACTION_MS + (overlap === 'queue-one' ? 2_000 : 0);
+    // The planner polls for the end of the previous run. Tick 2 can wait for one poll, and tick 3 for a second one.
+    const lateMs = (tick: number): number =>
+      REACTION_MS + (overlap === 'queue-one' ? Math.max(0, tick - 1) * PLANNER_POLL_MS : 0);
     let hasSnoozed = false;
     const task = scheduler.handle(id, async (_input: null, { dueAt, signal }) => {
       const tick = ticks.numberOf(dueAt);
       if (tick === 0 && hasSnoozed) return tick;
       const delayMs = overlap === 'queue-one' && tick === 2 ? 400 : 0;
-      expectMs(`the delay of tick ${tick} with ${overlap}`, Date.now() - Number(dueAt), delayMs, lateMs);
+      expectMs(`the delay of tick ${tick} with ${overlap}`, Date.now() - Number(dueAt), delayMs, lateMs(tick));
       if (tick > 0) return tick;
       if (index === holder) return sleep(ticks.msUntil(2.4), tick, { signal });
       hasSnoozed = true;
       throw new Snooze({ ms: ticks.msUntil(2.4) });
     });
     await task.schedule(id, { ...ticks.first(4), overlap }, null);
-    await sleep(ticks.msUntil(4) + lateMs);
+    await sleep(ticks.msUntil(4) + lateMs(3));
     expect(`the ticks with ${overlap}`, await tickResults(scheduler, id), results);
     const [ended, [last]] = await Promise.all([scheduler.schedules.get(id), scheduler.schedules.ticks(id, 1)]);
     expect('a schedule that has ended', [ended?.nextAt, ended?.lastRunId], [undefined, last?.runId]);
@@ -49,7 +51,7 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
   const daily = scheduler.handle(
     'daily',
     (_input: null, { dueAt }) => days.push((Number(dueAt) - fromMs) / DAY_MS) === 2 || fail(),
-    { retry: { maxAttempts: 1 } },
+    ONCE,
   );
   const ids = upTo(5).map((index) => `planned:s${index}`);
   await Promise.all(
@@ -67,7 +69,7 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
     await schedules.backfill(ids[0]!, { from: new Date(fromMs), to: new Date(fromMs + 4 * DAY_MS) }),
     4,
   );
-  // Each run can wait for a poll of the planner.
+  // Each run can wait for a poll of the planner, so four runs can outlast one `expectSoon`.
   await expectSoon('the first days of a backfill', () => days.slice(0, 2), [0, 1]);
   await expectSoon('the days of a backfill', () => days, [0, 1, 3, 4]);
   await expectSoon(
@@ -88,6 +90,7 @@ async function piledTicks(scheduler: Scheduler, change: 'pause' | 'remove'): Pro
     (await collect(scheduler.runs({ task: id, state }))).length;
   await task.schedule(id, { cron: '@every 1s', overlap: 'allow' }, 'hold');
   await sleep(5_000 + REACTION_MS);
+  expect(`whether ticks are waiting before ${change}()`, (await count('PENDING')) > 0, true);
   await scheduler.schedules[change](id);
   expect(`the waiting and running ticks after ${change}()`, [await count('PENDING'), await count('RUNNING')], [0, 1]);
   await sleep(1_200);

@@ -6,12 +6,13 @@ import {
   expectSoon,
   fail,
   Gate,
+  ONCE,
   outcomeOf,
   REACTION_MS,
   resultsOf,
   untilAborted,
 } from '../expect.js';
-import { endOf, ONCE, typed } from './ledger.js';
+import { endOf, typed } from './ledger.js';
 
 const KEY = { key: 'one' };
 
@@ -104,7 +105,7 @@ async function unreadSignals(scheduler: Scheduler): Promise<void> {
   await expectRead(1n, 2n);
   const second = await add(3n);
   await second.cancel();
-  await endOf(second);
+  expect('the end of a cancelled run with an unread signal', await endOf(second), 'CANCELLED');
   await sleep(REACTION_MS);
   const third = await add(4n);
   // A signal's key belongs to one run.

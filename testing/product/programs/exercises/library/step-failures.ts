@@ -1,6 +1,5 @@
 import { RetryLater, Snooze, type Scheduler, type StepFailed } from '../../../../../service/tasks/index.js';
-import { expect, expectGaps, fail, outcomeOf } from '../expect.js';
-import { ONCE } from './ledger.js';
+import { expect, expectGaps, fail, ONCE, outcomeOf } from '../expect.js';
 
 const SECRET_URL = 'https://ada:secret@example.org/pay?token=secret';
 const SAFE_URL = 'https://example.org/pay';

@@ -9,6 +9,7 @@ import {
   expectMention,
   expectSoon,
   fail,
+  ONCE,
   outcomeOf,
   REACTION_MS,
   recordingTask,
@@ -16,7 +17,6 @@ import {
   untilAborted,
   upTo,
 } from '../expect.js';
-import { ONCE } from './ledger.js';
 
 async function failedSaga(scheduler: Scheduler, missesDeadline: boolean): Promise<void> {
   const calls: string[] = [];

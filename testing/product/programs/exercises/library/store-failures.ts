@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SchedulerUnavailable, Snooze, type Run, type Scheduler } from '../../../../../service/tasks/index.js';
 import type { AimedFault } from '../../host/fault-points.js';
-import { expect, Gate, REACTION_MS, resultsOf, upTo } from '../expect.js';
+import { allSucceed, expect, Gate, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { withFaults } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
 import { endOf, Ledger, typed } from './ledger.js';
@@ -107,6 +107,7 @@ async function losingEachResponse<T>(call: () => Promise<T>): Promise<T[]> {
       if (!(error instanceof SchedulerUnavailable) || error.mayHaveHappened) throw error;
     }
   }
+  expect('whether any call resolved despite lost responses', results.length > 0, true);
   return results;
 }
 
@@ -116,14 +117,14 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
   const task = scheduler.handle('resent', (_input: null) => ++starts);
   const runs: Run<unknown>[] = await losingEachResponse(() => task.submit(null));
   expect('the duplicates among resent submissions', runs.filter(({ isDuplicate }) => isDuplicate).length, 0);
-  await resultsOf(runs);
+  await allSucceed(runs);
   await losingEachResponse(() => task.schedule('resent-schedule', { cron: '@manual' }, null));
   const keyed = [{ dedupeWhileOpen: true }, { dedupeForMs: 1 }, { debounceMs: 1 }, { orderKey: 'resent' }].map(
     (options) => () => scheduler.task(task.name, options).submit(null, { key: `k${keys++}` }),
   );
   for (const call of [() => runs[0]!.retry(), () => scheduler.schedules.run('resent-schedule'), ...keyed])
     runs.push(...(await losingEachResponse<Run<unknown>>(call)));
-  await resultsOf(runs);
+  await allSucceed(runs);
   await resentSignals(scheduler);
   expect('the starts after resent calls', starts, runs.length);
 }

@@ -1,7 +1,7 @@
 // Which steps of a workflow run, and what they receive.
 import type { PlannedStep, Scheduler } from '../../../../../service/tasks/index.js';
-import { expect, expectMention, fail } from '../expect.js';
-import { endOf, ONCE, typed } from './ledger.js';
+import { expect, expectMention, fail, ONCE } from '../expect.js';
+import { endOf, typed } from './ledger.js';
 
 const ORDER = { total: 100, zero: 0, none: null, name: 'mug', tags: ['a', 'bc'], rows: [{ price: 5 }] };
 const at = (path: string, operator: object): object => ({ step: 'order', path, ...operator });

@@ -1,8 +1,8 @@
 // Compensations, retries and deadlines of workflows.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
-import { expect, expectMs, fail, Gate, outcomeOf, untilAborted } from '../expect.js';
-import { endOf, Ledger, ONCE, typed, type Keyed } from './ledger.js';
+import { expect, expectMs, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
+import { endOf, Ledger, typed, type Keyed } from './ledger.js';
 
 type StepFunction = (input: string, before: unknown, context: Keyed) => unknown;
 
@@ -92,7 +92,7 @@ export async function workflowRetries(scheduler: Scheduler): Promise<void> {
   await Promise.all([resumedSaga, nestedSaga, retriedElements, retriedShards].map((part) => part(scheduler)));
 }
 
-/** A later attempt that throws does not remove the doubt about an earlier one. */
+/** The first attempt may have had an effect, so the step is compensated although its last attempt throws. */
 async function doubtfulStep(scheduler: Scheduler, doubt: 'timeout' | 'snooze'): Promise<void> {
   const [timesMs, keys]: [number[], string[]] = [[], []];
   const mark = ({ idempotencyKey }: Keyed): number => (keys.push(idempotencyKey), timesMs.push(performance.now()));
@@ -111,7 +111,7 @@ async function doubtfulStep(scheduler: Scheduler, doubt: 'timeout' | 'snooze'): 
       ...(doubt === 'snooze' && { undoOptions: { retry: { maxAttempts: 2 } } }),
     },
   );
-  await endOf(await saga.submit(null));
+  expect(`the end of a saga after a ${doubt}`, await endOf(await saga.submit(null)), 'FAILED');
   expect(
     `the keys after a ${doubt}`,
     keys,

@@ -1,15 +1,24 @@
-// What a token allows, and what ends with it.
+// What a token allows, and what stops when it is revoked.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateToken, hashOf, writeTokenList } from '../../../../../service/http/access/token-list.js';
 import type { Scheduler } from '../../../../../service/tasks/index.js';
 import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
-import { expect, expectSoon, outcomeOf, REACTION_MS, recordingTask, resultsOf, upTo } from '../expect.js';
+import {
+  expect,
+  expectMention,
+  expectSoon,
+  LEAP_DAY,
+  ONCE,
+  outcomeOf,
+  REACTION_MS,
+  recordingTask,
+  resultsOf,
+  upTo,
+} from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { FAR_AHEAD, idsOf, resultOf } from './parts.js';
 import { served } from './served.js';
-
-const LEAP_DAY = { cron: '0 0 29 2 *' };
 
 async function connect(name: string, role: string, namespace?: string): Promise<[Scheduler, string]> {
   const token = await createToken(name, role, { namespace });
@@ -88,7 +97,7 @@ export async function revocations(scheduler: Scheduler): Promise<void> {
   ]);
   const { seen, started, task } = recordingTask(worker, 'confined');
   const submit = (namespace?: string) =>
-    scheduler.task('confined', { retry: { maxAttempts: 1 } }).submit('hold', { ...(namespace && { namespace }) });
+    scheduler.task('confined', ONCE).submit('hold', { ...(namespace && { namespace }) });
   const [own, ...others] = await Promise.all([submit('mail'), submit('mail-b'), submit()]);
   await started(1);
   await expectRefusals('a worker', { submit: task.submit(1), state: worker.run(own.id).state() });
@@ -99,7 +108,8 @@ export async function revocations(scheduler: Scheduler): Promise<void> {
     await api(`GET tasks/${shell}`),
     await api('POST /control/v1/show', { id: 1, verb: 'show', executionId: shell }, token),
   ];
-  expect('whether a variable is shown', JSON.stringify(shown).includes('hunter2'), false);
+  for (const response of shown) expectMention("a task's variables", JSON.stringify(response), 'KEY');
+  expect("whether a variable's value is shown", JSON.stringify(shown).includes('hunter2'), false);
   const waiting = resultsOf([reader.run(others[0].id)]);
   const stream = (await open('GET changes', undefined, token)).on('error', () => undefined).resume();
   await sleep(REACTION_MS);

@@ -5,11 +5,13 @@ import type { Scheduler, TaskOptions } from '../../../../../service/tasks/index.
 import type { AimedFault } from '../../host/fault-points.js';
 import { collect } from '../../host/probes.js';
 import {
+  allSucceed,
   expect,
   expectGaps,
   expectMs,
   expectSoon,
   fail,
+  ONCE,
   outcomeOf,
   REACTION_MS,
   recordingTask,
@@ -17,8 +19,8 @@ import {
   untilAborted,
   upTo,
 } from '../expect.js';
-import { OwnScheduler, withFaults } from '../interruptions.js';
-import { QUICK_RETRY, resultOf, sideBySide } from './parts.js';
+import { OwnScheduler, sideBySide, withFaults } from '../interruptions.js';
+import { QUICK_RETRY, resultOf } from './parts.js';
 
 const INTERVAL_MS = 7_000;
 const FAULTS_MS = 4_000;
@@ -102,7 +104,7 @@ async function limitsAcross(stop: 'close' | 'crash'): Promise<void> {
     'TaskRejected',
   );
   await Promise.all([tasks.paused.resume(), own.scheduler.setQuota('full', {})]);
-  await resultsOf(held.map(({ id }) => own.scheduler.run(id)));
+  await allSucceed(held.map(({ id }) => own.scheduler.run(id)));
   await own.close();
 }
 
@@ -126,7 +128,7 @@ async function limitsHold(scheduler: Scheduler): Promise<void> {
   ];
   await Promise.all([
     sleep(FAULTS_MS),
-    rolled.submitMany(upTo(5)).then(resultsOf),
+    rolled.submitMany(upTo(5)).then(allSucceed),
     ...cases.map(async ([name, options, peak]) => {
       const { task, seen } = recordingTask(scheduler, name, options, 300);
       expect(`the results of ${name}`, await resultsOf(await task.submitMany(upTo(5))), upTo(5));
@@ -135,14 +137,14 @@ async function limitsHold(scheduler: Scheduler): Promise<void> {
         options.orderKey ? seen.inputs : seen.inputs.map(Number).sort((left, right) => left - right),
         upTo(5),
       );
-      expect(`the peak of ${name}`, Math.max(seen.peak, peak), peak);
+      expect(`whether the peak of ${name}, ${seen.peak}, is at most ${peak}`, seen.peak <= peak, true);
     }),
   ]);
   await expectSoon('the counted attempts', async () => (await rolled.versions.list())[0]?.attempts, 5);
   expect('the open runs of a quota', (await collect(scheduler.quotas()))[0]?.openNow, 0);
 }
 
-function withSome(faults: readonly AimedFault[], oneIn: number): Promise<void> {
+function limitsDespite(faults: readonly Omit<AimedFault, 'when'>[], oneIn: number): Promise<void> {
   const untilMs = performance.now() + FAULTS_MS;
   const when = (): boolean => performance.now() < untilMs && randomInt(oneIn) === 0;
   return withFaults(
@@ -153,14 +155,17 @@ function withSome(faults: readonly AimedFault[], oneIn: number): Promise<void> {
 
 export function failingDispatchers(): Promise<void> {
   const points = ['store.lose-response', 'store.refuse-request', 'store.delay-request'] as const;
-  return withSome(
+  return limitsDespite(
     points.flatMap((point) => (['dispatcher', 'runner', 'judge'] as const).map((actor) => ({ point, actor }))),
     5,
   );
 }
 
 export function resigningDispatchers(): Promise<void> {
-  return withSome([{ point: 'dispatcher.resign-early' }, { point: 'store.delay-request', actor: 'dispatcher' }], 4);
+  return limitsDespite(
+    [{ point: 'dispatcher.resign-early' }, { point: 'store.delay-request', actor: 'dispatcher' }],
+    4,
+  );
 }
 
 async function interruptedAttempts(stop: 'close' | 'crash'): Promise<void> {
@@ -190,12 +195,12 @@ async function interruptedAttempts(stop: 'close' | 'crash'): Promise<void> {
 
 /** A prefetched attempt that is given back, after a wait or at a shutdown, costs its run nothing. */
 async function prefetchedAttempts(): Promise<void> {
-  const own = await new OwnScheduler(
-    (scheduler) => recordingTask(scheduler, 'short', { retry: { maxAttempts: 1 } }, 2),
-    { concurrency: 1, prefetch: 4 },
-  ).start();
+  const own = await new OwnScheduler((scheduler) => recordingTask(scheduler, 'short', ONCE, 2), {
+    concurrency: 1,
+    prefetch: 4,
+  }).start();
   const { task, seen, gate } = own.tasks;
-  await resultsOf(await task.submitMany(upTo(24)));
+  await allSucceed(await task.submitMany(upTo(24)));
   await sleep(REACTION_MS);
   const runs = [await task.submit('hold'), ...(await task.submitMany([1, 2, 3]))];
   await sleep(50);

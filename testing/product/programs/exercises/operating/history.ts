@@ -6,7 +6,18 @@ import type { Series, TaskStatsList } from '../../../../../service/http/api/hist
 import type { Run, Scheduler } from '../../../../../service/tasks/index.js';
 import { collect } from '../../host/probes.js';
 import { api, createToken, open, statusOf } from '../api.js';
-import { expect, expectSoon, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
+import {
+  expect,
+  expectSoon,
+  fail,
+  LEAP_DAY,
+  ONCE,
+  outcomeOf,
+  REACTION_MS,
+  resultsOf,
+  untilAborted,
+  upTo,
+} from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { FAR_AHEAD, idsOf, linesOf, resultOf } from './parts.js';
 import { served } from './served.js';
@@ -19,9 +30,7 @@ const VALUE = new Map([[1n, new Date(7)]]);
 const LARGE = 'x'.repeat(40_000);
 
 function register(scheduler: Scheduler) {
-  const echo = scheduler.handle('echo', (input: unknown, { log }) => (log.info('echoed'), input ?? fail()), {
-    retry: { maxAttempts: 1 },
-  });
+  const echo = scheduler.handle('echo', (input: unknown, { log }) => (log.info('echoed'), input ?? fail()), ONCE);
   const late = scheduler.durable('late', async (_input: null, run) => {
     const first = await run.call('child', echo, VALUE);
     await run.waitFor('go');
@@ -32,7 +41,7 @@ function register(scheduler: Scheduler) {
     .workflow<boolean>('flow')
     .step('first', [], (fails) => (fails ? LARGE : VALUE), { undo: (_fails, result) => undone.push(result) })
     .step('pauses', [], () => sleep(200).then(() => scheduler.task('flow').pause()))
-    .step('last', ['pauses'], (fails) => (fails ? fail() : VALUE), { retry: { maxAttempts: 1 } });
+    .step('last', ['pauses'], (fails) => (fails ? fail() : VALUE), ONCE);
   const rolled = scheduler.handle('rolled', () => 'stable', {
     rollout: { versions: [{ name: 'next', run: scheduler.handle('next', () => 'next'), weight: 100 }] },
   });
@@ -209,7 +218,7 @@ export async function backups(): Promise<void> {
     echo.submit(VALUE),
     fenced.submit(null),
     createToken('kept', 'reader', {}, base),
-    echo.schedule('leap', { cron: '0 0 29 2 *' }, 1),
+    echo.schedule('leap', LEAP_DAY, 1),
   ]);
   await sleep(2 * REACTION_MS);
   // These runs move between keys while the backup reads its pages.

@@ -11,11 +11,14 @@ import { application } from '../../environment.js';
 import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
 import {
+  allSucceed,
   expect,
   expectMs,
   expectSoon,
   fail,
   Gate,
+  LEAP_DAY,
+  ONCE,
   outcomeOf,
   REACTION_MS,
   recordingTask,
@@ -81,13 +84,10 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
 
 /** A bulk change takes a workflow or a durable run as a whole. */
 export async function bulkKinds(scheduler: Scheduler): Promise<void> {
-  const [calls, once, options]: [string[], object, object] = [
-    [],
-    { retry: { maxAttempts: 1 } },
-    { namespace: 'kinds' },
-  ];
+  const calls: string[] = [];
+  const options = { namespace: 'kinds' };
   const failOnce = (name: string): unknown => calls.push(name) - 1 > calls.indexOf(name) || fail();
-  const child = scheduler.handle('kind-child', failOnce, once);
+  const child = scheduler.handle('kind-child', failOnce, ONCE);
   const parent = scheduler.durable('kind-parent', async (_input: null, run) => {
     await run.step('kept', () => calls.push('kept'));
     await run.call('child', child, 'child');
@@ -96,7 +96,7 @@ export async function bulkKinds(scheduler: Scheduler): Promise<void> {
     await run.step('booked', () => 1, { undo: () => calls.push('undo') });
     await run.waitFor('never');
   });
-  const flow = scheduler.workflow<null>('kind-flow').step('only', [], () => failOnce('step'), once);
+  const flow = scheduler.workflow<null>('kind-flow').step('only', [], () => failOnce('step'), ONCE);
   const [waiting, ...failed] = [
     await saga.submit(null, options),
     await parent.submit(null, options),
@@ -109,7 +109,7 @@ export async function bulkKinds(scheduler: Scheduler): Promise<void> {
     );
   const retried = await change('retry-matching?fromFailedStep=true');
   expect('the runs that a filter retries', retried.map(({ executionId }) => executionId).sort(), idsOf(failed));
-  await resultsOf(retried.map(({ retriedAs }) => scheduler.run(retriedAs!)));
+  await allSucceed(retried.map(({ retriedAs }) => scheduler.run(retriedAs!)));
   expect('a second retry by filter', await change('retry-matching?state=failed'), []);
   await change('cancel-matching?force=true');
   expect(
@@ -230,8 +230,7 @@ export async function tokens(scheduler: Scheduler): Promise<void> {
 export async function taskFiles(scheduler: Scheduler): Promise<void> {
   const { seen, started } = recordingTask(scheduler, 'filed');
   const define = (id: string, schedule: unknown, input = id) => ({ id, schedule, run: { function: 'filed', input } });
-  const leap = { cron: '0 0 29 2 *' };
-  const tasks = [define('soon', { delay: '1s' }), ...['a', 'b', 'c'].map((id) => define(id, leap))];
+  const tasks = [define('soon', { delay: '1s' }), ...['a', 'b', 'c'].map((id) => define(id, LEAP_DAY))];
   const submittedMs = performance.now();
   const ids = await submitFile(tasks, '?namespace=file&submission=one');
   expect('a repeated file', await submitFile(tasks, '?namespace=file&submission=one'), ids);

@@ -2,18 +2,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PermanentFailure, Snooze, type Scheduler, type SubmitOptions } from '../../../../../service/tasks/index.js';
 import {
+  allSucceed,
   expect,
   expectGaps,
   expectMention,
   expectMs,
   fail,
+  LEAP_DAY,
   REACTION_MS,
   recordingTask,
   resultsOf,
   untilAborted,
   upTo,
 } from '../expect.js';
-import { QUICK_RETRY, resultOf, sideBySide } from './parts.js';
+import { sideBySide } from '../interruptions.js';
+import { QUICK_RETRY, resultOf } from './parts.js';
 
 const ABORT_GRACE_MS = 1_200;
 const PAUSE_MS = 1_000;
@@ -37,7 +40,7 @@ async function limitKeys(scheduler: Scheduler): Promise<void> {
   await sleep(2 * REACTION_MS);
   expect('the runs that pass a busy limit', second.seen.inputs.map(String).sort(), ['own key', 'own namespace']);
   first.gate.open();
-  await resultsOf(runs);
+  await allSucceed(runs);
 }
 
 async function changingQuota(scheduler: Scheduler): Promise<void> {
@@ -59,7 +62,7 @@ async function changingQuota(scheduler: Scheduler): Promise<void> {
     expect(`the running attempts under ${JSON.stringify(quota)}`, seen.running, running);
   }
   gate.open();
-  await resultsOf(runs);
+  await allSucceed(runs);
   const flow = scheduler.workflow<null>('over-quota').step('only', [], () => 1);
   await resultOf(flow.submit(null, { namespace }));
 }
@@ -75,7 +78,7 @@ async function rates(scheduler: Scheduler): Promise<void> {
     retry: QUICK_RETRY,
     limit: { starts: 1, perMs: 1_200 },
   });
-  await resultsOf([
+  await allSucceed([
     await retried.submit(null),
     ...(await fast.task.submitMany(upTo(13))),
     ...(await both.task.submitMany(upTo(3), { namespace: 'paced' })),
@@ -115,7 +118,7 @@ async function turns(scheduler: Scheduler): Promise<void> {
   );
   await sleep(2 * REACTION_MS);
   gate.open();
-  await resultsOf(runs);
+  await allSucceed(runs);
   let lead = 0;
   expect(
     `whether the turns ${seen.inputs.join()} are fair`,
@@ -169,7 +172,7 @@ async function singleProbe(scheduler: Scheduler): Promise<void> {
   await sleep(REACTION_MS);
   const runs = await task.submitMany(upTo(3));
   expectMention('why a run waits for a breaker', await runs[2]!.heldBack(), 'breaker');
-  await resultsOf(runs);
+  await allSucceed(runs);
   expectGaps('a slow probe and the next starts', [openedMs, ...seen.startsMs], [PAUSE_MS, 1.5 * PAUSE_MS, 0]);
 }
 
@@ -187,7 +190,7 @@ async function earnedRetries(scheduler: Scheduler, idleMs: number, retries: numb
   );
   // The floor allows one more retry, once the dispatcher has led for a period.
   await sleep(4_000);
-  await resultsOf(await task.submitMany([false, false, false]));
+  await allSucceed(await task.submitMany([false, false, false]));
   await sleep(idleMs);
   const run = await task.submit(true);
   await sleep(1_200);
@@ -238,7 +241,7 @@ export async function pauseScopes(scheduler: Scheduler): Promise<void> {
     await task.submit('queued', { orderKey: 'scoped' }),
   ];
   await sleep(REACTION_MS);
-  await task.schedule('scoped-schedule', { cron: '0 0 29 2 *' }, 'tick');
+  await task.schedule('scoped-schedule', LEAP_DAY, 'tick');
   const later = [await scheduler.schedules.run('scoped-schedule'), await task.sharded(1).submit('shard')];
   const other = scheduler.handle('scoped-other', (input: string) => starts.push(input), {
     limit: { key: 'scoped', concurrency: 1 },
@@ -253,7 +256,7 @@ export async function pauseScopes(scheduler: Scheduler): Promise<void> {
     'PENDING',
   ]);
   await Promise.all([task.resume(), flow.resume(), scheduler.task('never-paused').resume()]);
-  await resultsOf([...runs, ...later]);
+  await allSucceed([...runs, ...later]);
   expect('whether a pause keeps the order of a key', starts.indexOf('queued') < starts.indexOf('behind'), true);
   expect('the starts after a pause', starts.sort(), ['behind', 'queued', 'retry', 'shard', 'step', 'tick']);
 }

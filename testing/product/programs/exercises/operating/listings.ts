@@ -6,7 +6,8 @@ import type { RunFilter, RunState, Scheduler } from '../../../../../service/task
 import { collect } from '../../host/probes.js';
 import { api, open } from '../api.js';
 import { expect, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
-import { QUICK_RETRY, sideBySide } from './parts.js';
+import { sideBySide } from '../interruptions.js';
+import { QUICK_RETRY } from './parts.js';
 
 const STATES = ['SUCCEEDED', 'FAILED', 'CANCELLED', 'PENDING'] as const;
 
@@ -19,7 +20,7 @@ interface Known {
   readonly attributes: Record<string, string>;
 }
 
-/** A name, key, error or attribute of one run is a prefix of another's, or matches it as a pattern of SQL. */
+/** A name, key, error or attribute of one run is a prefix of another's, or matches it as an SQL LIKE pattern. */
 function createRuns(scheduler: Scheduler): Promise<Known[]> {
   const tasks = ['Found_a', 'Found_ab', 'Found-a'].map((name) =>
     scheduler.handle(

@@ -2,9 +2,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PermanentFailure, type Scheduler } from '../../../../../service/tasks/index.js';
 import { remoteScheduler } from '../api.js';
-import { expect, expectMs, expectSoon, outcomeOf, REACTION_MS, recordingTask, resultsOf, upTo } from '../expect.js';
-import { OwnScheduler } from '../interruptions.js';
-import { resultOf, sideBySide } from './parts.js';
+import {
+  allSucceed,
+  expect,
+  expectMs,
+  expectSoon,
+  outcomeOf,
+  REACTION_MS,
+  recordingTask,
+  resultsOf,
+  upTo,
+} from '../expect.js';
+import { OwnScheduler, sideBySide } from '../interruptions.js';
+import { resultOf } from './parts.js';
 
 async function startWorker(name: string, concurrency: number) {
   const worker = remoteScheduler({ concurrency });
@@ -33,7 +43,7 @@ export async function shardOwners(scheduler: Scheduler): Promise<void> {
   expectMs('the move of a shard', other.seen.startsMs[1]! - endedMs, 0);
   const larger = await startWorker('owned', 9);
   await sleep(REACTION_MS);
-  await resultsOf(await task.submitMany(upTo(3)));
+  await allSucceed(await task.submitMany(upTo(3)));
   expect('the starts on the freest worker', larger.seen.inputs.length, 3);
   await Promise.all([other.worker.close(), larger.worker.close()]);
 }
@@ -87,6 +97,7 @@ async function cancelledShards(scheduler: Scheduler): Promise<void> {
   await started(2);
   await run.cancel();
   await expectSoon('the shards of a cancelled run', () => [seen.running, seen.inputs.length], [0, 2]);
+  expect('the end of that run', await outcomeOf(run.result()), 'CANCELLED');
 }
 
 async function returningWorker(): Promise<void> {

@@ -1,4 +1,4 @@
-// What a remote producer is told when its requests or their responses are lost.
+// How a remote producer's calls end when requests or responses are lost.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SchedulerUnavailable, type Scheduler } from '../../../../../service/tasks/index.js';
 import { Client } from '../../../../../service/tasks/remote/exports.js';

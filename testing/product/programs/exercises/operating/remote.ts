@@ -12,6 +12,7 @@ import {
   expectMs,
   expectSoon,
   fail,
+  ONCE,
   outcomeOf,
   recordingTask,
   resultsOf,
@@ -149,7 +150,7 @@ export async function lostLease(scheduler: Scheduler): Promise<void> {
   const remote = remoteScheduler({ url: relays.url, leaseMs, requestTimeoutMs: 1_000 });
   const { task, seen, gate, started } = recordingTask(remote, 'leased', { retry: { initialMs: 10 } });
   await remote.start();
-  const runs = [await task.submit('hold'), await remote.task('leased', { retry: { maxAttempts: 1 } }).submit('hold')];
+  const runs = [await task.submit('hold'), await remote.task('leased', ONCE).submit('hold')];
   const results = resultsOf(runs);
   await started(2);
   await sleep(randomInt(1.5 * leaseMs));

@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, TaskOptions } from '../../../../../service/tasks/index.js';
 import { expect, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
-import { resultOf, sideBySide } from './parts.js';
+import { sideBySide } from '../interruptions.js';
+import { resultOf } from './parts.js';
 
 type Rule = NonNullable<NonNullable<TaskOptions['rollout']>['rollBack']>;
 type Attempt = 'succeeds' | 'fails' | 'hangs' | 'lags' | 'cancelled' | 'stable-fails' | 'stable-succeeds';

@@ -2,7 +2,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, SchedulerSettings } from '../../../../../service/tasks/index.js';
 import { remoteScheduler } from '../api.js';
-import { expect, expectMs, expectSoon, fail, Gate, REACTION_MS, recordingTask, resultsOf, upTo } from '../expect.js';
+import {
+  expect,
+  expectMs,
+  expectSoon,
+  fail,
+  Gate,
+  ONCE,
+  REACTION_MS,
+  recordingTask,
+  resultsOf,
+  upTo,
+} from '../expect.js';
 import { withFaults } from '../interruptions.js';
 import { linesOf, QUICK_RETRY } from './parts.js';
 import { ScriptedProxy, type Fate } from './scripted-proxy.js';
@@ -19,7 +30,7 @@ async function behindProxy(
   proxy.stop();
 }
 
-/** Uses every kind of a worker's request. */
+/** Uses every kind of request that a worker sends. */
 async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: string): Promise<void> {
   const value = new Map([[1n, new Date(7)]]);
   const [calls, steps, events]: [unknown[], unknown[], string[]] = [[], [], []];
@@ -47,11 +58,20 @@ async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: strin
   await journey.signal('item', value);
   expect(`the results after ${name}`, await resultsOf([run, scheduler.run(journey.id)]), [value, 2]);
   await expectSoon(`the log after ${name}`, () => linesOf(run), ['start 1', 'end 1', 'start 2', 'end 2']);
-  expect(`the calls after ${name}`, [calls, steps, events], [['none', value], ['first', value], [...new Set(events)]]);
+  expect(
+    `the calls after ${name}`,
+    [calls, steps],
+    [
+      ['none', value],
+      ['first', value],
+    ],
+  );
+  // A remote worker can miss an event, but must not repeat one.
+  expect(`the events after ${name}`, events, [...new Set(events)]);
 }
 
-/** The first and third request of each kind meet the fate. */
-function meet(scheduler: Scheduler, fate: Fate & string): Promise<void> {
+/** The proxy applies `fate` to the first and third request of each kind. */
+function disturbRequests(scheduler: Scheduler, fate: Fate & string): Promise<void> {
   return behindProxy({}, (worker, proxy) => {
     const counts = new Map<string, number>();
     proxy.rule = (kind) => ([1, 3].includes(counts.set(kind, (counts.get(kind) ?? 0) + 1).get(kind)!) ? fate : 'pass');
@@ -60,7 +80,9 @@ function meet(scheduler: Scheduler, fate: Fate & string): Promise<void> {
 }
 
 export async function lostRequests(scheduler: Scheduler): Promise<void> {
-  await Promise.all((['lose-request', 'lose-response', 'repeat'] as const).map((fate) => meet(scheduler, fate)));
+  await Promise.all(
+    (['lose-request', 'lose-response', 'repeat'] as const).map((fate) => disturbRequests(scheduler, fate)),
+  );
 }
 
 export function failingSessions(scheduler: Scheduler): Promise<void> {
@@ -104,7 +126,7 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
     proxy.stop();
     down.open();
     finished!.gate.open();
-    const unstarted = scheduler.task(fresh!.task.name, { retry: { maxAttempts: 1 } });
+    const unstarted = scheduler.task(fresh!.task.name, ONCE);
     runs.push(await unstarted.submit('kept'), await unstarted.submit('withdrawn'));
     await Promise.all([runs[0]!.cancel(), runs[5]!.cancel()]);
     await sleep(1_000);
@@ -136,7 +158,7 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
 
 function keepsLease(scheduler: Scheduler, name: string, disturb: (proxy: ScriptedProxy) => unknown): Promise<void> {
   return behindProxy({ leaseMs: 3_000 }, async (worker, proxy) => {
-    const { task, started } = recordingTask(worker, name, { retry: { maxAttempts: 1 } }, 4_500);
+    const { task, started } = recordingTask(worker, name, ONCE, 4_500);
     await worker.start();
     const { id } = await task.submit('kept');
     await started(1);
@@ -145,10 +167,10 @@ function keepsLease(scheduler: Scheduler, name: string, disturb: (proxy: Scripte
   });
 }
 
-/** The member still gets this worker's requests, and must reclaim its attempt all the same. */
+/** The worker's requests arrive, but their responses are lost. The member must still reclaim the attempt. */
 function deafWorker(scheduler: Scheduler): Promise<void> {
   return behindProxy({ leaseMs: 1_500 }, async (worker, proxy) => {
-    const { task, seen, started } = recordingTask(worker, 'deaf', { retry: { maxAttempts: 1 } });
+    const { task, seen, started } = recordingTask(worker, 'deaf', ONCE);
     await worker.start();
     const { id } = await task.submit('hold');
     await started(1);
