@@ -3,11 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { Turn } from '../runtime/actor/turn.js';
 import { Scheduler, type SubmitOptions } from '../service/tasks/index.js';
 import { processOutput, renderTable } from '../terminal/output.js';
-import { wholeNumbers } from './flags.js';
+import { parseFlags, wholeNumbers } from './flags.js';
 import { median } from './medians.js';
 import { startCounting } from './task-cost/counters.js';
 
@@ -28,7 +27,7 @@ const LOADS = ['steady', 'backlog'];
 const COUNTS = ['turns', 'requests', 'operations'];
 const TIME_MAX_MS = 600_000;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     keys: { type: 'string', default: '10000' },
     tasks: { type: 'string', default: '20000' },

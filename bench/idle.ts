@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { parseArgs, promisify } from 'node:util';
+import { promisify } from 'node:util';
 import type * as Library from '../service/tasks/index.js';
 import { processOutput, renderTable } from '../terminal/output.js';
+import { parseFlags } from './flags.js';
 
 const HELP = `Measures what an idle embedded scheduler costs per minute. It has one daily schedule. Needs Linux.
 
@@ -16,7 +17,7 @@ const HELP = `Measures what an idle embedded scheduler costs per minute. It has 
 const SETTLE_MS = 75_000;
 const MEASURE_MS = 60_000;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     against: { type: 'string', multiple: true, default: [] },
     measure: { type: 'string' },

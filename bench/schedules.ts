@@ -3,19 +3,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { processOutput, renderTable } from '../terminal/output.js';
 import { readJournal } from '../runtime/node/index.js';
 import { Scheduler } from '../service/tasks/index.js';
 import { submitAll } from '../service/tasks/submit-all.js';
-import { wholeNumbers } from './flags.js';
+import { parseFlags, wholeNumbers } from './flags.js';
 
 const HELP = `Measures the worst case for schedules: one node with many schedules that are all due in the same second.
 
   --schedules N,N,...  numbers of schedules (10000,100000)
   --json               print one JSON document`;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     schedules: { type: 'string', default: '10000,100000' },
     json: { type: 'boolean', default: false },

@@ -2,7 +2,6 @@
  * `npm run bench -- history [--hours 24]` simulates one Raft member that runs 100 tasks per second with the default
  * history limits. Exits with 1 if the member falls behind or keeps more history than the limits allow.
  */
-import { parseArgs } from 'node:util';
 import { formatNumber, processOutput, renderTable } from '../terminal/output.js';
 import { schedulerRaftScenario } from '../props/scenarios/scheduler/basic.js';
 import { factOf } from '../props/scheduler/index.js';
@@ -20,7 +19,7 @@ import { KEYS } from '../scheduler/store/index.js';
 import { NEWEST_VERSION } from '../scheduler/model/index.js';
 import type { Monitor } from '../sim/index.js';
 import { RunInProgress } from '../sim/world/run-in-progress.js';
-import { wholeNumbers } from '../bench/flags.js';
+import { parseFlags, wholeNumbers } from '../bench/flags.js';
 
 const PER_SECOND = 100;
 const HOUR_MS = 3_600_000;
@@ -89,7 +88,7 @@ function simulateHour(run: RunInProgress, fromMs: number): { readonly kept: numb
   return { kept, diskBytes: [...disk.snapshotBytes().values()].reduce((sum, { length }) => sum + length, 0) };
 }
 
-const { values } = parseArgs({ options: { hours: { type: 'string', default: '24' } } });
+const { values } = parseFlags({ options: { hours: { type: 'string', default: '24' } } });
 const [hours = 0] = wholeNumbers('hours', values.hours, 1, 1000);
 const output = processOutput();
 let done = 0;

@@ -3,11 +3,10 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import type { Execution } from '../../scheduler/index.js';
 import { archived, finishedRun, openArchive } from '../../service/archive/runs.fixture.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import type { Figures, Mode } from './node-process.js';
 
 const HELP = `Measures the SQLite archive of a single node. Needs Linux.
@@ -22,7 +21,7 @@ time is the slowest of five. CPU times are those of the node's main thread, and 
 const SPAN_MS = 6 * 86_400_000;
 const BATCH = 5_000;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     runs: { type: 'string', default: '100000,1000000' },
     tasks: { type: 'string', default: '40000' },

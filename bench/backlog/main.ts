@@ -1,6 +1,5 @@
-import { parseArgs } from 'node:util';
 import { processOutput, renderTable } from '../../terminal/output.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { COORDINATORS } from './cluster.js';
 import { measureBacklog, type Figures, type Plan } from './measure.js';
 
@@ -19,7 +18,7 @@ const HELP = `Measures how a backlog of waiting tasks affects throughput, memory
   --nodes N          members, all on this machine: 1 to 3 (1)
   --json             print one JSON document`;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     pending: { type: 'string', default: '10000,100000' },
     held: { type: 'boolean', default: false },

@@ -1,17 +1,16 @@
 // `npm run bench -- bugs` counts the seeds that a hunt needs to find bugs in ordinary code.
 import { pathToFileURL } from 'node:url';
-import { parseArgs } from 'node:util';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type * as Sim from '../../sim/user-index.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { BUGS, DATABASE_BUGS, scenarioOf, type Bug } from './bugs.js';
 
 const RANGES = 5;
 const RANGE_SEEDS = 100;
 const RANGE_DISTANCE = 1_000;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     build: { type: 'string', default: '.' },
     only: { type: 'string', multiple: true },

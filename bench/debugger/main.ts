@@ -6,11 +6,11 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { parseArgs } from 'node:util';
 import { BUILT_IN_NAMES } from '../../testing/built-in-scenarios.js';
 import { formatNumber, processOutput, renderTable } from '../../terminal/output.js';
 import { launchChromium, newPage, openFile, settled } from '../../web/debugger/chromium.fixture.js';
 import { OPENED, panning, steppingBack } from './in-page.js';
+import { parseFlags } from '../flags.js';
 
 const FRAMES = 120;
 const STEPS = 30;
@@ -22,7 +22,7 @@ const FRAME_RATE_LEAST = 59;
  */
 const ZOOMS = [1, 6, 11, 12, 13, 14, 17];
 
-const { values } = parseArgs({ options: { 'built-in': { type: 'boolean' } } });
+const { values } = parseFlags({ options: { 'built-in': { type: 'boolean' } } });
 const output = processOutput();
 const browser = await launchChromium();
 const page = await newPage(browser);

@@ -1,9 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { Scheduler } from '../../service/tasks/index.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { measureSleep, measureSteps } from './measure.js';
 
 const HELP = `Measures how durable functions scale, on one embedded node with 100 slots.
@@ -12,7 +11,7 @@ const HELP = `Measures how durable functions scale, on one embedded node with 10
   --steps N,N,...  lengths of the runs whose CPU time per step is compared; 0 skips that (100,10000)
   --rounds N       rounds of that comparison; it prints medians (3)`;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     sleeping: { type: 'string', default: '100000' },
     steps: { type: 'string', default: '100,10000' },

@@ -3,9 +3,8 @@
  * Exits with 1 if any part of the members' state keeps growing.
  */
 import { writeFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
 import { formatDuration, formatNumber, processOutput, renderTable } from '../../terminal/output.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { runLong, STRETCH } from './long-run.js';
 import { findGrowth, seriesOf, thirdsOf } from './trend.js';
 
@@ -21,7 +20,7 @@ function plot(sizes: readonly number[]): string {
   return peaks.map((peak) => BARS[Math.round((peak / most) * (BARS.length - 1))]).join('');
 }
 
-const { values } = parseArgs({ options: { hours: { type: 'string', default: '168' }, json: { type: 'string' } } });
+const { values } = parseFlags({ options: { hours: { type: 'string', default: '168' }, json: { type: 'string' } } });
 const [hours = 0] = wholeNumbers('hours', values.hours, 2, 1000);
 const wanted = { forMs: hours * 3_600_000, submitEveryMs: 20_000, kept: 500, samples: 168, faultEverySamples: 2 };
 const output = processOutput();

@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
-import { parseArgs } from 'node:util';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { watchStealTime } from '../steal-time.js';
 import type { Role } from './libraries.js';
 import { measurePayloads, measureRound, measureSteps, measureSustained, type Figures } from './measure.js';
@@ -24,7 +23,7 @@ const HELP = `Compares Orrery with BullMQ, graphile-worker and DBOS. bench/peers
   --json FILE    write the figures of every round
   --svg FILE     write a plot of the medians`;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     rounds: { type: 'string', default: '3' },
     tasks: { type: 'string', default: '20000' },

@@ -1,6 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { Driver, LARGE, LARGE_SHARE, SMALL, type Figures } from './measure.js';
 import { Place } from './place.js';
 import { formatResults } from './results.js';
@@ -15,7 +14,7 @@ const HELP = `Measures a producer, a member and a remote worker with inputs of 1
 /** Results and the archive are written after the last task has started. */
 const SETTLE_MS = 1_500;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     against: { type: 'string' },
     rounds: { type: 'string', default: '5' },

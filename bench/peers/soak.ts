@@ -1,7 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { Place, type Application } from './place.js';
 import { startEtcd, writeCluster } from './servers.js';
 
@@ -16,7 +15,7 @@ const HELP = `Submits large tasks at a steady rate, and prints each minute's pea
 const SAMPLES_PER_MINUTE = 12;
 const COLUMNS = ['minute', 'seconds', 'started', 'residentMb', 'storeDiskMb'] as const;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     cluster: { type: 'string', default: 'one' },
     minutes: { type: 'string', default: '30' },

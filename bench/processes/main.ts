@@ -1,9 +1,8 @@
 // `npm run bench -- processes` measures how fast the simulator runs Express servers, and whether its memory grows.
-import { parseArgs } from 'node:util';
 import { BroadcastChannel } from 'node:worker_threads';
 import { hunt } from '../../sim/hunt/index.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { MEMORY_CHANNEL, READINGS, shopModule, type Memory } from './hunted.js';
 import { CLIENT_KINDS, type ClientKind } from './shop.js';
 
@@ -97,7 +96,7 @@ function printTable(columns: readonly Figures[]): void {
   output.print(renderTable(output, header, rows, numberColumns));
 }
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     requests: { type: 'string', default: '100,1000' },
     client: { type: 'string' },

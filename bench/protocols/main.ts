@@ -1,14 +1,13 @@
 // `npm run bench -- protocols` counts the seeds that the standard faults need to find classic bugs in two protocols.
 import { pathToFileURL } from 'node:url';
-import { parseArgs } from 'node:util';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type * as Sim from '../../sim/index.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import { CHAIN_BUGS, chainReplication } from './chain.js';
 import { paxos, PAXOS_BUGS } from './paxos.js';
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     build: { type: 'string', default: '.' },
     'first-seed': { type: 'string', default: '1' },

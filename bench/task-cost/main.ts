@@ -1,8 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import { processOutput, renderTable } from '../../terminal/output.js';
-import { wholeNumbers } from '../flags.js';
+import { parseFlags, wholeNumbers } from '../flags.js';
 import type { Totals } from './counters.js';
 
 const HELP = `Prints what one no-op task costs an embedded scheduler with 100 slots. Needs Linux.
@@ -24,7 +23,7 @@ const COLUMNS = ['CPU µs', 'bytes', 'turns', 'requests', 'operations', 'copies'
 const LONE_SHARE = 1 / 20;
 const TIME_MAX_MS = 600_000;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     loads: { type: 'string', default: LOADS.join() },
     nodes: { type: 'string', default: '1,3' },

@@ -4,14 +4,14 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import type { NodeOverview } from '../../../service/http/api/node-overview.js';
 import { freePort } from '../../../test-support/free-port.js';
 import type { Report } from './application.js';
+import { parseFlags } from '../../../bench/flags.js';
 
 const KILLS = 2;
 const TIMEOUT_MS = 3_600_000;
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: { runs: { type: 'string', default: '2000' }, 'heap-mb': { type: 'string', default: '256' } },
 });
 const runs = Number(values.runs);

@@ -1,9 +1,8 @@
 // Measures what idle sessions cost the member that holds them all: npm run bench -- sessions [--sessions N] [--seconds N]
 import { readFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { Scheduler } from '../../../service/tasks/index.js';
-import { wholeNumbers } from '../../../bench/flags.js';
+import { parseFlags, wholeNumbers } from '../../../bench/flags.js';
 import { ServedCluster } from './served-cluster.js';
 
 const MAX_MEGABYTES = 100;
@@ -13,7 +12,7 @@ const SETTLE_MS = 10_000;
 /** Linux reports CPU time in hundredths of a second. */
 const TICKS_PER_SECOND = 100;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: { sessions: { type: 'string', default: '1000' }, seconds: { type: 'string', default: '30' } },
 });
 const [sessions = 0] = wholeNumbers('sessions', values.sessions, 1, 4_000);

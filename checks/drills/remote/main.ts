@@ -1,10 +1,9 @@
 // Kills members and workers under load, and checks every run: npm run bench -- remote-drill [--runs-per-second N] [--lease-ms N]
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import { judgeEffect, newFencedSink } from '../../../scheduler/index.js';
 import { until, WAIT_TIMEOUT_MS } from '../../../testing/cluster/waiting.js';
-import { wholeNumbers } from '../../../bench/flags.js';
+import { parseFlags, wholeNumbers } from '../../../bench/flags.js';
 import type { ClientEvent, ClientSettings } from './client.js';
 import { ServedCluster } from './served-cluster.js';
 
@@ -14,7 +13,7 @@ const WORKERS = Array.from({ length: 5 }, (_, n) => `workers${n}`);
 const SESSIONS = 200;
 const PAUSE_MS = 2_000;
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: { 'runs-per-second': { type: 'string', default: '160' }, 'lease-ms': { type: 'string', default: '15000' } },
 });
 const [runsPerSecond = 0] = wholeNumbers('runs-per-second', values['runs-per-second'], 8, 4_000);
