@@ -3,7 +3,7 @@ import { hasStarted } from '../model/execution/attempt-effect.js';
 import { isUndoId, runIdOf } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
 import type { Account, Room } from '../model/execution/room.js';
-import { LARGE_BYTES } from '../store/inputs.js';
+import { detachedBytesOf, LARGE_BYTES } from '../store/inputs.js';
 import type { Level } from './gate.js';
 import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 
@@ -53,7 +53,8 @@ export function withRoom(run: Execution, changes?: Room): Execution {
 /** Moves a durable run that waits for room to the account that its messages entitle it to. */
 export function afterMessages(run: Execution, isCancelled: boolean, isSignalled: boolean): Execution {
   if (isCancelled) return withRoom(run, { isStopping: true });
-  const awaits = (run.room?.bytes ?? 0) < LARGE_BYTES ? 'signalled' : 'signalled-large';
+  const heldBytes = (run.room?.bytes ?? 0) + detachedBytesOf(run) + estimatedBytes(run.task.executor);
+  const awaits = heldBytes < LARGE_BYTES ? 'signalled' : 'signalled-large';
   const stays = !isSignalled || !hasStarted(run) || accountOf(run) === 'new' || accountOf(run) === awaits;
   return stays ? run : withRoom(run, { awaits });
 }

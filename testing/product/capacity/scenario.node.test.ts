@@ -5,7 +5,11 @@ import { WRITERS, type Writer } from './plan.js';
 import { productCapacityScenario, setupOf } from './scenario.js';
 
 const USUAL: Writer[][] = [['concurrent-steps']];
-const ALL: Writer[][] = [...WRITERS.map((writer) => [writer]), ['grandchildren', 'child-inputs', 'ticks']];
+const ALL: Writer[][] = [
+  ...WRITERS.map((writer) => [writer]),
+  ['grandchildren', 'child-inputs', 'ticks'],
+  ['steps-after-signal', 'continuations', 'oversized'],
+];
 
 test.for(sized(USUAL, ALL).map((writers) => ({ writers })))(
   'the store stays bounded under $writers, and all work ends',
