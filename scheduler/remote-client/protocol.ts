@@ -122,7 +122,10 @@ export const workerResponses = messages('worker-response', {
   renewed: { isPolling: t.bool },
   /** Pass `cursor` to the next poll. */
   commands: { commands: t.array(commandType), cursor: t.int },
-  /** `stored` lists the results that this request has written to the store. Snoozes are not listed. */
+  /**
+   * `stored` lists the outcomes of the request's results, except for snoozes. For a repeated result, it also lists the
+   * session's other attempts of that run.
+   */
   reported: { stored: t.array(storedResultType) },
   called: {},
   closed: {},
