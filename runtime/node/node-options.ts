@@ -72,10 +72,10 @@ export interface NodeOptions {
   /** Called with each observation after it has been written to the journal. */
   observed?(record: ObservedRecord): void;
   /**
-   * Lets this node report a problem to its peers. Return a code of up to 64 lower-case letters and dashes, or '' if
+   * Lets this node report a problem to a peer. Return a code of up to 64 lower-case letters and dashes, or '' if
    * there is no problem. The code is sent with every keep-alive. Peers get a `peer-condition` event when it changes.
    */
-  condition?(): string;
+  condition?(peer: NodeId): string;
   /**
    * Called when the wall clock has moved by more than 100 ms against the monotonic clock, as it does when the machine
    * wakes from sleep. The node checks once a second, and before each timer, work result and local client's message.

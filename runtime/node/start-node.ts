@@ -411,7 +411,7 @@ class NodeHost implements RunningNode {
         return { from: stored().current, to: stored().newest };
       },
       heardSchema: (version) => this.raiseVersion(version),
-      condition: () => this.options.condition?.() ?? '',
+      condition: (peer) => this.options.condition?.(peer) ?? '',
     };
   }
 

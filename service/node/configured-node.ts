@@ -71,6 +71,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const recordedCoordinator = recordedCoordinatorPart(config);
   const membership = config.coordinator === 'raft' ? new Membership(config, log) : undefined;
   const disks = new DiskProblems(config, log);
+  const quorum = quorumPart(config, membership, disks);
   const status = new StatusPart(config, findOutage, membership, disks);
   const healing = new HealingPart(config, { ...options, recoveries: status.recoveries });
   // Creating the control server throws if the socket path is too long, so do that before anything else is created or
@@ -91,7 +92,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...(tls === undefined ? [] : [certificates!.peerCertificatesPart(tls)]),
     disks,
     ...(membership === undefined ? [] : [membership]),
-    quorumPart(config, membership, disks),
+    quorum,
     ...(apiServerParts?.(config, () => status.status(), findOutage, log, tls, archive?.peers) ?? []),
     ...(await clusterPartsOf(config, options, () => halt.hasHalted, archive)),
     upgradePart(config, log, membership),
@@ -107,7 +108,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       ...given,
       ...recordingOptionsOf?.(config, log, coordinationOf(config)[2]),
       ...(tls === undefined ? {} : { tls: tls.current }),
-      condition: () => disks.condition(),
+      condition: (peer) => disks.condition() || quorum.conditionFor(peer),
     });
   return startAssembled(config, options, { parts, status, findOutage, halt }, runtime);
 }

@@ -20,8 +20,9 @@ async function partOf(
 ) {
   const peers = { n2: at(2), n3: at(3), s1: at(4) };
   const whole = { node: 'n1', coordinator: 'raft', peers, stores: [], ...config } as unknown as NodeConfig;
-  const part = quorumPart(whole, voters.length === 0 ? undefined : { voters }, { ofPeers });
+  const part = quorumPart(whole, voters.length === 0 ? undefined : { voters, members: voters }, { ofPeers });
   await part.started?.({
+    version: 14,
     isConnectedTo: (peer: string) => reached.has(peer),
     stateOf: (_actor: string, select: (state: object) => unknown) =>
       select({ identity: { isKnown: true }, parameters: { electionTimeoutMs: { max: 2_000 } }, ...raft }),
@@ -57,6 +58,33 @@ it('reports an outage on a member that reaches its peers but hears from no leade
   raft.leaderHeardMs = 11_000;
   vi.advanceTimersByTime(500);
   expect(part.outage?.()).toBeUndefined();
+  await part.close?.();
+});
+
+it('reports an outage soon after the leader has said that this node was removed, until it is added again', async () => {
+  const raft = { role: 'follower', leaderHeardMs: 0 };
+  const part = await partOf({}, new Set(['n2', 'n3']), ['n1', 'n2', 'n3'], [], raft);
+  part.noticed?.({ type: 'peer-condition', peer: 'n2', condition: 'not-a-member' });
+  vi.advanceTimersByTime(1_000);
+  expect(part.outage?.()).toMatch(/^n1 was removed from its cluster/);
+  raft.leaderHeardMs = 1_000;
+  part.observed?.({ observation: { type: 'raft-configured' } } as ObservedRecord);
+  expect(part.outage?.()).toBeUndefined();
+  vi.advanceTimersByTime(500);
+  expect(part.outage?.()).toBeUndefined();
+  part.noticed?.({ type: 'peer-condition', peer: 'n2', condition: '' });
+  vi.advanceTimersByTime(5_000);
+  expect(part.outage?.()).toBeUndefined();
+  await part.close?.();
+});
+
+it.each([
+  ['leader', 'n3', 'not-a-member'],
+  ['leader', 'n2', ''],
+  ['follower', 'n3', ''],
+])('the %s of n1 and n2 sends %s the condition %j', async (role, peer, condition) => {
+  const part = await partOf({}, new Set(['n2', 'n3']), ['n1', 'n2'], [], { role });
+  expect(part.conditionFor(peer)).toBe(condition);
   await part.close?.();
 });
 

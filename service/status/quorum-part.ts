@@ -1,6 +1,7 @@
 import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
-import type { RunningNode } from '../../runtime/node/index.js';
+import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import { clearInterval, performance, setInterval } from '../../runtime/node/real-time.js';
+import { VERSION_14 } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../config/config.js';
 import { describeSilence } from './node-status.js';
 import { describeDiskProblem, type DiskProblem, type DiskProblems } from '../membership/disk-problems.js';
@@ -12,6 +13,8 @@ const POLL_MS = 500;
 const OUTAGE_AFTER_MS = 5_000;
 /** A missing leader counts as an outage after this many election timeouts, if that is longer. */
 const OUTAGE_AFTER_ELECTIONS = 5;
+/** Raft sends nothing to a removed member, so the leader reports this condition to it with every keep-alive. */
+const NOT_A_MEMBER = 'not-a-member';
 
 /** The nodes that count towards the quorum. Empty if the coordinator needs no quorum of nodes. */
 function votersOf(config: NodeConfig, membership: Pick<Membership, 'voters'> | undefined): readonly string[] {
@@ -23,28 +26,47 @@ function waitsToBeKnown({ identity, leader }: RaftState): boolean {
   return !identity.isKnown && leader === '';
 }
 
-/** Detects a member that reaches a quorum but not the leader. A removed member is often never told of its removal. */
+/** Detects a member that reaches a quorum but not the leader. */
 class LeaderSilence {
   isTooLong = false;
   #heardMs = -Infinity;
   /** This counts polls, so it excludes time in which the event loop was blocked. */
   #silentMs = 0;
+  /** The leaders that do not count this node as a member. That may be outdated, so it matters only during a silence. */
+  readonly #removedBy = new Set<string>();
 
   poll({ role, leaderHeardMs, parameters }: RaftState, expectsLeader: boolean): void {
     const isSilent = expectsLeader && role !== 'leader' && leaderHeardMs === this.#heardMs;
     this.#heardMs = leaderHeardMs;
     this.#silentMs = isSilent ? this.#silentMs + POLL_MS : 0;
-    this.isTooLong =
-      this.#silentMs >= Math.max(OUTAGE_AFTER_MS, OUTAGE_AFTER_ELECTIONS * parameters.electionTimeoutMs.max);
+    const limitMs = Math.max(OUTAGE_AFTER_MS, OUTAGE_AFTER_ELECTIONS * parameters.electionTimeoutMs.max);
+    this.isTooLong = isSilent && (this.#removedBy.size > 0 || this.#silentMs >= limitMs);
   }
+
+  noticed(event: NodeEvent): void {
+    if (event.type !== 'peer-condition') return;
+    if (event.condition === NOT_A_MEMBER) this.#removedBy.add(event.peer);
+    else this.#removedBy.delete(event.peer);
+  }
+
+  describe(node: string): string {
+    return this.#removedBy.size > 0
+      ? `${node} was removed from its cluster; stop it, or run "orrery member add ${node}" on a member`
+      : `${node} hears from no leader; run "orrery status" on another member, to check that ${node} is still a member and can reach the leader`;
+  }
+}
+
+function conditionFor(peer: string, node: RunningNode | undefined, members: readonly string[] | undefined): string {
+  if (node === undefined || node.version < VERSION_14 || members?.includes(peer) !== false) return '';
+  return node.stateOf(RAFT_ACTOR, ({ role }: RaftState) => role) === 'leader' ? NOT_A_MEMBER : '';
 }
 
 /** Reports an outage when no quorum or no leader is reachable, so that clients fail immediately instead of timing out. */
 export function quorumPart(
   config: NodeConfig,
-  membership?: Pick<Membership, 'voters'>,
+  membership?: Pick<Membership, 'voters' | 'members'>,
   disks?: Pick<DiskProblems, 'ofPeers'>,
-): NodePart {
+): NodePart & { conditionFor(peer: string): string } {
   const voters = (): readonly string[] => votersOf(config, membership);
   const silence = new LeaderSilence();
   let isNew = false;
@@ -86,11 +108,15 @@ export function quorumPart(
     },
     observedTypes: ['raft-configured'],
     observed({ observation }) {
-      if (observation.type === 'raft-configured') startChecks();
+      if (observation.type !== 'raft-configured') return;
+      // A node that has just been added must serve before the next poll.
+      silence.isTooLong = false;
+      startChecks();
     },
+    noticed: (event) => silence.noticed(event),
+    conditionFor: (peer) => conditionFor(peer, running, membership?.members),
     outage() {
-      if (silence.isTooLong)
-        return `${config.node} hears from no leader; run "orrery status" on another member, to check that ${config.node} is still a member and can reach the leader`;
+      if (silence.isTooLong) return silence.describe(config.node);
       if (isEnough() || performance.now() - reachedMs < OUTAGE_AFTER_MS) return undefined;
       const causes = uncounted.map((problem) => describeDiskProblem(problem, config.coordinator));
       if (missing.length > 0) causes.unshift(describeSilence(missing));

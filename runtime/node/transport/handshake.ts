@@ -68,7 +68,7 @@ export interface Identity {
    */
   heardSchema?(schemaVersion: number): void;
   /** See `NodeOptions.condition`. */
-  condition?(): string;
+  condition?(peer: NodeId): string;
 }
 
 /** @param schemaVersion The version to offer, if it differs from the node's own. */

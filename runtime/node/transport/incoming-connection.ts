@@ -86,7 +86,8 @@ export class IncomingConnection {
       if (kind === FRAME.envelope) return this.#envelope(this.peer, body);
       if (kind === FRAME.ping) {
         this.peerRelease = decodeRelease(body);
-        return this.#connection.write(FRAME.pong, Buffer.from(this.setting.identity.condition?.() ?? '', 'latin1'));
+        const condition = this.setting.identity.condition?.(this.peer) ?? '';
+        return this.#connection.write(FRAME.pong, Buffer.from(condition, 'latin1'));
       }
     }
     this.refuse(refusal('malformed-frame', `unexpected frame of kind ${kind}`));
