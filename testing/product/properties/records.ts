@@ -137,7 +137,7 @@ export function* stepsAreListed(history: History, excuses: Excuses): Iterable<st
 
 /** Lines wait in the worker's memory for a moment, and in a member's memory while it has no working archive. */
 function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean {
-  const { cluster, members } = history.application;
+  const { archive, cluster, members } = history.application;
   if (
     history.hasGap ||
     history.hasLogged('run-logs-lost') ||
@@ -145,6 +145,9 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
   )
     return true;
   if (cluster === undefined && history.phaseMs('archive-deleted') < Infinity) return true;
+  // The SQLite archive of a sole member has no copy.
+  const emptied = history.succeeded('configure').find((call) => call.atMs > history.phaseMs('archive-deleted'));
+  if (members.length === 1 && archive === 'sqlite' && atMs < (emptied?.atMs ?? 0)) return true;
 
   // Only the member that sent an attempt can vouch for its late lines. The worker reports their loss.
   if (
