@@ -91,7 +91,8 @@ export class AttemptEvents {
     const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
     const known = this.#take(end);
     this.#awaited.get(end.runId)?.resolve();
-    if (this.emitter.listenerCount(event) === 0) return;
+    // A durable function stores its own cancellation, after its compensations.
+    if (state === 'CANCELLED' || this.emitter.listenerCount(event) === 0) return;
     const emit = (details: AttemptDetails): void => this.emit(event, { ...end, ...details });
     if (known !== undefined && this.#queue === undefined) return emit(known);
     const details = known ?? read();

@@ -35,6 +35,26 @@ describe.each(BACKENDS)('%s', (_name, settingsOf) => {
     await expect(order.signal('order 2', 'review')).rejects.toThrow(/no such run/);
   });
 
+  test('a cancelled function that compensates emits no event', async () => {
+    const { scheduler } = testScheduler(await settingsOf());
+    const undo = vi.fn();
+    const trip = scheduler.durable('trip', async (_: null, run) => {
+      await run.step('book', () => 1, { undo });
+      await run.waitFor('go');
+    });
+    const later = scheduler.handle('later', () => 1);
+    const events: string[] = [];
+    for (const name of ['completed', 'retrying', 'failed'] as const)
+      scheduler.on(name, ({ task }) => events.push(`${task} ${name}`));
+    await scheduler.start();
+    const run = await trip.submit(null);
+    await waitsFor(run, 'waiting for signal "go"');
+    await run.cancel();
+    await expect.poll(() => run.state(), WAIT).toBe('CANCELLED');
+    await Promise.all([once(scheduler, 'completed'), later.submit(null)]);
+    expect([undo.mock.calls.length, events]).toEqual([1, ['later completed']]);
+  });
+
   test('two parents that each await a child finish on two slots', async () => {
     const { scheduler } = testScheduler({ ...(await settingsOf()), slots: 2 });
     const double = scheduler.handle('double', (n: number) => 2 * n);
