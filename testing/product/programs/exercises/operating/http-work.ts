@@ -3,10 +3,11 @@ import { createServer } from 'node:http';
 import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Execution } from '../../../../../scheduler/index.js';
 import type { Scheduler } from '../../../../../service/tasks/index.js';
 import { TARGET_PORTS } from '../../environment.js';
 import { api, submitFile } from '../api.js';
-import { expect, expectGaps, expectSoon, REACTION_MS, resultsOf } from '../expect.js';
+import { expect, expectGaps, expectMs, expectSoon, REACTION_MS, resultsOf } from '../expect.js';
 
 const ORIGINS = TARGET_PORTS.map((port) => `http://${hostname()}:${port}`);
 
@@ -19,13 +20,16 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
     [429, 200, [1_000]],
     [500, 200, [300]],
     [302, 200, [300]],
-    [0, 200, [1_300]],
+    [0, 200, [300]],
   ];
   const arrivals: { runId: unknown; atMs: number }[] = [];
   const server = createServer((request, response) => {
     const { headers, method, url } = request;
     const status = headers['orrery-attempt'] === '1' ? Number(url!.slice(1)) : 200;
-    arrivals.push({ runId: headers['idempotency-key'], atMs: performance.now() });
+    const arrival = { runId: headers['idempotency-key'], atMs: performance.now() };
+    arrivals.push(arrival);
+    // The timeout starts before the request arrives, so the backoff is measured from the abort.
+    if (status === 0) response.on('close', () => (arrival.atMs = performance.now()));
     expect(
       'a request',
       [method, headers['x-team'], Number(headers['orrery-fencing-token']) > 0],
@@ -58,6 +62,9 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
       gapsMs,
     );
   }
+  const { history } = await api<Execution>(`GET tasks/${ids[cases.length - 1]}`);
+  const { startedMs, endedMs } = history[0]!;
+  expectMs('an attempt without a response', endedMs - startedMs, 1_000);
   server.close().closeAllConnections();
 }
 
