@@ -100,7 +100,7 @@ export type Heartbeat = SessionRef & {
 /** The part of a worker's announcement that changes within an epoch. */
 export type Capacity = { readonly slots: number; readonly prefetch: number };
 
-/** A read of the run of a result whose attempt is already over. */
+/** Looks up the outcome of a finished attempt. */
 export type OutcomeLookup = {
   readonly executionId: string;
   /** The error in the worker's result, or ''. */

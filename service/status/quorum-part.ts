@@ -32,7 +32,7 @@ class LeaderSilence {
   #heardMs = -Infinity;
   /** This counts polls, so it excludes time in which the event loop was blocked. */
   #silentMs = 0;
-  /** The leaders that do not count this node as a member. That may be outdated, so it matters only during a silence. */
+  /** The leaders that do not count this node as a member. A report can be stale, so it counts only without a leader. */
   readonly #removedBy = new Set<string>();
 
   poll({ role, leaderHeardMs, parameters }: RaftState, expectsLeader: boolean): void {

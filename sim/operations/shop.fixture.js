@@ -124,7 +124,7 @@ const routes = {
     await transaction('READ COMMITTED', async (query) => {
       await query('SELECT pg_advisory_xact_lock(1)');
       const { length } = await query('UPDATE lines SET count = count + 1 RETURNING id');
-      if (length === 0) await query('INSERT INTO lines (count) VALUES (1)');
+      await query(length === 0 ? 'INSERT INTO lines (count) VALUES (1)' : 'INSERT INTO audit DEFAULT VALUES');
     });
   },
   async lineSoon() {

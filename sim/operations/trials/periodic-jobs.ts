@@ -54,15 +54,18 @@ function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: Re
   return paused.some(({ shape }) => polls.has(shape)) && paused.some(hasWritten);
 }
 
-/** Whether an operation that runs twice has fewer effects of its own when the job runs between the two calls. */
+/** Whether an operation that runs twice repeats a write or a request, unless the job runs between the two calls. */
 function jobStopsRepeat(jobBetween: TrialRun, jobLast: TrialRun, polls: ReadonlySet<string>): boolean {
   if (new Set(jobLast.trial.operations).size > 1) return false;
   const own = roundsOf(jobLast.accesses, polls).flatMap(({ isPeriodic, accesses }) => (isPeriodic ? [] : accesses));
   const shapes = new Set(own.map(({ shape }) => shape).filter((shape) => !polls.has(shape)));
-  const effectsOf = ({ accesses, spans }: TrialRun): number =>
-    accesses.filter((access) => shapes.has(access.shape) && hasWritten(access)).length +
-    spans.flatMap(({ messages }) => messages).filter(({ call }) => call).length;
-  return effectsOf(jobBetween) < effectsOf(jobLast);
+  const effectsOf = ({ accesses, spans }: TrialRun): ReadonlyMap<string, readonly string[]> => {
+    const writes = accesses.flatMap((access) => (shapes.has(access.shape) && hasWritten(access) ? access.shape : []));
+    const calls = spans.flatMap(({ messages }) => messages).flatMap(({ call, place }) => (call ? place.subject : []));
+    return groupBy([...writes, ...calls], (effect) => effect);
+  };
+  const withJobLast = effectsOf(jobLast);
+  return [...effectsOf(jobBetween)].some(([effect, { length }]) => length < (withJobLast.get(effect)?.length ?? 0));
 }
 
 function hasWritten(access: Access): boolean {
