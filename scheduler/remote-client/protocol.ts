@@ -122,10 +122,7 @@ export const workerResponses = messages('worker-response', {
   renewed: { isPolling: t.bool },
   /** Pass `cursor` to the next poll. */
   commands: { commands: t.array(commandType), cursor: t.int },
-  /**
-   * `stored` lists the outcomes of the request's results, except for snoozes. For a repeated result, it also lists the
-   * session's other attempts of that run.
-   */
+  /** `stored` lists the results that this request has written to the store. Snoozes are not listed. */
   reported: { stored: t.array(storedResultType) },
   called: {},
   closed: {},

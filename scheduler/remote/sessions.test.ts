@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
-import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import type { SessionHandle, WorkerResponse } from '../remote-client/protocol.js';
@@ -132,36 +131,3 @@ test.each([12, 13, 14])(
     expect(member.show()).toMatchObject({ execution: { result: ['1'], resultTypes: { 0: 'BigInt' } } });
   },
 );
-
-/** Returns a member whose worker has started an attempt, and the report that ends the attempt with `result`. */
-function withReport(result: object) {
-  const member = new Member(14);
-  const handle = member.open();
-  member.submit();
-  const { commands } = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
-  const id = { executionId: 'mail=1', fencingToken: commands[0].work.fencingToken };
-  return { member, id, report: { type: 'report', ...handle, results: [{ ...id, ...result }] } };
-}
-
-test.each([
-  [{ ok: true }, [{ attempt: 1, outcome: 'succeeded', state: 'SUCCEEDED' }]],
-  [{ ok: false, retryAfterMs: 5_000 }, [{ attempt: 1, outcome: 'failed', state: 'PENDING' }]],
-  [{ ok: false, classes: [PERMANENT_FAILURE] }, [{ attempt: 1, outcome: 'failed', state: 'FAILED' }]],
-  [{ ok: false, outcome: 'lost', error: 'no lease' }, [{ attempt: 1, outcome: 'lost', state: 'PENDING' }]],
-  [{ ok: false, snoozeMs: 5_000 }, []],
-])('every repeat of the report %j gets its outcome, but no other session does', (result, stored) => {
-  const { member, id, report } = withReport(result);
-  member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request: report } as Message);
-  expect(member.request(report), 'during the write').toMatchObject({ stored });
-  expect(member.request(report), 'after the write').toMatchObject({ stored });
-  member.request({ type: 'resume', session: report.session, epoch: 2, attempts: [id], slots: 0, offer: {} });
-  expect(member.request({ ...report, epoch: 2 }), 'after a resume').toMatchObject({ stored });
-  expect(member.request({ ...report, ...member.open() })).toMatchObject({ stored: [] });
-});
-
-test('a large repeated report lists each outcome once', () => {
-  const { member, report } = withReport({ ok: true });
-  const response = member.request(report);
-  const unknown = Array.from({ length: 70 }, (_, n) => ({ executionId: `gone=${n}`, fencingToken: n, ok: true }));
-  expect(member.request({ ...report, results: [...unknown, ...report.results, ...report.results] })).toEqual(response);
-});

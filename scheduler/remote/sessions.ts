@@ -26,7 +26,6 @@ import { leaseGranted, resumeRenewed, sessionRead, sessionWritten, storeFailed }
 import { renewalSettled, renewLeases } from './heartbeats.js';
 import { progressRead } from './inherit.js';
 import { dropIfReplaced, dropReplacedSessions, release } from './lifecycle.js';
-import { outcomeRead } from './reports.js';
 import { keepOwners, pollAbandoned, routeRequest } from './routing.js';
 import { sessionContext } from './session-context.js';
 import {
@@ -221,10 +220,6 @@ function onSettled(context: SessionsContext, state: SessionsState, settled: Sett
     case 'read-progress':
       return withSession(context, state, continuation, (_context, session) =>
         progressRead(context, state, session, continuation, settled),
-      );
-    case 'read-outcome':
-      return withSession(context, state, continuation, (_context, session) =>
-        outcomeRead(context, state, session, continuation, settled),
       );
     case 'announce':
       return withSession(context, state, continuation, (_context, session) => {

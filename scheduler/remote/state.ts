@@ -76,7 +76,6 @@ export type SessionsContinuation =
       readonly leaseId: string;
     }
   | (SessionRef & { readonly kind: 'announce'; readonly capacity: Capacity })
-  | (SessionRef & { readonly kind: 'read-outcome'; readonly reportId: number; readonly lookup: OutcomeLookup })
   | (SessionRef & { readonly kind: 'read-progress'; readonly executionId: string; readonly token: number });
 
 /** The tag of an `ask` that is not from this actor's own store client. */
@@ -100,28 +99,9 @@ export type Heartbeat = SessionRef & {
 /** The part of a worker's announcement that changes within an epoch. */
 export type Capacity = { readonly slots: number; readonly prefetch: number };
 
-/** Looks up the outcome of a finished attempt. */
-export type OutcomeLookup = {
-  readonly executionId: string;
-  /** The error in the worker's result, or ''. */
-  readonly error: string;
-  readonly tries: number;
-  readonly place?: string;
-};
-
 export interface PendingReport {
-  readonly id: number;
-  /** When the report arrived (monotonic). */
-  readonly sinceMs: number;
   readonly replyTo: ReplyTo;
   readonly attempts: readonly AssignedAttempt[];
-  /** The outcomes of `attempts`, by fencing token. Null until the result is stored. */
-  readonly stored: Map<number, StoredResult | null>;
-  /** The lookups that have not started. */
-  readonly lookups: OutcomeLookup[];
-  lookupsInFlight: number;
-  /** The outcomes that the lookups have found. */
-  readonly found: StoredResult[];
 }
 
 /** The commands that the worker has not acknowledged. */
@@ -154,6 +134,8 @@ export interface Session extends SessionRef {
   readonly isRenewed: boolean;
   readonly outbox: Outbox;
   readonly reports: PendingReport[];
+  /** The outcomes of the results in `reports`, by fencing token. Null until the result is stored. */
+  readonly stored: Map<number, StoredResult | null>;
   /** The sequence number of each attempt's latest progress, by fencing token. */
   readonly progressSequences: Map<number, number>;
   /** Inherited attempts whose runs were already cancelled, by fencing token. */

@@ -66,7 +66,8 @@ async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: strin
       ['first', value],
     ],
   );
-  await expectSoon(`the events after ${name}`, () => events.toSorted(), [run.id, journey.id].sort());
+  // A remote worker can miss an event, but must not repeat one.
+  expect(`the events after ${name}`, events, [...new Set(events)]);
 }
 
 /** The proxy applies `fate` to the first and third request of each kind. */
