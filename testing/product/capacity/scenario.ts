@@ -14,7 +14,6 @@ const OUTCOMES: Readonly<Record<string, RegExp>> = {
   compensations: /cancelled/i,
   sagas: /steps were compensated/,
 };
-const REASON_REMOVED = /failed: the reason is no longer stored$/;
 
 function programOf(name: string): Program {
   const file = (): URL => packageFile(`dist/testing/product/capacity/${name}.js`, 'this scenario');
@@ -63,25 +62,6 @@ function resultsAreStored(): Monitor {
   };
 }
 
-/** The member has no archive. If a run fails while the user reconnects, a full store may keep only its state. */
-function runsEndAsExpected(): Monitor {
-  const counts = { checked: 0, excused: 0 };
-  let memberStarts = 0;
-  return {
-    watches: ['run-ended', 'host-started'],
-    observe({ node, observation }) {
-      if (observation.type === 'host-started') return void (memberStarts += Number(node === 'n1'));
-      const { writer, outcome } = observation as unknown as { writer: string; outcome: string };
-      const mustFail = writer === 'sagas' || writer === 'oversized';
-      const isExcused = mustFail && memberStarts > 1 && REASON_REMOVED.test(outcome);
-      if (mustFail) counts[isExcused ? 'excused' : 'checked']++;
-      if (isExcused || (OUTCOMES[writer] ?? /^succeeded$/).test(outcome)) return undefined;
-      return `a run of ${writer} ended with: ${outcome}`;
-    },
-    exemptionCounts: () => ({ 'reason removed after a crash': counts }),
-  };
-}
-
 /** One to three kinds of writer try to overfill a tiny store. */
 export const productCapacityScenario: Scenario = {
   name: 'product-capacity',
@@ -102,7 +82,11 @@ export const productCapacityScenario: Scenario = {
       'results-are-stored': resultsAreStored,
       'all-work-ends': () =>
         each('user-finished', ({ unfinished }) => (unfinished as string[]).map((one) => `${one} is open`).join(', ')),
-      'only-oversized-runs-fail': runsEndAsExpected,
+      'only-oversized-runs-fail': () =>
+        each('run-ended', (seen) => {
+          const { writer, outcome } = seen as unknown as { writer: string; outcome: string };
+          return !(OUTCOMES[writer] ?? /^succeeded$/).test(outcome) && `a run of ${writer} ended with: ${outcome}`;
+        }),
       'nothing-crashes': () => ({
         isTripwire: true,
         watches: ['error-logged', 'process-exited'],

@@ -78,11 +78,7 @@ async function outage({ scheduler, proxy, producer, name }: Stage): Promise<void
   expect('a submission that was stored before an outage', await stored, 'unknown');
   expectMs('the timeout of that submission', performance.now() - sentMs, TIMEOUT_MS, 2 * TIMEOUT_MS + REACTION_MS);
   await proxy.start();
-  expect(
-    'the result and starts after an outage',
-    [await result, seen.inputs.toSorted()],
-    [['hold'], ['hold', 'stored']],
-  );
+  expect('the result and starts after an outage', [await result, seen.inputs], [['hold'], ['hold', 'stored']]);
   proxy.script('submit', 'ignore');
   expect('a submission that a member ignored', await resultOf(task.submit('ignored')), 'ignored');
   proxy.script('submit', 'lose-response', { status: 403, headers: { 'orrery-member': 'n1' } });
