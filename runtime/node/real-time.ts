@@ -160,3 +160,16 @@ export function sleep<Value = void>(
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => (virtualTime() ?? REAL_TIMERS).setImmediate(() => resolve()));
 }
+
+const POLL_MIN_MS = 2;
+const POLL_MAX_MS = 50;
+
+/**
+ * Resolves when `holds` returns true, or after `timeoutMs`. For startup and shutdown only, because it polls. The longer
+ * it has waited, the less often it polls.
+ */
+export async function waitUntil(holds: () => boolean, timeoutMs = Infinity): Promise<void> {
+  const startMs = performance.now();
+  for (let waitedMs = 0; !holds() && waitedMs < timeoutMs; waitedMs = performance.now() - startMs)
+    await sleep(Math.ceil(Math.min(POLL_MIN_MS + waitedMs / 10, POLL_MAX_MS, timeoutMs - waitedMs)));
+}

@@ -30,7 +30,7 @@ import {
 import type { NodeEvent, NodeOptions, StartOptions } from './node-options.js';
 import { PendingAsks } from './pending-asks.js';
 import { seededStreams } from './randomness.js';
-import { performance, queueMicrotask, setTimeout } from './real-time.js';
+import { performance, queueMicrotask, setTimeout, waitUntil } from './real-time.js';
 import type { Recorder } from './recording/recorder.js';
 import { RequestError, type RequestOptions } from './request-error.js';
 import type { RunningNode } from './running-node.js';
@@ -90,7 +90,6 @@ async function releaseAll(releases: Release[]): Promise<void> {
 
 const STOP_GRACE_MS = 2000;
 const STOP_POLL_MS = 5;
-const OPENING_POLL_MS = 2;
 
 class NodeHost implements RunningNode {
   readonly node: NodeId;
@@ -257,7 +256,7 @@ class NodeHost implements RunningNode {
     const { tornBytes } = this.#journal.tail;
     if (tornBytes > 0) this.#report({ type: 'journal-repaired', tornBytes });
     this.#entrance.start();
-    while (this.#actorNode.status === 'opening') await sleep(OPENING_POLL_MS);
+    await waitUntil(() => this.#actorNode.status !== 'opening');
     this.#throwIfHalted();
     await this.#transport.open();
     this.#throwIfHalted();

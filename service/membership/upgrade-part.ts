@@ -1,6 +1,6 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { RunningNode } from '../../runtime/node/index.js';
-import { performance, sleep } from '../../runtime/node/real-time.js';
+import { waitUntil } from '../../runtime/node/real-time.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
 import {
   lagsBehind,
@@ -16,7 +16,6 @@ import type { Log } from '../log/log.js';
 import type { Membership } from './membership.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 
-const POLL_MS = 2;
 /** If the node's store has not responded within this time, the node starts anyway, so that it can report why. */
 const OWN_STORE_TIMEOUT_MS = 20_000;
 const ETCD_TIMEOUT_MS = 3_000;
@@ -81,8 +80,8 @@ export function soleNodeUpgradePart(
       else if (event !== undefined) reached = event.version;
     },
     async started(node) {
-      const deadlineMs = performance.now() + (config.etcd === undefined ? OWN_STORE_TIMEOUT_MS : ETCD_TIMEOUT_MS);
-      while (!hasHalted() && !isBlocked && !isUpgraded(node) && performance.now() < deadlineMs) await sleep(POLL_MS);
+      const timeoutMs = config.etcd === undefined ? OWN_STORE_TIMEOUT_MS : ETCD_TIMEOUT_MS;
+      await waitUntil(() => hasHalted() || isBlocked || isUpgraded(node), timeoutMs);
     },
   };
 }

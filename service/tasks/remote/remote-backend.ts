@@ -1,4 +1,4 @@
-import { ignoreFakeTimers, performance, setImmediate } from '../../../runtime/node/real-time.js';
+import { ignoreFakeTimers, performance, setImmediate, waitUntil } from '../../../runtime/node/real-time.js';
 import { functionType, isTerminal } from '../../../scheduler/model/index.js';
 import type { StoredResult } from '../../../scheduler/remote-client/index.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
@@ -17,7 +17,6 @@ import { NodeTransport } from './node-transport.js';
 import { RemoteConnection } from './remote-connection.js';
 import { RequestQueue } from './request-queue.js';
 import { clusterOf, type Cluster } from './settings.js';
-import { waitUntil } from './wait-until.js';
 import { WorkerSession, type RemoteAttempt } from './worker-session.js';
 import { workerSettingsOf, type WorkerSettings } from './worker-settings.js';
 

@@ -4,6 +4,7 @@ import {
   performance,
   setImmediate,
   setTimeout,
+  waitUntil,
 } from '../../../runtime/node/real-time.js';
 import type { DurableWork, JournalCall, JournalReply } from '../../../scheduler/durable/index.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/model/index.js';
@@ -41,7 +42,6 @@ import { sendLogs } from './send-logs.js';
 import type { Cluster } from './settings.js';
 import type { Transport } from './transport.js';
 import { settledWithin } from '../../client/settled-within.js';
-import { waitUntil } from './wait-until.js';
 import type { WorkerSettings } from './worker-settings.js';
 
 /** An attempt, from its start until its result has been acknowledged. */
