@@ -6,6 +6,7 @@ import { Dice } from './dice.js';
 import {
   API_EXERCISES,
   FLOW_EXERCISES,
+  LOCAL_MEMBER_EXERCISES,
   PAGED_EXERCISES,
   REMOTE_EXERCISES,
   SESSION_EXERCISES,
@@ -74,7 +75,7 @@ function dealEmbedded(dice: Dice): Hand[] {
     isInstalled('node-sqlite3-wasm') ? PAGED_EXERCISES : ['bulkChanges', 'listings'],
     served.filter(({ hasTinyBatches }) => hasTinyBatches),
   );
-  deal(dice, [...API_EXERCISES, ...REMOTE_EXERCISES, ...SESSION_EXERCISES], served);
+  deal(dice, [...API_EXERCISES, ...REMOTE_EXERCISES, ...LOCAL_MEMBER_EXERCISES, ...SESSION_EXERCISES], served);
   deal(dice, [...ANYWHERE, ...INTERRUPTED_EXERCISES, ...STANDALONE_EXERCISES], open);
   return hands;
 }

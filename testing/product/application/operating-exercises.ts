@@ -46,8 +46,9 @@ export const REMOTE_EXERCISES = [
   'lightClients',
   'awkwardProxies',
   'revocations',
-  'failingSessions',
 ] as const;
+/** These also fail the member's store requests, so the member must be in their own process. */
+export const LOCAL_MEMBER_EXERCISES = ['failingSessions'] as const;
 /** These also move sessions between members, if there are several. */
 export const SESSION_EXERCISES = ['cutConnections', 'lostRequests', 'missedCommands'] as const;
 
@@ -58,6 +59,7 @@ export type OperatingExercise =
       | typeof API_EXERCISES
       | typeof PAGED_EXERCISES
       | typeof REMOTE_EXERCISES
+      | typeof LOCAL_MEMBER_EXERCISES
       | typeof SESSION_EXERCISES
     )[number]
   | 'outbox';

@@ -146,8 +146,10 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
     return true;
   if (cluster === undefined && history.phaseMs('archive-deleted') < Infinity) return true;
   // The SQLite archive of a sole member has no copy.
-  const emptied = history.succeeded('configure').find((call) => call.atMs > history.phaseMs('archive-deleted'));
-  if (members.length === 1 && archive === 'sqlite' && atMs < (emptied?.atMs ?? 0)) return true;
+  if (members.length === 1 && archive === 'sqlite') {
+    const emptied = history.succeeded('configure').find((call) => call.atMs > history.phaseMs('archive-deleted'));
+    if (atMs < (emptied?.atMs ?? 0)) return true;
+  }
 
   // Only the member that sent an attempt can vouch for its late lines. The worker reports their loss.
   if (

@@ -10,7 +10,7 @@ const SQLITE_NOTADB = 26;
 
 export class DatabaseSync {
   readonly #database: Sqlite.Database;
-
+  readonly #statements = new Map<string, Sqlite.Statement>();
   #isPrepared = false;
 
   constructor(private readonly file: string) {
@@ -29,12 +29,26 @@ export class DatabaseSync {
   }
 
   prepare(sql: string): object {
-    const all = (...values: Sqlite.JSValue[]): unknown[] => this.#database.all(sql, values);
+    const all = (...values: Sqlite.JSValue[]): unknown[] => this.#all(sql, values);
     return { all, run: all, get: () => all()[0] };
   }
 
   close(): void {
+    for (const statement of this.#statements.values()) statement.finalize();
     this.#database.close();
+  }
+
+  #all(sql: string, values: Sqlite.JSValue[]): unknown[] {
+    const statement = this.#statements.get(sql) ?? this.#database.prepare(sql);
+    this.#statements.set(sql, statement);
+    try {
+      return statement.all(values);
+    } catch (error) {
+      // This build cannot run a statement again after it has failed.
+      this.#statements.delete(sql);
+      statement.finalize();
+      throw error;
+    }
   }
 
   /** Like the native build, reads the file only for the first statement. */
