@@ -2,6 +2,7 @@ import { Piscina } from 'piscina';
 import { heapLimitsOf } from '../../runtime/heap-limits.js';
 import { RunPosition, type Position } from '../placement/run-position.js';
 import type { RunResult } from '../run.js';
+import type { ScenarioReference } from '../scenario.js';
 import type { Job, JobResult, RerunJob } from './job.js';
 
 /** Describes a job that produced no result. */
@@ -55,9 +56,25 @@ export class HuntPool {
     return this.send<JobResult>(job);
   }
 
-  /** Like `run`, but returns the whole result of one run. */
+  /** Like `run`, but returns the whole result of one run, except for the steps in its trace. */
   rerun(job: RerunJob): Promise<RunResult | LostJob> {
     return this.send<RunResult>(job);
+  }
+
+  /** Gives each worker a job without seeds, so that it loads the scenario. The first real job reports any error. */
+  preload(scenario: ScenarioReference): void {
+    const job: Job = {
+      scenario,
+      seeds: [],
+      verified: [],
+      alone: [],
+      explore: 'random',
+      placement: { kind: 'inline' },
+      isGuarded: true,
+      stopsAtFailure: false,
+      limits: { timeoutMs: LOADING_MS },
+    };
+    for (let worker = 0; worker < this.pool.maxThreads; worker++) void this.run(job);
   }
 
   private async send<Result>(job: Job | RerunJob): Promise<Result | LostJob> {

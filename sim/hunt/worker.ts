@@ -41,7 +41,9 @@ export default function runJob({ job, position: memory }: SentJob): Promise<JobR
 
 async function rerun(job: RerunJob, position: RunPosition): Promise<RunResult> {
   const placed = await loadedFor(job).placed;
-  return (await placed.run(job.spec, { ...job.settings, position })).result;
+  const { result } = await placed.run(job.spec, { ...job.settings, position });
+  // Most records are steps. No diagram shows them, and they are slow to copy between threads.
+  return result.trace === undefined ? result : { ...result, trace: result.trace.filter(({ kind }) => kind !== 'step') };
 }
 
 async function runSeeds(job: Job, position: RunPosition): Promise<JobResult> {

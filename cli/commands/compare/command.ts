@@ -70,8 +70,14 @@ export function registerCompareCommand(program: Command): void {
       }
       if (flags.runs !== undefined)
         throw new UsageError('--runs requires --real. Use --seeds to set the number of simulated runs.');
-      const { runCompare } = await import('./run-compare.js');
-      process.exitCode = await runCompare(flags);
+      const { startWorkers } = await import('./workers.js');
+      const pool = startWorkers(flags);
+      try {
+        const { runCompare } = await import('./run-compare.js');
+        process.exitCode = await runCompare(flags, pool);
+      } finally {
+        await pool.close();
+      }
     });
 }
 

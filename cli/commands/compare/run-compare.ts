@@ -11,13 +11,12 @@ import { readDefinitionsFile } from '../../../service/definitions/definitions-fi
 import { huntOn, type ScenarioReport } from '../../../sim/hunt/hunt.js';
 import { countSeeds, parseSeedRange } from '../../../sim/hunt/seed-range.js';
 import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
-import { HuntPool } from '../../../sim/hunt/pool.js';
+import type { HuntPool } from '../../../sim/hunt/pool.js';
 import { comparisonPage } from '../../../web/report/page.js';
 import type { Comparison, CoordinatorFigures, PlacementCheck } from '../../../web/report/comparison.js';
 import type { CompareFlags } from './flags.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import { writeFailure } from '../../../testing/simulate/failure-artifact.js';
-import { defaultWorkers } from '../hunt/flags.js';
 import { reportArtifact, reportFailure } from '../hunt/report.js';
 import { interruptible } from '../../../terminal/interruptible.js';
 import { madeByThis } from '../../../sim/artifact/made-by.js';
@@ -33,6 +32,7 @@ import { rerunOn, type Rerun } from '../../../testing/compare/rerun.js';
 import { PlacementChecker } from '../../../testing/compare/placement-check.js';
 import { printComparison, printPlacementChecks } from './print-comparison.js';
 import { tasksTooLong } from './tasks-too-long.js';
+import { workerCountOf } from './workers.js';
 import { pictureWorstSeed, type TracedSeed } from './worst-seed.js';
 
 const FAILURES_SHOWN = 5;
@@ -52,7 +52,7 @@ interface Hunted {
 }
 
 /** Runs `orrery compare` and returns the exit code. */
-export async function runCompare(flags: CompareFlags): Promise<number> {
+export async function runCompare(flags: CompareFlags, pool: HuntPool): Promise<number> {
   checkOutputFile('--json', flags.json);
   checkOutputFile('--report', flags.report);
   checkOutputFolder('--out', flags.out);
@@ -63,7 +63,6 @@ export async function runCompare(flags: CompareFlags): Promise<number> {
     const scenario = await openScenario(`scheduler-${coordinator.name}`);
     contestants.push({ coordinator, scenario: { ...scenario, reference: { ...scenario.reference, params } } });
   }
-  const pool = new HuntPool(workerCountOf(flags), false);
   return interruptible(async (signal) => {
     const files = new OutputFiles(output);
     const hunted = await huntAll(pool, contestants, flags, output, files, signal);
@@ -83,7 +82,7 @@ export async function runCompare(flags: CompareFlags): Promise<number> {
       interrupted: signal.aborted,
     });
     return files.exitCode(code);
-  }).finally(() => pool.close());
+  });
 }
 
 function isTraced({ report, json }: CompareFlags): boolean {
@@ -96,10 +95,6 @@ function withTracedFailure(figures: CoordinatorFigures, traced: readonly TracedS
     ({ picture, isDeterministic }) => !isDeterministic && picture.coordinator === figures.coordinator,
   );
   return failed ? { ...figures, failedSeeds: [...new Set([...figures.failedSeeds, failed.picture.seed])] } : figures;
-}
-
-function workerCountOf({ workers, seeds }: CompareFlags): number {
-  return Math.min(workers ?? defaultWorkers(false), countSeeds(parseSeedRange(seeds)));
 }
 
 /** How many times each non-cron task is submitted. */

@@ -19,14 +19,9 @@ import {
 } from '../../../scheduler/index.js';
 import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../../scheduler/upgrade/index.js';
 import { VERSION_11, NEWEST_VERSION } from '../../../scheduler/model/index.js';
-import {
-  scenario,
-  smallerMemberships,
-  type NodePlan,
-  type Scenario,
-  type Setup,
-  type SwarmOptions,
-} from '../../../sim/index.js';
+import { scenario } from '../../../sim/define-scenario.js';
+import type { NodePlan, Scenario, Setup, SwarmOptions } from '../../../sim/index.js';
+import { smallerMemberships } from '../../../sim/minimise/smaller-memberships.js';
 import { withFailureProperties } from '../../scheduler/failures.js';
 import { whileHistoryKeeps } from '../../scheduler/retention/recreated-runs.js';
 import {
