@@ -138,9 +138,10 @@ export class OperationSearch implements SearchResult {
     const serial = await this.runAll(check.orders(hasReplicas), kind);
     const failed = serial.find(({ failure }) => failure !== undefined);
     if (failed !== undefined) return [{ name, isAtomic, run: failed, ...ERROR }];
+    const allowed = new Set(serial);
     const suspects: Suspect[] = [];
     const newProblemOf = (run: TrialRun): Suspect | undefined => {
-      const suspect = suspectOf(check, run, serial);
+      const suspect = suspectOf(check, run, [...allowed]);
       return suspect && !suspects.some((other) => covers(other, suspect)) ? suspect : undefined;
     };
     for (const isAcross of hasReplicas ? [true, false] : [false]) {
@@ -161,9 +162,10 @@ export class OperationSearch implements SearchResult {
             return suspects;
           }
           if (needsFreshBoots) return undefined;
-          serial.push(...runs);
+          for (const each of runs) allowed.add(each);
         }
-        if (!hasRepeated && kind === 'fresh') serial.push(...(await this.allowedRuns(check, isAcross)));
+        if (!hasRepeated && kind === 'fresh')
+          for (const each of await this.allowedRuns(check, isAcross)) allowed.add(each);
         hasRepeated = true;
         if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
         suspects.push(...[newProblemOf(run) ?? []].flat());

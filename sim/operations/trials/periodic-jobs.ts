@@ -41,7 +41,7 @@ export async function runWithJobLast(
     const endMs = ownEndMs(rounds);
     const early = rounds.find(({ isPeriodic, startMs }) => isPeriodic && startMs < endMs);
     if (early === undefined || attempt === ATTEMPTS_MAX)
-      return mayHaveRaced(rounds) || jobStopsRepeat(serial, run, polls) ? undefined : run;
+      return mayHaveRaced(rounds) || jobStopsRepeat(serial, run, rounds, polls) ? undefined : run;
     // The operations have the most time just after a round.
     delayMs = early.endMs - run.startMs;
   }
@@ -55,9 +55,14 @@ function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: Re
 }
 
 /** Whether an operation that runs twice repeats a write or a request, unless the job runs between the two calls. */
-function jobStopsRepeat(jobBetween: TrialRun, jobLast: TrialRun, polls: ReadonlySet<string>): boolean {
+function jobStopsRepeat(
+  jobBetween: TrialRun,
+  jobLast: TrialRun,
+  jobLastRounds: readonly Round[],
+  polls: ReadonlySet<string>,
+): boolean {
   if (new Set(jobLast.trial.operations).size > 1) return false;
-  const own = roundsOf(jobLast.accesses, polls).flatMap(({ isPeriodic, accesses }) => (isPeriodic ? [] : accesses));
+  const own = jobLastRounds.flatMap(({ isPeriodic, accesses }) => (isPeriodic ? [] : accesses));
   const shapes = new Set(own.map(({ shape }) => shape).filter((shape) => !polls.has(shape)));
   const effectsOf = ({ accesses, spans }: TrialRun): ReadonlyMap<string, readonly string[]> => {
     const writes = accesses.flatMap((access) => (shapes.has(access.shape) && hasWritten(access) ? access.shape : []));
