@@ -10,7 +10,7 @@ for (const program of argv.slice(2)) {
     'main.cjs': `const { AsyncLocalStorage, AsyncResource, createHook } = require('async_hooks'), http = require('http');
       const hang = require('hang'), scoped = () => new AsyncResource('scope').runInAsyncScope(hang);
       const { HANGS } = process.env, fail = () => { if (HANGS) throw new Error('ran after the abort'); };
-      const request = (onRequest, onResponse) => http.createServer((_, response) => response.end(onRequest()))
+      const request = (onRequest, onResponse) => http.createServer((_, response) => response.end(onRequest() ?? new Error().stack))
         .listen(80, () => http.get('http://localhost', onResponse));
       let resources = 0;
       createHook({ init: () => resources++ }).enable();
@@ -23,6 +23,7 @@ for (const program of argv.slice(2)) {
     PlacedRun.inline(processScenario(folder, { n1: ['main.cjs', { env: { HANGS } }] }), false);
   const before = await placed('').run({ seed: 1 }, {});
   const outcome = await fromEventLoop(() => runWithin(placed('yes'), { seed: 1 }, {}, 300));
-  const { result } = await placed('').run({ seed: 1 }, {});
-  console.log(outcome, result.verdict, result.fingerprint === before.result.fingerprint);
+  const after = await fromEventLoop(() => runWithin(placed(''), { seed: 1 }, {}, 60_000)).catch(String);
+  if (typeof after === 'string') console.log(outcome, after);
+  else console.log(outcome, after.ended.result.verdict, after.ended.result.fingerprint === before.result.fingerprint);
 }

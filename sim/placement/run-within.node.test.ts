@@ -12,6 +12,18 @@ test('only a run of processes may outlast a budget, and only if it starts within
   expect(timeoutWithinBudgetMs({ seed: 1, plan: { faults: [] } }, 5)).toBe(5);
 });
 
+test('under the permission model, an abort is safe or later runs are refused', { timeout: 120_000 }, async () => {
+  const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';
+  const programs = [
+    'request(scoped); setTimeout(hang, 1000)',
+    'request(() => {}, scoped)',
+    'createHook({ init: hang }).enable(); Promise.resolve()',
+  ];
+  const args = [flag, '--allow-fs-read=*', '--allow-fs-write=*', FIXTURE, ...programs];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 100_000 });
+  expect(stdout).toMatch(/^(hang passed true\n){2}hang InvalidRun: .*main\.cjs:\d+.*permission model/);
+});
+
 test('Node survives the abort of a process, wherever it hangs', { timeout: 120_000 }, async () => {
   const programs = [
     'request(scoped); setTimeout(hang, 1000)',

@@ -1,11 +1,8 @@
 import { hrtime } from 'node:process';
-import { createContext, runInContext } from 'node:vm';
 import type { RunSpec } from '../scenario.js';
 import type { GuardedResult, PlacedOptions, PlacedRun } from './placed-run.js';
-import { abandonProcesses, hasEndedOverdueProcess, withAbortableProcesses } from '../process/host/thread-control.js';
-
-/** `hang` means that the timeout expired. `interrupted` means that Ctrl-C was pressed first. */
-export type Within<T> = { readonly ended: T } | 'hang' | 'interrupted';
+import { abandonProcesses, abortReason, marginMs, withAbortableProcesses } from '../process/host/thread-control.js';
+import { callWithTimeout, type Within } from '../process/host/timeout.js';
 
 /** Aborting a run discards its database servers and can interrupt the loading of a library, so a budget waits this long. */
 const PROCESS_GRACE_MS = 60_000;
@@ -37,8 +34,7 @@ export function runWithin(
 }
 
 /**
- * Runs synchronous code that might never return, and aborts it after `timeoutMs`. This uses the timeout of `node:vm`,
- * which also applies to outside functions that the script calls.
+ * Runs synchronous code that might never return, and aborts it after `timeoutMs`.
  * @param abortsOnSigint Also abort on Ctrl-C. An ordinary signal listener could not run during an endless loop.
  */
 export function within<T>(
@@ -48,10 +44,10 @@ export function within<T>(
   onAbortedProcess?: AbortOptions['onAbortedProcess'],
 ): Within<T> {
   const startNs = nowNs();
-  const isOverdue = (): boolean => Number(nowNs() - startNs) / 1e6 >= timeoutMs;
-  return withAbortableProcesses(isOverdue, () => {
-    const result = callWithTimeout(work, timeoutMs, abortsOnSigint);
-    const outcome = typeof result === 'object' && hasEndedOverdueProcess() ? 'hang' : result;
+  const leftMs = (): number => timeoutMs - Number(nowNs() - startNs) / 1e6;
+  return withAbortableProcesses({ leftMs, abortsOnSigint }, () => {
+    const result = callWithTimeout(work, timeoutMs + marginMs(0), abortsOnSigint);
+    const outcome = typeof result === 'object' ? (abortReason() ?? result) : result;
     const place = typeof outcome === 'object' ? undefined : abandonProcesses(completes);
     if (place !== undefined) onAbortedProcess?.(place);
     return outcome;
@@ -64,19 +60,4 @@ function completes(work: () => void): boolean {
   } catch {
     return false;
   }
-}
-
-function callWithTimeout<T>(work: () => T, timeoutMs: number, abortsOnSigint: boolean): Within<T> {
-  let ended: { readonly ended: T } | undefined;
-  const run = (): void => void (ended = { ended: work() });
-  try {
-    const timeout = Math.max(1, Math.ceil(timeoutMs));
-    runInContext('run()', createContext({ run }), { timeout, breakOnSigint: abortsOnSigint });
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT' && code !== 'ERR_SCRIPT_EXECUTION_INTERRUPTED') throw error;
-    return code === 'ERR_SCRIPT_EXECUTION_TIMEOUT' ? 'hang' : 'interrupted';
-  }
-  if (ended === undefined) throw new TypeError('the work finished without a result');
-  return ended;
 }

@@ -11,9 +11,16 @@ import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
 import type { ConnectionFault } from '../faults/world-control.js';
 import type { TcpSegment } from '../network/tcp-segments.js';
-import type { ConnectionProblems, Machine, MachineHost, PendingWork } from '../world/host/machine.js';
+import type {
+  AssertingCallback,
+  ConnectionProblems,
+  Machine,
+  MachineHost,
+  PendingWork,
+} from '../world/host/machine.js';
 import { EventLoop } from './event-loop.js';
 import { ProcessMessages, type ProcessParams } from './messages.js';
+import { requireWorkingHooks } from './host/thread-control.js';
 import { requireWorkingDrain } from './microtasks.js';
 import { Network } from './net/network.js';
 import type { Device, Ending, OperatingSystem } from './process.js';
@@ -55,6 +62,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   private readonly subjects = new Set<string>();
   /** The user's awaits that were unfinished when the process last exited. */
   private abandoned: readonly string[] = [];
+  private callbacksAtExit: readonly AssertingCallback[] = [];
 
   constructor(readonly host: MachineHost) {}
 
@@ -265,6 +273,11 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     return places.map((place) => `${this.host.node} at ${place}`);
   }
 
+  assertingCallbacks(): readonly AssertingCallback[] {
+    const callbacks = this.process?.leftover?.assertingCallbacks() ?? this.callbacksAtExit;
+    return callbacks.map(({ place, hasRun }) => ({ place: `${this.host.node} at ${place}`, hasRun }));
+  }
+
   dispose(): void {
     this.process?.dispose();
     this.process = undefined;
@@ -273,6 +286,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   private ended(params: ProcessParams, { code, signal, failure, isFatal, awaits = [], isStuck }: Ending): void {
     const leftover = this.process?.leftover;
     this.abandoned = code === 0 && leftover !== undefined ? this.process!.waits() : awaits;
+    this.callbacksAtExit = leftover?.assertingCallbacks() ?? [];
     this.process = undefined;
     if (code !== 0 || !leftover?.isRunning)
       this.observe({
@@ -324,6 +338,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 /** Returns the definition of the actor that runs this node's process. */
 export function bindTo(host: MachineHost): AnyActorDefinition {
   requireWorkingDrain();
+  requireWorkingHooks();
   const machine = (host.machine ??= new SimulatedMachine(host)) as SimulatedMachine;
   const segment = (context: ProcessContext, _state: null, message: TcpSegment): void =>
     machine.receiveSegment(context, message);

@@ -117,6 +117,7 @@ export class CallbackTracer {
 
   /** Called before each of the user's statements and functions. Returns true if a debugger should pause there. */
   line(site: number): boolean {
+    this.testWork?.callbacks.noteRun(site);
     this.untakenSite = site;
     this.lastSite = site;
     this.hasRunOwnCode = true;
@@ -169,6 +170,11 @@ export class CallbackTracer {
     if (site !== NO_SITE) this.lastSite = site;
     this.onEndlessLoop(`one callback ran ${ITERATIONS_MAX} loop iterations`);
     throw new RangeError('endless loop');
+  }
+
+  /** Called in each iteration of one of the user's `for await` loops. */
+  received(site: number): void {
+    this.testWork?.callbacks.noteRun(site);
   }
 
   /** Called for each new promise, tick or other asynchronous resource. */

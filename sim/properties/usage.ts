@@ -5,7 +5,7 @@ export type NameKind =
   | 'observation'
   | 'message'
   | 'fault-point'
-  // The rest concern processes. `hit` lists the connections and files that a fault hit.
+  // The rest concern processes. `hit` lists the connections and files that a fault hit, and the callbacks that ran.
   | 'connection'
   | 'file'
   | 'hit'
@@ -13,6 +13,7 @@ export type NameKind =
   | 'unfired-timer'
   | 'periodic-timer'
   | 'abandoned-await'
+  | 'idle-callback'
   // See `recordSearch`.
   | 'search'
   | 'concurrent-request'

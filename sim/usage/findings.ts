@@ -80,6 +80,10 @@ function warningsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): 
       'periodic work was still going on at the end of a run (set healMs to reach what it does later, such as an expiry)',
     ),
     ...sentence('abandoned-await', 'awaits that had not finished when their process exited'),
+    ...sentence(
+      'idle-callback',
+      'callbacks with an assertion never ran in any seed (make the client await them, or remove them)',
+    ),
   ];
 }
 

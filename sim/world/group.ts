@@ -159,6 +159,7 @@ export class Group implements NodeWorld {
       messages: this.names.typeNames(),
       faultPoints: hosts.flatMap(({ faultPoints }) => faultPoints.reached()),
       abandonedAwaits: hosts.flatMap(({ machineHost }) => machineHost?.machine?.abandonedAwaits() ?? []),
+      assertingCallbacks: hosts.flatMap(({ machineHost }) => machineHost?.machine?.assertingCallbacks() ?? []),
       connectionProblems: hosts.flatMap(({ machineHost }) => machineHost?.machine?.connectionProblems() ?? []),
       probes: hosts.flatMap(({ machineHost }) => [...(machineHost?.machine?.probes ?? [])]),
     };

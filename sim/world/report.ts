@@ -5,7 +5,7 @@ import type { PlacedRecord } from '../trace/trace-recorder.js';
 import type { Command } from '../faults/command.js';
 import type { Sighting } from '../faults/message-watches.js';
 import type { TurnFailure } from '../run.js';
-import type { ConnectionProblems, PendingWork } from './host/machine.js';
+import type { AssertingCallback, ConnectionProblems, PendingWork } from './host/machine.js';
 import type { StepOf } from './inputs/step-address.js';
 
 /** A message in transit to a node in another thread. */
@@ -39,6 +39,7 @@ export interface UsedNames {
   readonly faultPoints: readonly string[];
   /** See `Machine.abandonedAwaits`. */
   readonly abandonedAwaits: readonly string[];
+  readonly assertingCallbacks: readonly AssertingCallback[];
   readonly connectionProblems: readonly ConnectionProblems[];
   /** See `Machine.probes`. */
   readonly probes: readonly string[];

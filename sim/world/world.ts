@@ -237,9 +237,10 @@ export class World {
       'node',
       setup.nodes.map(({ id }) => id),
     );
-    for (const { actors, messages, faultPoints, abandonedAwaits, probes } of final.usedNames()) {
+    for (const { actors, messages, faultPoints, abandonedAwaits, assertingCallbacks, probes } of final.usedNames()) {
       usage.addNames('probe', probes);
       usage.addNames('abandoned-await', abandonedAwaits);
+      for (const { place, hasRun } of assertingCallbacks) usage.addNames(hasRun ? 'hit' : 'idle-callback', [place]);
       usage.addNames('actor', actors);
       usage.addNames('message', messages);
       usage.addNames('fault-point', faultPoints);

@@ -1,6 +1,6 @@
 // V8 terminates a run without running its `finally` blocks, so Node's async hooks are left in the middle of their work.
 // See decision 0110.
-import { AsyncResource, executionAsyncId } from 'node:async_hooks';
+import { AsyncResource, createHook, executionAsyncId } from 'node:async_hooks';
 import type { Runtime, Session } from 'node:inspector';
 import hostProcess from 'node:process';
 
@@ -10,6 +10,9 @@ interface Internals {
   readonly kCheck?: number;
   readonly active_hooks?: { call_depth: number };
 }
+
+/** Whether Node's variables can be read. The permission model refuses the inspector. */
+export const HAS_INSPECTOR = hostProcess.features.inspector && hostProcess.permission === undefined;
 
 const NAMES = new Set(['async_hook_fields', 'kCheck', 'active_hooks']);
 const KEY = 'orrery.async-state';
@@ -41,10 +44,19 @@ export function resetAsyncState(): void {
   }
 }
 
+/** False if Node still counts a terminated hook as running. */
+export function canEnableHooks(): boolean {
+  let hasRun = false;
+  const hook = createHook({ init: () => void (hasRun = true) }).enable();
+  new AsyncResource('HookProbe').emitDestroy();
+  hook.disable();
+  return hasRun;
+}
+
 /** Reads the closure of `executionAsyncId`. A session in the same thread replies synchronously, and opens no port. */
 function readInternals(): Internals {
   const found = { executionAsyncId };
-  if (!hostProcess.features.inspector || hostProcess.permission !== undefined) return {};
+  if (!HAS_INSPECTOR) return {};
   const session = new (hostProcess.getBuiltinModule('node:inspector').Session)();
   const holder = `globalThis[Symbol.for('${KEY}')]`;
   session.connect();

@@ -2,8 +2,10 @@
 // its socket alive. So each process gets a list of its own, and its parsers are closed when it ends.
 import { IncomingMessage } from 'node:http';
 import { hostModule } from '../host/host-modules.js';
+import { needsOwnTimeouts, withOwnTimeout } from '../host/thread-control.js';
 import type { Replacement } from '../globals.js';
 import type { Process } from '../process.js';
+import { StackTraces } from '../stacks/stack-traces.js';
 import { Messages } from './messages.js';
 
 /** Node's native parser. Its callbacks have numeric keys. */
@@ -16,7 +18,7 @@ export interface Parser {
 
 const { parsers, HTTPParser } = hostModule<{
   readonly parsers: { readonly ctor: () => Parser };
-  readonly HTTPParser: { readonly kOnMessageBegin: number };
+  readonly HTTPParser: Record<`kOn${'MessageBegin' | 'HeadersComplete' | 'Body' | 'MessageComplete'}`, number>;
 }>('_http_common');
 const createParser = parsers.ctor;
 
@@ -26,6 +28,7 @@ export function parserReplacements(process: Process): readonly Replacement[] {
   const create = (): Parser => {
     const parser = createParser();
     process.onDispose(() => parser.close());
+    if (needsOwnTimeouts()) addTimeouts(parser, process);
     return withOwnMessages(parser, process.local(Messages).IncomingMessage.prototype);
   };
   return [
@@ -34,6 +37,13 @@ export function parserReplacements(process: Process): readonly Replacement[] {
     // Node would close a surplus parser from a real `setImmediate` callback.
     [parsers, 'max', Infinity],
   ];
+}
+
+/** Wraps the callbacks that can run the program's code. */
+function addTimeouts(parser: Parser, process: Process): void {
+  process.local(StackTraces).hideTimeouts();
+  for (const key of [HTTPParser.kOnHeadersComplete, HTTPParser.kOnBody, HTTPParser.kOnMessageComplete])
+    parser[key] = withOwnTimeout(process, parser[key]!);
 }
 
 /** A client cannot choose the class of its responses, so the parser changes it before the program sees them. */

@@ -58,6 +58,7 @@ function pass(): void {
 
 try {
   const definition = await loadDefinition<ServersDefinition>();
+  leftover.start();
   await definition.client();
   const unawaited = loadedAssertions()?.promises ?? [];
   while (unawaited.length > 0) await Promise.all(unawaited.splice(0));

@@ -186,7 +186,8 @@ export class ModuleLoader implements Modules {
     return result;
   }
 
-  private enter(file: string, { isPackage, code }: CompiledModule): void {
+  private enter(file: string, { isPackage, code, firstSite }: CompiledModule): void {
+    this.tracer.testWork?.callbacks.addModule(file, firstSite);
     this.files.push(file);
     this.obstacles.loading.push(file);
     this.obstacles.codeByFile.set(file, code);

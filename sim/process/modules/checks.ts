@@ -1,5 +1,5 @@
 // Recognises code that checks a result, and code that repeats for ever. `LeftoverWork` needs both.
-import type { AnyNode } from 'acorn';
+import type { AnyNode, Identifier } from 'acorn';
 import { boundNames, forEachChild } from './edits.js';
 
 /** Also matches helpers such as `expectOk`, and compiled imports such as `import_assert`. */
@@ -47,9 +47,18 @@ export function checkIn(nodes: readonly AnyNode[]): Check {
 }
 
 export function namesAssertion(node: AnyNode): boolean {
-  if (node.type === 'MemberExpression') return namesAssertion(node.object) || namesAssertion(node.property);
-  if (node.type === 'SequenceExpression') return node.expressions.some(namesAssertion);
-  return node.type === 'Identifier' && (ASSERTION_NAME.test(node.name) || helpers.has(node));
+  return hasIdentifier(node, (id) => ASSERTION_NAME.test(id.name) || helpers.has(id));
+}
+
+/** Like `namesAssertion`, but a helper only counts by its name. */
+export function hasAssertionName(node: AnyNode): boolean {
+  return hasIdentifier(node, ({ name }) => ASSERTION_NAME.test(name));
+}
+
+function hasIdentifier(node: AnyNode, matches: (id: Identifier) => boolean): boolean {
+  if (node.type === 'Identifier') return matches(node);
+  const isCompound = node.type === 'MemberExpression' || node.type === 'SequenceExpression';
+  return isCompound && hasChild(node, (child) => hasIdentifier(child, matches));
 }
 
 /** Whether a function's body ends with a loop, or by starting the function again, and only other code can stop it. */

@@ -1,4 +1,13 @@
-import type { AnyNode, ExpressionStatement, Function as FunctionNode, Program, VariableDeclarator } from 'acorn';
+import type {
+  AnyNode,
+  AssignmentExpression,
+  ExpressionStatement,
+  Function as FunctionNode,
+  Program,
+  UpdateExpression,
+  VariableDeclarator,
+} from 'acorn';
+import { callGraphOf } from './call-graph.js';
 import { checkIn, findAssertionHelpers, namesAssertion, repeatsForever, type Check } from './checks.js';
 import { boundNames, forEachChild, type Edits } from './edits.js';
 import { NO_SITE, type SiteCollector } from './source-places.js';
@@ -53,13 +62,14 @@ export function instrument(
   imported?: ReadonlySet<string>,
 ): void {
   const isUsers = sites !== undefined;
-  const siteOf = ({ loc }: AnyNode): string =>
-    isUsers ? `${FIRST_SITE}+${sites.add(loc!.start.line, loc!.start.column + 1)}` : String(NO_SITE);
+  const entries = new Map<AnyNode, number>();
+  const siteOf = (node: AnyNode): string => addSite(node, sites);
+  const entryOf = (node: AnyNode): string => addSite(node, sites, entries);
 
   function wrappingOf(node: AnyNode, { check, repeats }: Enclosing): Wrapping | undefined {
     switch (node.type) {
       case 'AwaitExpression': {
-        const site = siteOf(node);
+        const site = entryOf(node);
         const facts = check || repeats ? `,${check ? `'${check}'` : 'void 0'},${repeats}` : '';
         edits.append(node.start + 'await'.length, `${TRACER}.awaiting(${site},`);
         return [
@@ -73,24 +83,21 @@ export function instrument(
       case 'DoWhileStatement':
       case 'ForStatement':
         return [node.body.start, `{${TRACER}.iterate(${siteOf(node)});`, node.body.end, '}'];
+      case 'ForOfStatement':
+        if (!isUsers || !node.await) return undefined;
+        return [node.body.start, `{${TRACER}.received(${entryOf(node.left)});`, node.body.end, '}'];
       case 'FunctionDeclaration':
       case 'FunctionExpression':
       case 'ArrowFunctionExpression':
-        return isUsers ? functionEntry(node, siteOf(node), check) : undefined;
+        return isUsers ? functionEntry(node, entryOf(node), check) : undefined;
       case 'VariableDeclarator':
       case 'ExpressionStatement': {
         const value = isUsers ? assignedValue(node) : undefined;
         return value && [value.start, `${TRACER}.assigned(${siteOf(node)},(`, value.end, '))'];
       }
       case 'AssignmentExpression':
-      case 'UpdateExpression': {
-        const names = boundNames(node.type === 'UpdateExpression' ? node.argument : node.left);
-        if (names.some((name) => imported?.has(name)))
-          return [node.start, ` ${SCOPE}.assignImport()?.(`, node.end, ')'];
-        return names.some((name) => exported.has(name))
-          ? [node.start, ` ${SCOPE}.module.changed(`, node.end, ')']
-          : undefined;
-      }
+      case 'UpdateExpression':
+        return bindingWrapping(node, exported, imported);
       default:
         return importWrapping(node, edits.source);
     }
@@ -111,13 +118,34 @@ export function instrument(
     ].filter((each) => each !== undefined);
     for (const [start, before] of wrappings) if (before !== '') edits.prepend(start, before);
     const statements = isUsers ? statementsOf(node) : [];
-    for (const statement of statements) edits.prepend(statement.start, lineReport(siteOf(statement)));
+    for (const statement of statements) edits.prepend(statement.start, lineReport(entryOf(statement)));
     forEachChild(node, (child) => visit(child, enclosing, node));
     for (const [, , end, after] of wrappings.reverse()) if (after !== '') edits.append(end, after);
   }
 
   if (isUsers && edits.source.includes('simulateServers')) findAssertionHelpers(program);
   visit(program, {}, program);
+  if (isUsers) sites.callGraph = callGraphOf(program, entries);
+}
+
+/** Returns the expression for a new site. `entries` collects the sites that the call graph needs. */
+function addSite(node: AnyNode, sites: SiteCollector | undefined, entries?: Map<AnyNode, number>): string {
+  if (sites === undefined) return String(NO_SITE);
+  const site = sites.add(node.loc!.start.line, node.loc!.start.column + 1);
+  entries?.set(node, site);
+  return `${FIRST_SITE}+${site}`;
+}
+
+function bindingWrapping(
+  node: AssignmentExpression | UpdateExpression,
+  exported: ReadonlySet<string>,
+  imported: ReadonlySet<string> | undefined,
+): Wrapping | undefined {
+  const names = boundNames(node.type === 'UpdateExpression' ? node.argument : node.left);
+  if (names.some((name) => imported?.has(name))) return [node.start, ` ${SCOPE}.assignImport()?.(`, node.end, ')'];
+  return names.some((name) => exported.has(name))
+    ? [node.start, ` ${SCOPE}.module.changed(`, node.end, ')']
+    : undefined;
 }
 
 function describeFunction(node: AnyNode & FunctionNode, parent: AnyNode): Enclosing {

@@ -3,6 +3,7 @@ import { SourceMap, type SourceMapPayload } from 'node:module';
 import { isAbsolute, relative, sep } from 'node:path';
 import { cwd } from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { CallGraph } from './call-graph.js';
 import { Edits, type Edit } from './edits.js';
 import { sourceMapComment } from './line-map.js';
 
@@ -18,6 +19,7 @@ const hostFolder = cwd();
 export interface FilePlaces {
   /** The original line of each site, and the text of that line. */
   readonly sites: readonly (readonly [line: number, source: string])[];
+  readonly callGraph: CallGraph | undefined;
   /** Set if the module was compiled from TypeScript. The edits shift the columns in its stack traces. */
   readonly compiled: { readonly source: string; readonly sourceMap: string; readonly edits: Edit[] } | undefined;
   /** Set if the module names a source map of its own. `offset` is the length of the code before its first line. */
@@ -46,6 +48,7 @@ export function isPackageFile(file: string): boolean {
 
 /** Numbers the positions at which one of the user's modules is instrumented. */
 export class SiteCollector {
+  callGraph: CallGraph | undefined;
   private readonly sites: (readonly [number, string])[] = [];
   private readonly lines: readonly string[];
 
@@ -61,12 +64,13 @@ export class SiteCollector {
   /** @param code The compiled module without its header, which columns do not count. */
   placesIn(code: string): FilePlaces {
     const {
+      callGraph,
       sourceMap,
       edits: { source, edits },
     } = this;
-    if (sourceMap !== undefined) return { sites: this.sites, compiled: { source, sourceMap, edits } };
+    if (sourceMap !== undefined) return { sites: this.sites, callGraph, compiled: { source, sourceMap, edits } };
     const built = source.includes('# sourceMappingURL=') && { source, edits, offset: code.indexOf(this.edits.apply()) };
-    return { sites: this.sites, compiled: undefined, ...(built && { built }) };
+    return { sites: this.sites, callGraph, compiled: undefined, ...(built && { built }) };
   }
 
   /** Returns the site's number within the module. Lines and columns start at 1. */

@@ -2,19 +2,23 @@
 // every command.
 import { dirname, relative, resolve, sep } from 'node:path';
 import { realFile } from '../host/real-files.js';
+import { TIMEOUT_SCRIPT } from '../host/timeout.js';
 import { packageFolderOf } from '../modules/packages.js';
 import { isOwnFile, mapStack, withAwaitsRestored } from '../modules/source-places.js';
 import type { Process } from '../process.js';
 
 const RELATIVE_FILE = /(?<=\(|at |at async )\.\.?\/[^()\n]*?(?=:\d+:\d+)/g;
 const ENTRY_FILE = /[\\/]simulated-process\.[jt]s$/;
-const HIDDEN_FILE = /[\\/]process[\\/]tracing[\\/]origins\.[jt]s$/;
+const HIDDEN_FILE = /[\\/]process[\\/](tracing[\\/]origins|host[\\/](timeout|thread-control))\.[jt]s$/;
+/** The frames that `withOwnTimeout` adds. */
+const TIMEOUT_FRAMES = 6;
 
 /** Formats the stack traces of one process, with paths that are relative to its project. */
 export class StackTraces {
   private readonly project: string;
   private readonly realPaths = new Map<string, string>();
   private hiddenFrames = 0;
+  private hidesTimeouts = false;
 
   constructor(private readonly process: Process) {
     const folder = process.params.project ?? packageFolderOf(process.mainFile);
@@ -56,10 +60,19 @@ export class StackTraces {
     Error.stackTraceLimit += count;
   }
 
+  hideTimeouts(): void {
+    if (!this.hidesTimeouts) this.addHiddenFrames(TIMEOUT_FRAMES);
+    this.hidesTimeouts = true;
+  }
+
   private withoutHidden(frames: readonly NodeJS.CallSite[]): readonly NodeJS.CallSite[] {
     if (this.hiddenFrames === 0) return frames;
+    // The frame below the script is in `node:vm`.
+    const isScript = (index: number): boolean => frames[index]?.getFileName() === TIMEOUT_SCRIPT;
     return frames
-      .filter((frame) => !HIDDEN_FILE.test(frame.getFileName() ?? ''))
+      .filter(
+        (frame, index) => !HIDDEN_FILE.test(frame.getFileName() ?? '') && !isScript(index) && !isScript(index - 1),
+      )
       .slice(0, Error.stackTraceLimit - this.hiddenFrames);
   }
 

@@ -1,8 +1,8 @@
 import { types } from 'node:util';
-import type { PendingTimer } from '../../world/host/machine.js';
+import type { AssertingCallback, PendingTimer } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
 import { instrumentedSource } from '../isolation/reflection.js';
-import { ASSERTS } from '../modules/instrument.js';
+import { ASSERTS, FIRST_SITE } from '../modules/instrument.js';
 import { describeSite, userPlaceIn } from '../modules/source-places.js';
 import type { Process, WorkTracker } from '../process.js';
 import { callingPackageLines } from '../stacks/package-lines.js';
@@ -46,6 +46,9 @@ export class LeftoverWork implements WorkTracker {
   private readonly poolTimers = new WeakSet<Callback>();
   /** The timers whose handlers assert, with the places that set them. A late one may be the next round of a poller. */
   private assertingTimers: { readonly timer: Callback; readonly place: string; readonly isLate: boolean }[] = [];
+  /** The instrumented handlers of the timers that may still be set. */
+  private readonly timerSources = new Map<Callback, string>();
+  private pruneAt = 0;
   private readonly requests = new TestRequests();
   /** The places of the requests that had no response when the function returned. */
   private unawaitedRequests = new Set<string>();
@@ -61,8 +64,18 @@ export class LeftoverWork implements WorkTracker {
     return this.exit !== undefined;
   }
 
+  /** Called just before the client's function. */
+  start(): void {
+    this.work.callbacks.startClient();
+  }
+
   noteTimer(timer: Callback, handler: () => void): void {
-    if (instrumentedSource(handler).includes(ASSERTS)) {
+    const source = instrumentedSource(handler);
+    if (this.timerSources.size > this.pruneAt) this.pruneTimers();
+    // A bound function has no source. It is only kept if no package has set the timer.
+    if (source.includes(FIRST_SITE) || (source.includes('[native code]') && callingPackageLines().length === 0))
+      this.timerSources.set(timer, source);
+    if (source.includes(ASSERTS)) {
       if (!this.work.isPeriodic)
         this.assertingTimers.push({ timer, place: this.lastPlace(), isLate: this.hasReturned });
     } else if (timer.phase === 'timers' && POOL_PACKAGE.test(callingPackageLines()[0]?.place ?? ''))
@@ -123,7 +136,10 @@ export class LeftoverWork implements WorkTracker {
 
   /** The places of the work that has not run to its end. */
   unfinished(): readonly string[] {
-    const checks = this.work.waits.filter(({ check, promise }) => check !== undefined && isPending(promise));
+    const asserting = this.work.callbacks.asserting();
+    const checks = this.work.waits.filter(
+      ({ check, site, promise }) => (check !== undefined || asserting.has(site)) && isPending(promise),
+    );
     const places = [...new Set(checks.map(({ site }) => describeWait(site)))];
     if (places.length === 0 && (this.isCutOff || (this.process.isAlive && !this.hasOnlyIdlePools())))
       places.push(`${this.lastPlace()} (a timer or connection was left open; close it before the client returns)`);
@@ -134,6 +150,11 @@ export class LeftoverWork implements WorkTracker {
     for (const place of this.unawaitedRequests)
       places.push(`${place} (the client returned before this request had a response; await it or abort it)`);
     return places;
+  }
+
+  assertingCallbacks(): readonly AssertingCallback[] {
+    this.pruneTimers();
+    return this.hasReturned ? this.work.callbacks.list([...new Set(this.timerSources.values())]) : [];
   }
 
   /**
@@ -158,6 +179,11 @@ export class LeftoverWork implements WorkTracker {
     if (this.callbacks > PERIODIC_CALLBACKS_MAX[kind] && this.hasOnlyPeriodicWork()) return true;
     if (this.callbacks - this.immediates <= OTHER_CALLBACKS_MAX[kind]) return false;
     return !this.unfiredAssertions().some(({ timer, isLate }) => timer.hasRef && !isLate);
+  }
+
+  private pruneTimers(): void {
+    for (const timer of this.timerSources.keys()) if (timer.key === undefined) this.timerSources.delete(timer);
+    this.pruneAt = 256 + 2 * this.timerSources.size;
   }
 
   private unfiredAssertions(): typeof this.assertingTimers {

@@ -1,6 +1,7 @@
 import { executionAsyncResource } from 'node:async_hooks';
 import type { Check } from '../modules/checks.js';
 import { isPending } from './pending-awaits.js';
+import { TestCallbacks } from './test-callbacks.js';
 
 /** An `await` in the user's code, or a promise chain with a check. */
 export interface Wait {
@@ -13,6 +14,7 @@ export interface Wait {
 
 /** Records what the client of a test waits for, and tells periodic work from work that should end. */
 export class TestWork {
+  readonly callbacks = new TestCallbacks();
   /** Includes the waits that have ended since `prune`. */
   waits: Wait[] = [];
   /** Whether a function with a check has been called. */

@@ -32,6 +32,7 @@ export interface Machine {
   pendingWork(): PendingWork;
   /** The awaits that were unfinished when the process ran out of work and exited, as `node at file:line`. */
   abandonedAwaits(): readonly string[];
+  assertingCallbacks(): readonly AssertingCallback[];
   connectionProblems(): ConnectionProblems;
   /** Called when a fault resets the node's connections to these nodes. */
   resetConnections(peers: readonly NodeId[]): void;
@@ -207,3 +208,9 @@ export type RanLine = {
   /** The node's earlier step that reached the `await` or scheduled the callback. */
   readonly continues?: number;
 };
+
+/** A callback with an assertion that the client of a test has registered. */
+export interface AssertingCallback {
+  readonly place: string;
+  readonly hasRun: boolean;
+}
