@@ -11,7 +11,7 @@ import type { SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import { followPausedTasks } from '../store/paused-tasks.js';
 import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-version.js';
-import { assignmentSettled, dispatch, forgetShown } from './assign/dispatch.js';
+import { assignmentSettled, dispatch, forgetShown, retryOutdated } from './assign/dispatch.js';
 import { pausesChanged } from './assign/gates.js';
 import { reclaimSettled, SHORT_LEASES_MIRROR } from './assign/reclaim.js';
 import { hasDueWork } from './assign/fair-order.js';
@@ -218,6 +218,7 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
 function onChanged(context: DispatcherContext, state: LeaderState, mirror: string, changes: readonly Change[]): void {
   const { leadership } = state;
   if ((mirror === MIRRORS.workers || mirror === VERSION_MIRROR) && changes.length > 0) updateRoster(state);
+  if (mirror === MIRRORS.workers) retryOutdated(context, state);
   if (mirror === MIRRORS.pausedTasks) pausesChanged(leadership.queues, changes);
   if (mirror === QUOTAS_MIRROR) quotasChanged(leadership.queues, changes);
   if (mirror === LOANS_MIRROR) loansChanged(context, state, changes);

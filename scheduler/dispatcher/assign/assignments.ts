@@ -1,5 +1,7 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
+import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
 import { lastPartOf, queueOf } from '../../store/keys.js';
+import { MIRRORS, type BaseState, type LeaderWith } from '../base-state.js';
 
 /** A store transaction that assigns a run to a worker, or moves the run to another queue. */
 export interface Assignment {
@@ -17,6 +19,14 @@ export interface Assignment {
   untilMs: number;
   /** True if the run returned to its queue before the dispatcher received this transaction's result. */
   hasReturned: boolean;
+  /** The worker's registration. The store rejects the transaction if the worker has registered again. */
+  readonly registration?: KeyValue | undefined;
+  /** The run's entry in `queue`, until the transaction has committed. */
+  queueEntry?: KeyValue | undefined;
+  /** The run's work type, if the run is being set aside because no free worker accepts that type. */
+  readonly setAsideType?: string | undefined;
+  /** True if the transaction was rejected although the run had not changed. */
+  readonly isStillWaiting?: boolean;
 }
 
 /** Recent assignments that may not have reached the dispatcher's watch caches yet, by run id. */
@@ -86,4 +96,30 @@ export function isLeaving(assignments: Assignments, entry: KeyValue, nowMs: numb
   if (assignment.revision > 0) return assignment.revision > entry.modRevision && assignment.untilMs > nowMs;
   if (entry.modRevision > assignment.fromRevision) assignment.hasReturned = true;
   return true;
+}
+
+/*
+ * A run that the dispatcher has taken may have to wait again. It may be set aside, or the store may reject its
+ * assignment because the worker has registered again, as a worker does for each new handler. Newer runs must not
+ * overtake the run in the meantime.
+ */
+
+/** Whether the worker has registered again or left since this assignment was sent. */
+export function isOutdated({ store }: BaseState, { registration }: Assignment): boolean {
+  if (registration === undefined) return false;
+  return entriesOf(store, MIRRORS.workers).get(registration.key)?.modRevision !== registration.modRevision;
+}
+
+/** Whether a transaction in flight may leave a run waiting that must start before new runs of these work types. */
+export function isRunReturning(
+  state: LeaderWith<{ readonly assignments: Assignments }>,
+  types: readonly string[] | null,
+): boolean {
+  for (const assignment of state.leadership.assignments.inFlight.values()) {
+    const { revision, setAsideType } = assignment;
+    if (revision > 0) continue;
+    if (setAsideType === undefined ? isOutdated(state, assignment) : types?.includes(setAsideType) !== false)
+      return true;
+  }
+  return false;
 }

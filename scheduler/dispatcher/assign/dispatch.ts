@@ -1,3 +1,4 @@
+import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { MERGE, type Part, type Settled } from '../../../protocols/recipes/client/client.js';
 import { isLaneFree, transactAll, TRANSACTIONS_MAX } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
@@ -7,7 +8,7 @@ import type { TaskDefinition } from '../../model/task.js';
 import { observed } from '../../observations.js';
 import { learnRollbacks, withVersion } from '../../rollouts/choice.js';
 import { isQueueOfClass } from '../../store/keys.js';
-import { isUnchanged } from '../../store/operations.js';
+import { foundIn, isUnchanged } from '../../store/operations.js';
 import { holdingOrderKey, takingOrderKey } from '../../store/order-keys.js';
 import { isNotPaused, knownPausesOf } from '../../store/paused-tasks.js';
 import {
@@ -24,7 +25,7 @@ import { countStart, startSettled, unsettledStart } from '../limits/limits.js';
 import { noteTaken, takingSettled } from '../limits/order-keys.js';
 import { withRateRecords } from '../limits/stored-rates.js';
 import type { AssignContinuation, Continuation, DispatcherContext } from '../messages.js';
-import { readQueue } from '../queues/queues.js';
+import { addEntry, readQueue } from '../queues/queues.js';
 import type { LeaderState } from '../state.js';
 import { isLive, probeWorkers } from '../workers/liveness.js';
 import {
@@ -38,7 +39,7 @@ import {
   type Roster,
 } from '../workers/roster.js';
 import { findFreeWorkers, hasSlot, suspendPrefetch, takeSlot } from '../workers/slots.js';
-import { assignmentOf, forgetAssignments, noteAssignment } from './assignments.js';
+import { assignmentOf, forgetAssignments, isOutdated, noteAssignment } from './assignments.js';
 import { startRound, extendRound, hasDueWork, nextCandidate, takeCandidate, untilNextMs } from './fair-order.js';
 import { withRoom } from '../../capacity/runs.js';
 import { admit, awaitRoom, withLoan, type Grant } from '../room/reserve.js';
@@ -73,8 +74,9 @@ export function dispatch(context: DispatcherContext, state: LeaderState): void {
     // A rate-limited run must not be prefetched. If disabling prefetch leaves fewer slots, pick the next run again.
     const hasFewerSlots = suspendPrefetch(state, workers, candidate.queue);
     isPrefetchSuspended ||= hasFewerSlots;
+    const queueEntry = leadership.queues.byPrefix.get(candidate.queue)?.entries[0];
     const run = hasFewerSlots ? undefined : takeCandidate(context, state, round, candidate.queue);
-    const part = run && assignOrQueue(context, state, run, candidate.queue, workers);
+    const part = run && assignOrQueue(context, state, run, candidate.queue, queueEntry, workers);
     if (part !== undefined) parts.push(part);
     candidate = nextCandidate(context, state, round);
   }
@@ -110,6 +112,7 @@ function assignOrQueue(
   state: LeaderState,
   before: StoredPlaced,
   queue: string,
+  queueEntry: KeyValue | undefined,
   workers: readonly FreeWorker[],
 ): Part<Continuation> | undefined {
   const { assignments, roster, guard, orderKeys } = state.leadership;
@@ -126,7 +129,8 @@ function assignOrQueue(
   const isPaused = knownPausesOf(state.store, task).length > 0;
   const room = admit(state, before.value.execution);
   const lacksRoom = typeof room === 'string';
-  const worker = isPaused || isWorkflow || lacksRoom ? undefined : takeSlot(workers, workerFilter(roster, task, queue));
+  const needsWorker = !isPaused && !isWorkflow && !lacksRoom;
+  const worker = needsWorker ? takeSlot(workers, workerFilter(roster, task, queue)) : undefined;
   noteAssignment(assignments, executionId, {
     worker: worker?.name ?? '',
     queue,
@@ -134,6 +138,9 @@ function assignOrQueue(
     revision: 0,
     untilMs: Infinity,
     hasReturned: false,
+    registration: worker?.entry,
+    queueEntry,
+    setAsideType: needsWorker && worker === undefined ? workTypeOf(task.executor) : undefined,
   });
   const continuation: AssignContinuation = { kind: worker === undefined ? 'set-aside' : 'assign', executionId, queue };
   if (isWorkflow) return { transaction: leaveOrderQueue(before, guard, clusterMs(context, state)), continuation };
@@ -215,16 +222,19 @@ export function assignmentSettled(
   const assignment = assignmentOf(assignments, executionId);
   if (assignment !== undefined && settled.kind === 'done') {
     assignment.revision = settled.revision;
+    assignment.queueEntry = undefined;
     // The run went to a queue, so it will never appear in the watch cache of assigned runs.
     if (!isStart) assignment.untilMs = context.nowMs() + RETRY_MS;
     if (assignment.hasReturned) readQueue(context, state, queue);
   } else if (assignment !== undefined) {
     const untilMs = context.nowMs() + RETRY_MS;
+    const [indexEntry] = settled.kind === 'lost' ? settled.results.map(foundIn) : [];
     noteAssignment(assignments, executionId, {
       ...assignment,
       worker: '',
       revision: Number.MAX_SAFE_INTEGER,
       untilMs,
+      isStillWaiting: indexEntry?.modRevision === assignment.fromRevision,
     });
     scheduleReread(context, queue);
   }
@@ -234,6 +244,7 @@ export function assignmentSettled(
     context.observe(observed.executionsAssigned(leadership.token, settled.revision, assignments.assignedInBatch));
   }
   assignments.assignedInBatch = 0;
+  retryOutdated(context, state);
   forgetShown(context, state);
 }
 
@@ -241,4 +252,14 @@ export function assignmentSettled(
 export function forgetShown(context: DispatcherContext, { store, leadership }: LeaderState): void {
   const revisions = { due: mirrorRevision(store, MIRRORS.due), work: mirrorRevision(store, MIRRORS.work) };
   forgetAssignments(leadership.assignments, revisions, context.nowMs());
+}
+
+/** Ends the retry delay of each rejected assignment whose worker's new registration has reached the watch cache. */
+export function retryOutdated(context: DispatcherContext, state: LeaderState): void {
+  const { inFlight } = state.leadership.assignments;
+  for (const [executionId, assignment] of inFlight) {
+    if (assignment.isStillWaiting !== true || !isOutdated(state, assignment)) continue;
+    inFlight.delete(executionId);
+    if (assignment.queueEntry !== undefined) addEntry(context, state, assignment.queue, assignment.queueEntry);
+  }
 }

@@ -205,7 +205,7 @@ export function queuesChanged(context: DispatcherContext, state: LeaderState, ev
   }
 }
 
-function addEntry(context: DispatcherContext, state: LeaderState, prefix: string, entry: KeyValue): void {
+export function addEntry(context: DispatcherContext, state: LeaderState, prefix: string, entry: KeyValue): void {
   if (isLeaving(state.leadership.assignments, entry, context.nowMs())) return;
   const queue = queueAt(state, prefix);
   if (isBeyond(entry.key, queue.endKey) && queue.readsInFlight === 0) return;

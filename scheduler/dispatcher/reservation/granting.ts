@@ -1,6 +1,7 @@
 import { nodeOf } from '../../../runtime/actor/address.js';
 import { KEYS } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
+import { isRunReturning } from '../assign/assignments.js';
 import type { DispatcherContext } from '../messages.js';
 import type { LeaderState } from '../state.js';
 import { isLive } from '../workers/liveness.js';
@@ -53,7 +54,7 @@ export function grantSlots(
 ): boolean {
   const { leadership } = state;
   const { slots, wave, fence } = leadership.reservations;
-  if (leadership.assignments.isBehind) return false;
+  if (leadership.assignments.isBehind || isRunReturning(state, request.types)) return false;
   const workers = supply.workers.filter((worker) => hasSlot(worker) && takesAll(worker, request));
   if (workers.length === 0) return false;
   const requester = nodeOf(request.replyTo.to);
