@@ -14,7 +14,7 @@ export function logEvent(log: Log, event: NodeEvent): void {
     case 'work-not-cancelled':
       return log('error', type, { ...fields, error: thrownDetail(event.error) });
     case 'peer-condition':
-      // The part that knows the condition reports it, together with the remedy.
+      // A condition is only a code. `DiskProblems` and `quorumPart` turn it into a message with a remedy.
       return;
     case 'peer-connected':
     case 'connection-accepted':

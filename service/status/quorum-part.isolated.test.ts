@@ -9,6 +9,8 @@ beforeEach(() => void vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'
 afterEach(() => void vi.useRealTimers());
 
 const at = (port: number) => ({ host: '127.0.0.1', port });
+const configured = (voters: string[], learners: string[] = []) =>
+  ({ observation: { type: 'raft-configured', voters, learners } }) as unknown as ObservedRecord;
 
 /** Creates the quorum monitor of n1, which is connected to the nodes in `reached`. */
 async function partOf(
@@ -68,9 +70,14 @@ it('reports an outage soon after the leader has said that this node was removed,
   vi.advanceTimersByTime(1_000);
   expect(part.outage?.()).toMatch(/^n1 was removed from its cluster/);
   raft.leaderHeardMs = 1_000;
-  part.observed?.({ observation: { type: 'raft-configured' } } as ObservedRecord);
+  part.observed?.(configured(['n2', 'n3']));
+  vi.advanceTimersByTime(1_000);
+  expect(part.outage?.()).toMatch(/^n1 was removed from its cluster/);
+  raft.leaderHeardMs = 2_000;
+  part.observed?.(configured(['n2', 'n3'], ['n1']));
   expect(part.outage?.()).toBeUndefined();
-  vi.advanceTimersByTime(500);
+  // The leader's next heartbeat and keep-alive are both late.
+  vi.advanceTimersByTime(1_000);
   expect(part.outage?.()).toBeUndefined();
   part.noticed?.({ type: 'peer-condition', peer: 'n2', condition: '' });
   vi.advanceTimersByTime(5_000);
@@ -94,7 +101,7 @@ it('does not poll on the only voter, and reports an outage after a second one is
   vi.advanceTimersByTime(60_000);
   expect(vi.getTimerCount()).toBe(0);
   voters.push('n2');
-  part.observed?.({ observation: { type: 'raft-configured' } } as ObservedRecord);
+  part.observed?.(configured(voters));
   vi.advanceTimersByTime(4_000);
   expect(part.outage?.()).toBeUndefined();
   vi.advanceTimersByTime(2_000);

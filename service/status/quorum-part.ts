@@ -1,4 +1,4 @@
-import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
+import { RAFT_ACTOR, type RaftConfigured, type RaftState } from '../../protocols/raft/index.js';
 import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import { clearInterval, performance, setInterval } from '../../runtime/node/real-time.js';
 import { VERSION_14 } from '../../scheduler/model/index.js';
@@ -32,7 +32,10 @@ class LeaderSilence {
   #heardMs = -Infinity;
   /** This counts polls, so it excludes time in which the event loop was blocked. */
   #silentMs = 0;
-  /** The leaders that do not count this node as a member. A report can be stale, so it counts only without a leader. */
+  /**
+   * The peers that have reported this node as removed. A deposed leader can be wrong about that, so the reports are
+   * ignored while this node receives heartbeats from a leader.
+   */
   readonly #removedBy = new Set<string>();
 
   poll({ role, leaderHeardMs, parameters }: RaftState, expectsLeader: boolean): void {
@@ -47,6 +50,12 @@ class LeaderSilence {
     if (event.type !== 'peer-condition') return;
     if (event.condition === NOT_A_MEMBER) this.#removedBy.add(event.peer);
     else this.#removedBy.delete(event.peer);
+  }
+
+  /** A node that was added again must serve immediately, before the next keep-alive withdraws the leader's report. */
+  configured(node: string, { voters, learners }: RaftConfigured): void {
+    this.isTooLong = false;
+    if (voters.includes(node) || learners.includes(node)) this.#removedBy.clear();
   }
 
   describe(node: string): string {
@@ -109,8 +118,7 @@ export function quorumPart(
     observedTypes: ['raft-configured'],
     observed({ observation }) {
       if (observation.type !== 'raft-configured') return;
-      // A node that has just been added must serve before the next poll.
-      silence.isTooLong = false;
+      silence.configured(config.node, observation as RaftConfigured);
       startChecks();
     },
     noticed: (event) => silence.noticed(event),
