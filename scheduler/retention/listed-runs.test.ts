@@ -4,7 +4,7 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { execution, SingleNode, withCoordinatorHandlers } from '../single-node.fixture.js';
-import { withEndListed } from '../store/ended-runs.js';
+import { endedRunsIn, withEndListed } from '../store/ended-runs.js';
 import { doneKey, endedKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { executionIn } from '../store/stored-execution.js';
@@ -44,8 +44,8 @@ class History extends SingleNode {
     // A new leader reads the runs once.
     this.prune();
   }
-  end(id: string, minutesAgo: number, isListed = true, result: string | null = null): void {
-    const run = { ...execution(id, 'SUCCEEDED', 1, Math.round(NOW_MS - minutesAgo * MINUTE_MS)), result };
+  end(id: string, minutesAgo: number, isListed = true, result: string | null = null, fields: object = {}): void {
+    const run = { ...execution(id, 'SUCCEEDED', 1, Math.round(NOW_MS - minutesAgo * MINUTE_MS)), result, ...fields };
     const ending = { compare: [], then: [put(doneKey(id), run)], else: [] };
     this.write((isListed ? withEndListed(ending, run) : ending).then);
   }
@@ -185,6 +185,31 @@ it.each([true, false])('large runs leave the store early only if the archive has
   history.answerForArchive(isArchived);
   history.passMs(200, 5);
   expect(receipts().map(({ key }) => lastPartOf(key))).toEqual(isArchived ? ['a=10', 'a=11', 'a=12'] : []);
+});
+
+it.each([
+  [14, { state: 'FAILED' }, 'declined\n    at charge', 'declined'],
+  [
+    14,
+    { state: 'FAILED' },
+    `a${'😀'.repeat(300)}; undone`,
+    `a${'😀'.repeat(39)}\uFFFD…\uFFFD${'😀'.repeat(19)}; undone`,
+  ],
+  [14, { state: 'CANCELLED', undo: { state: 'UNDO_FAILED', outcome: 'cancelled', detail: '' } }, 'stuck', 'stuck'],
+  [14, { state: 'CANCELLED' }, 'declined', undefined],
+  [13, { state: 'FAILED' }, 'declined', undefined],
+])('a receipt keeps and counts a short failure reason: version %i, %j', (version, fields, detail, reason) => {
+  const history = new History({ hasArchive: true, isSole: true });
+  history.write([put(KEYS.clusterVersion, { version })]);
+  const attempt = { attempt: 1, worker: 'n1', startedMs: 1, endedMs: 2, outcome: 'failed', detail };
+  for (let n = 10; n < 22; n++) history.end(`a=${n}`, 0, true, 'x'.repeat(400_000), { ...fields, history: [attempt] });
+  history.prune();
+  history.answerForArchive(true);
+  history.passMs(200, 5);
+  const receipt = executionIn(history.read(doneKey('a=10'))[0]).value;
+  expect([isRememberedKey(receipt), receipt.reason]).toEqual([true, reason]);
+  const [listed] = endedRunsIn(history.read(endedKey(NOW_MS, 'a=10'))[0]);
+  expect(listed.bytes).toBe(400 + 2 * (reason?.length ?? 0));
 });
 
 describe('with 20,000 expired runs, listed 20 to an entry', () => {

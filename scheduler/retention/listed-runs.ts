@@ -13,7 +13,7 @@ import { isRememberedKey, isToBeRemembered, receiptOf, rememberedKey } from './r
 import type { Removal } from './selection.js';
 import type { Execution } from '../model/execution/records.js';
 
-/** The size of a receipt and its line in the index, at two bytes per character. */
+/** The size of a receipt without a failure reason, and of its line in the index, at two bytes per character. */
 const RECEIPT_BYTES = 400;
 
 /** Whether a removal replaces this run with a marker or a receipt. The run's record must then be read first. */
@@ -47,6 +47,7 @@ export function operationsOf(
   removal: Removal,
   records: ReadonlyMap<string, KeyValue>,
   options: SchedulerOptions,
+  clusterVersion: number,
   nowMs: number,
 ): readonly Operation[] {
   const { entry, action } = removal;
@@ -57,13 +58,13 @@ export function operationsOf(
       others.push(run);
       continue;
     }
-    const { compare, then, lines } = changesOf(removal, [run], records, options);
+    const { compare, then, lines } = changesOf(removal, [run], records, options, clusterVersion);
     const key = endedKey(Math.max(Math.floor(nowMs), finishedMsOf(entry.key) + 1), run.executionId);
     compare.push(hasWorkflowEnded(run.executionId));
     then.push(...lines.map((line) => put(key, line)));
     ofSteps.push({ kind: 'txn', compare, then, else: [put(key, lineOf(run))] });
   }
-  const { compare, then, lines } = changesOf(removal, others, records, options);
+  const { compare, then, lines } = changesOf(removal, others, records, options, clusterVersion);
   const unlist: Operation = { kind: 'delete', key: entry.key };
   if (isDeleted || others.length === 0)
     return [{ kind: 'txn', compare, then: [unlist, ...then], else: [unlist] }, ...ofSteps];
@@ -77,11 +78,12 @@ function changesOf(
   runs: readonly EndedRun[],
   records: ReadonlyMap<string, KeyValue>,
   options: SchedulerOptions,
+  clusterVersion: number,
 ): { compare: Compare[]; then: Operation[]; lines: string[] } {
   const { entry, action } = removal;
   const staysListed = action === 'shrink' || action === 'offload';
   const stubOf = (run: Execution): Execution =>
-    staysListed ? receiptOf(run, options) : rememberedKey(run, options.dedupeKeyMs);
+    staysListed ? receiptOf(run, options, clusterVersion) : rememberedKey(run, options.dedupeKeyMs);
   const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
   for (const run of runs) {
     const { executionId } = run;
@@ -91,9 +93,12 @@ function changesOf(
       const record = records.get(key);
       if (record === undefined || record.createRevision > entry.createRevision) continue;
       compare.push(isUnchanged(key, record.modRevision));
+      const stub = replacementOf(record, stubOf);
+      if (stub !== undefined) then.push(put(key, packExecution(stub) ?? stub));
       // The conductor may not have passed on a recent run's unread signals yet, so its inbox stays with the receipt.
-      then.push(...replacementOf(record, stubOf), ...deleteAttachments(run, staysListed));
-      lines.push(lineOf({ ...run, bytes: RECEIPT_BYTES, hasDetachedInput: false, isForUndo: false }));
+      then.push(...deleteAttachments(run, staysListed));
+      const bytes = RECEIPT_BYTES + 2 * (stub?.reason?.length ?? 0);
+      lines.push(lineOf({ ...run, bytes, hasDetachedInput: false, isForUndo: false }));
     } else if (staysListed) lines.push(lineOf(run));
     else {
       const attachments = deleteAttachments(run);
@@ -106,9 +111,7 @@ function changesOf(
 }
 
 /** An unreadable record is kept. */
-function replacementOf(record: KeyValue, stubOf: (run: Execution) => Execution): readonly Operation[] {
+function replacementOf(record: KeyValue, stubOf: (run: Execution) => Execution): Execution | undefined {
   const run = opaqueExecutionIn(record)?.value;
-  if (run === undefined || isRememberedKey(run)) return [];
-  const stub = stubOf(run);
-  return [put(record.key, packExecution(stub) ?? stub)];
+  return run === undefined || isRememberedKey(run) ? undefined : stubOf(run);
 }

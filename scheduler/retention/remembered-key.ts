@@ -1,5 +1,7 @@
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
+import { releaseVersionOf, VERSION_14 } from '../model/cluster-versions.js';
+import { reasonOf } from '../model/execution/execution.js';
 import { dedupedExecutionId, runIdOf, submittedExecutionId, taskIdOf } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
 import type { SchedulerOptions } from '../options.js';
@@ -67,13 +69,28 @@ export function rememberedKey(run: Execution, keepMs: number): Execution {
 }
 
 const RECEIPT_RESULT_BYTES = 256;
+/** A failed run has no result, so its reason can use that space, at two bytes per character. */
+const REASON_LENGTH = RECEIPT_RESULT_BYTES / 2;
+const REASON_START_LENGTH = 80;
 
-/** A caller may not have asked for the result yet, so a receipt keeps a small one and says so if it has lost it. */
-export function receiptOf(run: Execution, options: SchedulerOptions): Execution {
+/** A caller may not have asked for the outcome yet, so a receipt keeps a small result or a short failure reason. */
+export function receiptOf(run: Execution, options: SchedulerOptions, clusterVersion: number): Execution {
   const { executionId, result, resultTypes, steps } = run;
   const isKept = steps === undefined && bytesOfValue(storedValue(result, resultTypes)) <= RECEIPT_RESULT_BYTES;
   const kept = isKept ? typedResult(result, resultTypes) : { result: { notKept: 'the store needed the space' } };
-  return Object.assign(rememberedKey(run, rememberedForMs(executionId, options)), kept);
+  const reason = releaseVersionOf(clusterVersion) >= VERSION_14 ? shortReasonOf(run) : undefined;
+  const marker = rememberedKey(run, rememberedForMs(executionId, options));
+  return Object.assign(marker, kept, reason === undefined ? {} : { reason });
+}
+
+/** Cuts a long reason in the middle, because its end says how the compensation went. */
+function shortReasonOf({ state, undo, history }: Execution): string | undefined {
+  const last = history.at(-1);
+  if (last === undefined || (state !== 'FAILED' && undo?.state !== 'UNDO_FAILED')) return undefined;
+  const reason = reasonOf(last);
+  if (reason.length <= REASON_LENGTH) return reason;
+  const endLength = REASON_LENGTH - REASON_START_LENGTH - 1;
+  return `${reason.slice(0, REASON_START_LENGTH)}…${reason.slice(-endLength)}`.toWellFormed();
 }
 
 /** How long after its end a removed run must still be recognised. */

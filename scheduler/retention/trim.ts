@@ -1,4 +1,10 @@
-import type { Compare, Operation, OperationResult, StoreUsage } from '../../protocols/coordinator/index.js';
+import {
+  clusterVersionOf,
+  type Compare,
+  type Operation,
+  type OperationResult,
+  type StoreUsage,
+} from '../../protocols/coordinator/index.js';
 import { batchLimit, readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import {
   closeMirror,
@@ -214,6 +220,9 @@ function sendBatch(context: RetentionContext, state: RetentionState, pass: Pass)
       state.trim.hasNewMarkers ||= removal.action === 'mark';
     }
   }
+  // The format of a receipt depends on the cluster version, which retention does not watch.
+  if (reads.length > 0 && batch.some(({ action }) => action === 'shrink' || action === 'offload'))
+    reads.push({ kind: 'get', key: KEYS.clusterVersion });
   pass.batchesInFlight++;
   if (reads.length === 0) write(context, state, pass, batch, []);
   else readStore(context, state.store, reads, { kind: 'runs', batch });
@@ -228,7 +237,8 @@ function write(
 ): void {
   const records = new Map(results.flatMap((result) => foundIn(result) ?? []).map((record) => [record.key, record]));
   const nowMs = clusterMs(context, state);
-  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, nowMs));
+  const version = clusterVersionOf(records.get(KEYS.clusterVersion)?.value ?? null);
+  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, version, nowMs));
   for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
   commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);
 }

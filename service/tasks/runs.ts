@@ -163,9 +163,9 @@ function executionIdOf(runId: string, step: string | undefined): string {
   return step === undefined ? runId : stepExecutionId(runId, step);
 }
 
-export function whyFailed({ history, createdMs }: Execution): string {
+export function whyFailed({ history, createdMs, reason }: Execution): string {
   // Only a receipt or the marker of a dedupe key has no creation time.
-  if (createdMs === 0) return 'the reason is no longer stored';
+  if (createdMs === 0) return reason ?? 'the reason is no longer stored';
   const last = history.at(-1);
   return last === undefined ? 'no attempt was made' : reasonOf(last);
 }
@@ -178,7 +178,8 @@ export function resultOf(execution: Execution): unknown {
     if (fannedStepOf(task) !== undefined) return decodedResult(steps[0] ?? { result: null });
     return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));
   }
-  const leftover = execution.undo?.state === 'UNDO_FAILED' ? `: ${whyFailed(execution)}` : '';
+  const hasReason = execution.undo?.state === 'UNDO_FAILED' || execution.reason !== undefined;
+  const leftover = hasReason ? `: ${whyFailed(execution)}` : '';
   const why = state === 'CANCELLED' ? `was cancelled${leftover}` : `failed: ${whyFailed(execution)}`;
   throw new TaskFailed(`${executionId} ${why}`, executionId, state === 'CANCELLED' ? state : 'FAILED');
 }

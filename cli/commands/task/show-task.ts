@@ -45,6 +45,7 @@ function printExecution(output: Output, execution: Execution, heldBack: string |
   const { executionId, task, history, result } = execution;
   output.print(`${executionId}  ${colouredState(output, execution)}`);
   if (isRememberedKey(execution)) {
+    if (execution.reason !== undefined) output.print(`  reason: ${stripControls(execution.reason)}`);
     return output.print(
       '  the history of this run has expired; only its key is kept, so that a duplicate submission does not run again',
     );

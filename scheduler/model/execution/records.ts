@@ -171,6 +171,8 @@ export const executionType = t.object({
   hasStableKeys: t.optional(t.bool),
   /** The state of the capacity gate. Since cluster version 14. */
   room: t.optional(roomType),
+  /** For a receipt, which has no history: why the run or its compensation failed. Since cluster version 14. */
+  reason: t.optional(t.string),
 });
 export type Execution = Infer<typeof executionType>;
 
