@@ -71,8 +71,16 @@ const requestFields = {
   heartbeat: handleFields,
   /** Waits up to `waitMs` for the commands after `cursor`, which starts at 0 in each epoch. Response: `commands`. */
   poll: { ...handleFields, cursor: t.int, waitMs: t.int },
-  /** Response: `reported`, once every result has been stored or is no longer wanted. */
-  report: { ...handleFields, results: t.array(resultType), progress: t.optional(t.array(progressType)) },
+  /**
+   * Response: `reported`, once every result has been stored or is no longer wanted. `wantsOutcomes` also asks for the
+   * outcomes of results that an earlier request has stored.
+   */
+  report: {
+    ...handleFields,
+    results: t.array(resultType),
+    progress: t.optional(t.array(progressType)),
+    wantsOutcomes: t.optional(t.bool),
+  },
   /**
    * Makes calls for the attempts of durable runs. Their replies arrive as commands. After a `resume`, repeat the calls
    * that have no reply yet. Response: `called`.
@@ -116,13 +124,19 @@ const refusalCodeType = t.oneOf(
 export type RefusalCode = Infer<typeof refusalCodeType>;
 
 export const workerResponses = messages('worker-response', {
-  /** `isRenewed` says whether the request renewed the lease. It is absent if members may reject `heartbeat` in `resume`. */
-  session: { ...handleFields, leaseMs: t.int, isRenewed: t.optional(t.bool) },
+  /**
+   * `isRenewed` says whether the request renewed the lease. It is absent if members may reject `heartbeat` in `resume`.
+   * `offersOutcomes` is absent if members may reject `wantsOutcomes` in `report`.
+   */
+  session: { ...handleFields, leaseMs: t.int, isRenewed: t.optional(t.bool), offersOutcomes: t.optional(t.bool) },
   /** `isPolling` is false if the member holds no poll. The worker's poll or its response may then have been lost. */
   renewed: { isPolling: t.bool },
   /** Pass `cursor` to the next poll. */
   commands: { commands: t.array(commandType), cursor: t.int },
-  /** `stored` lists the results that this request has written to the store. Snoozes are not listed. */
+  /**
+   * `stored` lists the results that this request has written to the store, except for snoozes. With `wantsOutcomes`,
+   * a repeated result adds all of the session's finished attempts of that run.
+   */
   reported: { stored: t.array(storedResultType) },
   called: {},
   closed: {},

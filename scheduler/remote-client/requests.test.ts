@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { WorkerRequest } from './protocol.js';
+import { sendReport } from './requests.js';
 import { newRemoteWorker, type RemoteWorkerPort } from './state.js';
 import { receiveResponse, wakeWorker } from './worker.js';
 
@@ -36,4 +37,18 @@ it('a worker that receives no responses stops renewing its lease when the lease 
 
 it('an older cluster gets no heartbeat in a resume', () => {
   expect(heartbeatTimesMs({}, 1_000)).toEqual([]);
+});
+
+it.each([{}, { offersOutcomes: true }])('a report asks for outcomes only if the session offers them: %j', (fields) => {
+  const sent: WorkerRequest[] = [];
+  const port = {
+    ...{ nowMs: () => 0, setTimer: () => undefined, emit: () => undefined },
+    send: (_id: number, _address: number, request: WorkerRequest) => void sent.push(request),
+  } as unknown as RemoteWorkerPort;
+  const worker = newRemoteWorker({ name: 'w', addresses: 1, slots: 1, offer: {} }, 0);
+  const handle = { session: '@w', epoch: 1, member: 'n1' };
+  wakeWorker(port, worker);
+  receiveResponse(port, worker, worker.lastId, { type: 'session', ...handle, leaseMs: 15_000, ...fields });
+  sendReport(port, worker, handle);
+  expect('wantsOutcomes' in sent.at(-1)!).toBe('offersOutcomes' in fields);
 });

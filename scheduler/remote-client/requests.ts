@@ -60,8 +60,9 @@ export function sendReport(port: RemoteWorkerPort, worker: RemoteWorker, handle:
       progress.push(attempt.progress);
     }
   }
+  const fields = { results, progress, ...(worker.wantsOutcomes && { wantsOutcomes: true }) };
   // A large report may be slow. The heartbeats detect a dead member sooner.
-  send(port, worker, { type: 'report', ...handle, results, progress }, worker.leaseMs, workIds);
+  send(port, worker, { type: 'report', ...handle, ...fields }, worker.leaseMs, workIds);
 }
 
 export function send(

@@ -99,6 +99,8 @@ export interface RemoteWorker {
   confirmedMs: number;
   /** Whether the cluster accepts a heartbeat as part of `resume`. */
   resumesWithHeartbeat: boolean;
+  /** Whether reports ask for the outcomes of repeated results. An older cluster would reject them. */
+  wantsOutcomes: boolean;
   /** When to send the next heartbeat, or to connect. */
   nextMs: number;
   cursor: number;
@@ -138,6 +140,7 @@ export function newRemoteWorker(options: RemoteWorkerOptions, random: number): R
     handle: null,
     confirmedMs: -Infinity,
     resumesWithHeartbeat: false,
+    wantsOutcomes: false,
     nextMs: -Infinity,
     cursor: 0,
     attempts: new Map(),

@@ -55,7 +55,6 @@ export function addSession(
     isRenewed: stored.isRenewed,
     outbox: { commands: [], acknowledged: 0, sent: 0, poll: null },
     reports: [],
-    stored: new Map(),
     progressSequences: new Map(),
     holds: new Map(),
     announced: { slots: connecting.settings.slots, prefetch: 0 },

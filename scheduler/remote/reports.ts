@@ -1,27 +1,41 @@
+import { readStore, type Outcome } from '../../protocols/recipes/client/client.js';
 import type { ReplyTo } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
+import type { Execution } from '../model/execution/records.js';
 import type { AttemptResult } from '../model/executors/work.js';
 import { LIMITS } from '../model/limits.js';
 import { jsonLength, storedValue, type StoredValue } from '../model/values/value-types.js';
 import { SESSION_LIMITS } from '../remote-client/limits.js';
-import type { RemoteProgress, RemoteResult, WorkerRequest } from '../remote-client/protocol.js';
+import type { RemoteProgress, RemoteResult, StoredResult, WorkerRequest } from '../remote-client/protocol.js';
+import { findExecution, LOOKUPS_MAX, lookupOperations } from '../store/find-execution.js';
 import { isStorable } from '../store/progress.js';
 import { release } from '../worker/assigned/reports.js';
 import { attemptHandlers, finishAttempt } from '../worker/assigned/runner.js';
 import type { AssignedAttempt, RunnerContext } from '../worker/assigned/state.js';
 import { findAttempt } from '../worker/attempt/state.js';
 import { sessionContext } from './session-context.js';
-import { refuse, respond, type Session, type SessionsContext } from './state.js';
+import {
+  refOf,
+  refuse,
+  respond,
+  type OutcomeLookup,
+  type OutcomeLookups,
+  type PendingReport,
+  type Session,
+  type SessionsContext,
+  type SessionsState,
+} from './state.js';
 import { VERSION_13 } from '../model/cluster-versions.js';
 import { hasReached } from '../upgrade/cluster-version.js';
 import { bytesOfValue, expandedValue, formOf, opaqueValue } from '../model/values/opaque.js';
 
-/** Passes a worker's progress and results to its attempts. Results for other attempts are ignored. */
+/** Passes a worker's progress and results to its attempts. Results for other attempts change nothing. */
 export function report(
   context: SessionsContext,
+  state: SessionsState,
   session: Session,
   replyTo: ReplyTo,
-  { results, progress = [] }: Extract<WorkerRequest, { type: 'report' }>,
+  { results, progress = [], wantsOutcomes = false }: Extract<WorkerRequest, { type: 'report' }>,
 ): void {
   const { runner, reports, holds } = session;
   if (reports.length > runner.slots + SESSION_LIMITS.reportsWaiting) {
@@ -35,6 +49,8 @@ export function report(
   const worker = sessionContext(context, session);
   for (const one of progress) takeProgress(worker, session, one);
   const attempts: AssignedAttempt[] = [];
+  const stored = new Map<number, null>();
+  const repeated: OutcomeLookup[] = [];
   for (const result of results) {
     const { executionId, fencingToken: token } = result;
     session.progressSequences.delete(token);
@@ -42,15 +58,20 @@ export function report(
     if (hold !== undefined) release(worker, runner, hold, result.isStillRunning === true);
     holds.delete(token);
     const attempt = runner.attempts.get(executionId);
-    if (attempt?.token !== token) continue;
+    if (attempt?.token !== token || attempt.phase === 'over') {
+      const lookup = wantsOutcomes && hold === undefined ? lookupFor(result) : undefined;
+      if (lookup !== undefined) repeated.push(lookup);
+      continue;
+    }
     if (attempt.phase === 'running')
       finishAttempt(worker, runner, attempt, attemptResultOf(result, hasReached(runner.store, VERSION_13)));
     if (attempt.phase !== 'reporting') continue;
     attempts.push(attempt);
-    session.stored.set(token, null);
+    if (wantsOutcomes || !reports.some((earlier) => earlier.stored.has(token))) stored.set(token, null);
   }
-  if (attempts.length === 0) respond(context, replyTo, { type: 'reported', stored: [] });
-  else reports.push({ replyTo, attempts });
+  const lookups = repeated.length === 0 ? null : startLookups(context, state, session, repeated);
+  if (attempts.length === 0 && lookups === null) respond(context, replyTo, { type: 'reported', stored: [] });
+  else reports.push({ replyTo, attempts, stored, lookups });
 }
 
 /** Below cluster version 14, the member that holds the session may not know opaque results. */
@@ -64,17 +85,18 @@ export function withExpandedResults(request: WorkerRequest): WorkerRequest {
 }
 
 /** The worker forgets an attempt when it gets the response, so the response must wait until the result is stored. */
-export function answerReports(context: SessionsContext, { reports, stored }: Session): void {
+export function answerReports(context: SessionsContext, { reports }: Session): void {
+  const unanswered: OutcomeLookups[] = [];
   for (const pending of reports.splice(0)) {
-    if (pending.attempts.some(({ phase }) => phase !== 'over')) {
+    const { replyTo, attempts, lookups } = pending;
+    // The event of a retry must not overtake the event of the failure before it.
+    const mustWait = attempts.some(
+      ({ phase, execution }) => phase !== 'over' || unanswered.some(({ runIds }) => runIds.has(execution.executionId)),
+    );
+    if (mustWait || (lookups !== null && lookups.inFlight > 0)) {
       reports.push(pending);
-      continue;
-    }
-    respond(context, pending.replyTo, {
-      type: 'reported',
-      stored: pending.attempts.flatMap(({ token }) => stored.get(token) ?? []),
-    });
-    for (const { token } of pending.attempts) stored.delete(token);
+      if (lookups !== null) unanswered.push(lookups);
+    } else respond(context, replyTo, { type: 'reported', stored: outcomesOf(pending) });
   }
 }
 
@@ -131,4 +153,99 @@ function withinLimit(value: Plain | undefined, types: Plain | undefined, length:
   // The types of a value can be longer than the value.
   const areTypesValid = types === undefined || (isStorable(types) && jsonLength(types) <= 8 * length);
   return areTypesValid ? storedValue(value, types) : undefined;
+}
+
+/*
+ * A worker emits its events from the response to a report. If it misses that response, it repeats the report, possibly
+ * to another member. The attempt is over by then, so its outcome has to come from the run's history.
+ */
+
+const LOOKUPS_IN_FLIGHT = 16;
+const LOOKUP_TIMEOUT_MS = 5_000;
+
+/** Undefined for a snooze or a durable run's wait. They add nothing to the history, and their attempt number is reused. */
+function lookupFor({ executionId, error = '', snoozeMs, durable }: RemoteResult): OutcomeLookup | undefined {
+  const isCancellation = durable?.kind === 'cancelled';
+  const hasOutcome = snoozeMs === undefined && (durable === undefined || durable.kind === 'failed' || isCancellation);
+  return hasOutcome ? { executionId, error, isCancellation, tries: 0 } : undefined;
+}
+
+function startLookups(
+  context: SessionsContext,
+  state: SessionsState,
+  session: Session,
+  unsent: OutcomeLookup[],
+): OutcomeLookups {
+  const runIds = new Set(unsent.map(({ executionId }) => executionId));
+  const lookups = { id: context.uniqueId(), runIds, unsent, inFlight: 0, found: [] };
+  // The worker would abandon a slow report and repeat it for ever. It is better to miss some events.
+  const timeoutMs = Math.min(LOOKUP_TIMEOUT_MS, Math.floor(session.record.leaseMs / 2));
+  context.setTimer(timerOf(lookups), timeoutMs, { type: 'lookups-expired', ...refOf(session), lookupsId: lookups.id });
+  sendLookups(context, state, session, lookups);
+  return lookups;
+}
+
+function timerOf({ id }: OutcomeLookups): string {
+  return `lookups/${id}`;
+}
+
+function sendLookups(
+  context: SessionsContext,
+  { store }: SessionsState,
+  session: Session,
+  lookups: OutcomeLookups,
+): void {
+  for (const lookup of lookups.unsent.splice(0, LOOKUPS_IN_FLIGHT - lookups.inFlight)) {
+    lookups.inFlight++;
+    const continuation = { kind: 'read-outcome', ...refOf(session), lookupsId: lookups.id, lookup } as const;
+    readStore(context, store, lookupOperations(lookup.executionId, lookup.place), continuation);
+  }
+  if (lookups.inFlight === 0) context.cancelTimer(timerOf(lookups));
+}
+
+function unfinishedLookups({ reports }: Session, id: string): OutcomeLookups | undefined {
+  return reports.find(({ lookups }) => lookups?.id === id && lookups.inFlight > 0)?.lookups ?? undefined;
+}
+
+export function lookupsExpired(session: Session, lookupsId: string): void {
+  const lookups = unfinishedLookups(session, lookupsId);
+  if (lookups !== undefined) lookups.inFlight = 0;
+}
+
+export function outcomeRead(
+  context: SessionsContext,
+  state: SessionsState,
+  session: Session,
+  { lookupsId, lookup }: { readonly lookupsId: string; readonly lookup: OutcomeLookup },
+  outcome: Outcome,
+): void {
+  const lookups = unfinishedLookups(session, lookupsId);
+  if (lookups === undefined) return;
+  lookups.inFlight--;
+  const found = outcome.kind === 'failed' ? undefined : findExecution(outcome.results);
+  if (found === undefined || found.movedTo !== undefined) {
+    const next = { ...lookup, tries: lookup.tries + 1, ...(found?.movedTo !== undefined && { place: found.movedTo }) };
+    if (next.tries < LOOKUPS_MAX) lookups.unsent.push(next);
+  } else if (found.execution !== undefined) lookups.found.push(...outcomesIn(found.execution, session, lookup));
+  sendLookups(context, state, session, lookups);
+}
+
+/** The history has no fencing tokens, so this lists all of the session's attempts. The worker picks one by number. */
+function outcomesIn(run: Execution, { session }: Session, { error, isCancellation }: OutcomeLookup): StoredResult[] {
+  const { executionId, history, state } = run;
+  return history.flatMap(({ attempt, worker, outcome, detail }) => {
+    // The worker's result was not stored if a member had already reclaimed or cancelled the attempt.
+    const isEndedByMember = (outcome === 'lost' && detail !== error) || (outcome === 'cancelled' && !isCancellation);
+    if (worker !== session || isEndedByMember) return [];
+    const endsRun =
+      attempt === history.length && (state === 'SUCCEEDED' || state === 'FAILED' || outcome === 'cancelled');
+    return { executionId, attempt, outcome, state: endsRun ? state : 'PENDING' };
+  });
+}
+
+/** The outcomes for the response to a report. Earlier ones come first, and none is listed twice. */
+function outcomesOf({ lookups, stored }: PendingReport): StoredResult[] {
+  const written = [...stored.values()].filter((result) => result !== null);
+  if (lookups === null) return written;
+  return [...new Map([...lookups.found, ...written].map((one) => [`${one.attempt} ${one.executionId}`, one])).values()];
 }

@@ -53,7 +53,7 @@ export function routeRequest(
     heartbeat(context, state, session, replyTo);
     endOverdueAttempts(context, session);
   } else if (request.type === 'poll') poll(context, session, replyTo, request);
-  else if (request.type === 'report') report(context, session, replyTo, request);
+  else if (request.type === 'report') report(context, state, session, replyTo, request);
   else if (request.type === 'call') call(context, state, session, replyTo, request.calls);
   else session.closing = replyTo;
   advance(context, state, session);

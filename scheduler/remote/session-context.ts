@@ -57,8 +57,8 @@ function startCommand({ details: all, ...work }: WorkInput): WorkerCommand {
   return { kind: 'start', work, details, clusterVersion };
 }
 
-function noteStored({ stored }: Session, observation: SchedulerObservation): void {
-  if (observation.type !== 'attempt-reported' || !stored.has(observation.token)) return;
-  const { executionId, attempt, outcome, state } = observation;
-  stored.set(observation.token, { executionId, attempt, outcome, state });
+function noteStored({ reports }: Session, observation: SchedulerObservation): void {
+  if (observation.type !== 'attempt-reported') return;
+  const { executionId, attempt, outcome, state, token } = observation;
+  for (const { stored } of reports) if (stored.has(token)) stored.set(token, { executionId, attempt, outcome, state });
 }

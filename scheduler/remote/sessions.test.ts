@@ -2,18 +2,19 @@ import { expect, test } from 'vitest';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
+import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import type { SessionHandle, WorkerResponse } from '../remote-client/protocol.js';
-import { SingleNode, taskOf } from '../single-node.fixture.js';
+import { intercepted, SingleNode, taskOf } from '../single-node.fixture.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
 
 const OPEN = { type: 'open', name: 'web', slots: 2, offer: {} };
 
 class Member extends SingleNode {
-  constructor(version = 12, options: Partial<SchedulerOptions> = {}) {
-    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots: 0, ...options }));
+  constructor(version = 12, options: Partial<SchedulerOptions> = {}, coordinator = raftCoordinator) {
+    super(coordinator, ...schedulerActors(raftCoordinator.guarantees, { slots: 0, ...options }));
     this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(500, 20);
   }
@@ -24,8 +25,8 @@ class Member extends SingleNode {
     const { session, epoch, member } = this.request(OPEN) as SessionHandle;
     return { session, epoch, member };
   }
-  submit(): void {
-    this.ask('n1/scheduler', { type: 'submit', submissionId: '1', task: taskOf('mail') } as Message);
+  submit(fields: object = {}): void {
+    this.ask('n1/scheduler', { type: 'submit', submissionId: '1', task: { ...taskOf('mail'), ...fields } } as Message);
     this.passMs(200, 5);
   }
   show(): unknown {
@@ -131,3 +132,69 @@ test.each([12, 13, 14])(
     expect(member.show()).toMatchObject({ execution: { result: ['1'], resultTypes: { 0: 'BigInt' } } });
   },
 );
+
+/** Returns a member whose worker has started an attempt, and the report that ends the attempt with `result`. */
+function withReport(result: object, member = new Member(14)) {
+  const handle = member.open();
+  member.submit('durable' in result ? { durable: true } : {});
+  const { commands } = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
+  const id = { executionId: 'mail=1', fencingToken: commands[0].work.fencingToken };
+  return { member, id, report: { type: 'report', ...handle, results: [{ ...id, ...result }], wantsOutcomes: true } };
+}
+
+test.each([
+  [{ ok: true }, [{ attempt: 1, outcome: 'succeeded', state: 'SUCCEEDED' }]],
+  [{ ok: false, retryAfterMs: 5_000 }, [{ attempt: 1, outcome: 'failed', state: 'PENDING' }]],
+  [{ ok: false, classes: [PERMANENT_FAILURE] }, [{ attempt: 1, outcome: 'failed', state: 'FAILED' }]],
+  [{ ok: false, outcome: 'lost', error: 'no lease' }, [{ attempt: 1, outcome: 'lost', state: 'PENDING' }]],
+  [{ ok: false, durable: { kind: 'cancelled' } }, [{ attempt: 1, outcome: 'cancelled', state: 'CANCELLED' }]],
+  [{ ok: false, snoozeMs: 5_000 }, []],
+])('every repeat of the report %j gets its outcome, but no other session does', (result, stored) => {
+  const { member, id, report } = withReport(result);
+  member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request: report } as Message);
+  expect(member.request(report), 'during the write').toMatchObject({ stored });
+  expect(member.request(report), 'after the write').toMatchObject({ stored });
+  member.request({ type: 'resume', session: report.session, epoch: 2, attempts: [id], slots: 0, offer: {} });
+  expect(member.request({ ...report, epoch: 2 }), 'after a resume').toMatchObject({ stored });
+  expect(member.request({ ...report, ...member.open() })).toMatchObject({ stored: [] });
+});
+
+test('a large repeated report lists each outcome once', () => {
+  const { member, report } = withReport({ ok: true });
+  const response = member.request(report);
+  const unknown = Array.from({ length: 70 }, (_, n) => ({ executionId: `gone=${n}`, fencingToken: n, ok: true }));
+  expect(member.request({ ...report, results: [...unknown, ...report.results, ...report.results] })).toEqual(response);
+});
+
+test('a worker that does not ask for outcomes gets none for a repeated report', () => {
+  const { member, report } = withReport({ ok: true });
+  const { wantsOutcomes: _wantsOutcomes, ...request } = report;
+  member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request } as Message);
+  expect(member.request(request), 'during the write').toMatchObject({ stored: [] });
+  expect(member.request(request), 'after the write').toMatchObject({ stored: [] });
+});
+
+test.each([13, 14])('a cluster offers outcomes only from version 14: %i', (version) => {
+  expect('offersOutcomes' in new Member(version).request(OPEN)).toBe(version === 14);
+});
+
+test.each([
+  ['other=1', false],
+  ['mail=1', true],
+])('a stalled lookup of %s times out, and delays a report of mail=1: %s', (executionId, isDelayed) => {
+  let isStalled = false;
+  const isLost = (message: Message) =>
+    isStalled && message.type === 'read' && JSON.stringify(message).includes(executionId);
+  const { member, report } = withReport({ ok: true }, new Member(14, {}, intercepted(raftCoordinator, isLost)));
+  isStalled = true;
+  const request = { ...report, results: [{ executionId, fencingToken: 1, ok: false }] };
+  member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request } as Message, { correlation: 99 });
+  const responses = () => member.node.sent.filter(({ message }) => message.type === 'reported');
+  expect(member.request(report)).toMatchObject({ stored: [{ state: 'SUCCEEDED' }] });
+  expect(responses()).toHaveLength(isDelayed ? 2 : 1);
+  member.passMs(5_000, 100);
+  expect(responses()).toHaveLength(2);
+  isStalled = false;
+  member.passMs(3_000, 100);
+  expect(member.node.types()).not.toContain('actor-failed');
+});

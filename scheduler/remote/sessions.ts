@@ -26,6 +26,7 @@ import { leaseGranted, resumeRenewed, sessionRead, sessionWritten, storeFailed }
 import { renewalSettled, renewLeases } from './heartbeats.js';
 import { progressRead } from './inherit.js';
 import { dropIfReplaced, dropReplacedSessions, release } from './lifecycle.js';
+import { lookupsExpired, outcomeRead } from './reports.js';
 import { keepOwners, pollAbandoned, routeRequest } from './routing.js';
 import { sessionContext } from './session-context.js';
 import {
@@ -78,6 +79,8 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
     'renew-leases': renewLeases,
     'poll-expired': (context, state, ref) => withSession(context, state, ref, answerPoll),
     'poll-overdue': (context, state, ref) => withSession(context, state, ref, markAbsent),
+    'lookups-expired': (context, state, message) =>
+      withSession(context, state, message, (_context, session) => lookupsExpired(session, message.lookupsId)),
     'worker-timer'(context, state, message) {
       findSession(state, message)?.timers.delete(message.name);
       deliver(context, state, { ...message, tag: null }, message.timer as AttemptMessage);
@@ -220,6 +223,10 @@ function onSettled(context: SessionsContext, state: SessionsState, settled: Sett
     case 'read-progress':
       return withSession(context, state, continuation, (_context, session) =>
         progressRead(context, state, session, continuation, settled),
+      );
+    case 'read-outcome':
+      return withSession(context, state, continuation, (_context, session) =>
+        outcomeRead(context, state, session, continuation, settled),
       );
     case 'announce':
       return withSession(context, state, continuation, (_context, session) => {

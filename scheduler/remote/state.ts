@@ -39,6 +39,7 @@ const ownMessages = messages('sessions', {
   'worker-timer': { ...sessionRefFields, name: t.string, timer: t.plain },
   'poll-expired': sessionRefFields,
   'poll-overdue': sessionRefFields,
+  'lookups-expired': { ...sessionRefFields, lookupsId: t.string },
   'renew-leases': {},
   probe: { probeId: t.string },
 });
@@ -76,6 +77,7 @@ export type SessionsContinuation =
       readonly leaseId: string;
     }
   | (SessionRef & { readonly kind: 'announce'; readonly capacity: Capacity })
+  | (SessionRef & { readonly kind: 'read-outcome'; readonly lookupsId: string; readonly lookup: OutcomeLookup })
   | (SessionRef & { readonly kind: 'read-progress'; readonly executionId: string; readonly token: number });
 
 /** The tag of an `ask` that is not from this actor's own store client. */
@@ -99,9 +101,33 @@ export type Heartbeat = SessionRef & {
 /** The part of a worker's announcement that changes within an epoch. */
 export type Capacity = { readonly slots: number; readonly prefetch: number };
 
+/** Looks up the outcome of a finished attempt. */
+export type OutcomeLookup = {
+  readonly executionId: string;
+  /** The error in the worker's result, or ''. */
+  readonly error: string;
+  /** Whether the result is a durable function's own cancellation. */
+  readonly isCancellation: boolean;
+  readonly tries: number;
+  readonly place?: string;
+};
+
+/** The lookups for the repeated results of one report. */
+export interface OutcomeLookups {
+  readonly id: string;
+  readonly runIds: ReadonlySet<string>;
+  readonly unsent: OutcomeLookup[];
+  /** 0 once the lookups have finished or timed out. */
+  inFlight: number;
+  readonly found: StoredResult[];
+}
+
 export interface PendingReport {
   readonly replyTo: ReplyTo;
   readonly attempts: readonly AssignedAttempt[];
+  /** The outcomes of `attempts`, by fencing token. Null until the result is stored. */
+  readonly stored: Map<number, StoredResult | null>;
+  readonly lookups: OutcomeLookups | null;
 }
 
 /** The commands that the worker has not acknowledged. */
@@ -134,8 +160,6 @@ export interface Session extends SessionRef {
   readonly isRenewed: boolean;
   readonly outbox: Outbox;
   readonly reports: PendingReport[];
-  /** The outcomes of the results in `reports`, by fencing token. Null until the result is stored. */
-  readonly stored: Map<number, StoredResult | null>;
   /** The sequence number of each attempt's latest progress, by fencing token. */
   readonly progressSequences: Map<number, number>;
   /** Inherited attempts whose runs were already cancelled, by fencing token. */

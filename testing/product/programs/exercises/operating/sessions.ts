@@ -66,8 +66,7 @@ async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: strin
       ['first', value],
     ],
   );
-  // A remote worker can miss an event, but must not repeat one.
-  expect(`the events after ${name}`, events, [...new Set(events)]);
+  await expectSoon(`the events after ${name}`, () => events.toSorted(), [run.id, journey.id].sort());
 }
 
 /** The proxy applies `fate` to the first and third request of each kind. */
