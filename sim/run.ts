@@ -7,6 +7,8 @@ import type { ArrivalPlan } from './network/arrival-plan.js';
 import type { Violation } from './properties/property.js';
 import type { Setup } from './setup.js';
 
+export const DEFAULT_MAX_STEPS = 20_000_000;
+
 /** How a run's nodes are distributed over threads. This affects speed and isolation, but never the trace. */
 export type Placement =
   | { readonly kind: 'inline' }

@@ -12,7 +12,7 @@ import { arrivalStrategyOf } from '../network/arrival-strategies.js';
 import { FrameLimit } from '../network/frame-limit.js';
 import { Links } from '../network/links.js';
 import { arrivalsOf } from '../network/scenario-latency.js';
-import type { RunSettings, TurnFailure } from '../run.js';
+import { DEFAULT_MAX_STEPS, type RunSettings, type TurnFailure } from '../run.js';
 import type { NodePlan, RunSpec, Scenario } from '../scenario.js';
 import { FingerprintChains } from '../trace/fingerprint.js';
 import { lostRecord } from '../trace/lost-record.js';
@@ -31,7 +31,6 @@ import type { Arrival, Halt, LastStep, PlacedObservation, UsedNames, WindowPlan,
 import type { RunHooks } from './run-hooks.js';
 import type { StepOf } from './inputs/step-address.js';
 import { isKept } from './turn-failures.js';
-import { DEFAULT_MAX_STEPS } from './world.js';
 
 export interface GroupOptions {
   readonly prepared: PreparedRun;

@@ -4,7 +4,14 @@ import { Judge } from '../properties/judge.js';
 import { whyProgressIsNotRequired } from '../properties/progress-required.js';
 import type { EndOfRun, Violation } from '../properties/property.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import type { DeadLetterCount, RunResult, RunSettings, TraceRecord, TurnFailure } from '../run.js';
+import {
+  DEFAULT_MAX_STEPS,
+  type DeadLetterCount,
+  type RunResult,
+  type RunSettings,
+  type TraceRecord,
+  type TurnFailure,
+} from '../run.js';
 import { foldFingerprint } from '../trace/fingerprint.js';
 import { failureGroup } from '../trace/failure-group.js';
 import { mergeInTraceOrder } from '../trace/trace-recorder.js';
@@ -43,8 +50,6 @@ export interface Progress {
   /** The number of trace records so far, if the trace is recorded. */
   readonly traceLength: number;
 }
-
-export const DEFAULT_MAX_STEPS = 20_000_000;
 
 /**
  * Coordinates one run. It decides which slice of virtual time (window) is simulated next and which faults apply, and
