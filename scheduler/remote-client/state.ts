@@ -99,7 +99,7 @@ export interface RemoteWorker {
   confirmedMs: number;
   /** Whether the cluster accepts a heartbeat as part of `resume`. */
   resumesWithHeartbeat: boolean;
-  /** Whether reports ask for the outcomes of repeated results. An older cluster would reject them. */
+  /** Whether reports ask for the outcomes of repeated results. An older cluster would reject the field. */
   wantsOutcomes: boolean;
   /** When to send the next heartbeat, or to connect. */
   nextMs: number;

@@ -87,13 +87,12 @@ export function withExpandedResults(request: WorkerRequest): WorkerRequest {
 /** The worker forgets an attempt when it gets the response, so the response must wait until the result is stored. */
 export function answerReports(context: SessionsContext, { reports }: Session): void {
   const unanswered: OutcomeLookups[] = [];
+  // The event of a retry must not overtake the event of the failure before it.
+  const isAwaited = (runId: string): boolean => unanswered.some(({ runIds }) => runIds.has(runId));
   for (const pending of reports.splice(0)) {
     const { replyTo, attempts, lookups } = pending;
-    // The event of a retry must not overtake the event of the failure before it.
-    const mustWait = attempts.some(
-      ({ phase, execution }) => phase !== 'over' || unanswered.some(({ runIds }) => runIds.has(execution.executionId)),
-    );
-    if (mustWait || (lookups !== null && lookups.inFlight > 0)) {
+    const mustWait = attempts.some(({ phase, execution }) => phase !== 'over' || isAwaited(execution.executionId));
+    if (mustWait || (lookups !== null && (lookups.inFlight > 0 || [...lookups.runIds].some(isAwaited)))) {
       reports.push(pending);
       if (lookups !== null) unanswered.push(lookups);
     } else respond(context, replyTo, { type: 'reported', stored: outcomesOf(pending) });

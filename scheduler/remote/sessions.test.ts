@@ -198,3 +198,16 @@ test.each([
   member.passMs(3_000, 100);
   expect(member.node.types()).not.toContain('actor-failed');
 });
+
+test('repeated reports of one run get their responses in order', () => {
+  let isStalled = false;
+  const isLost = (message: Message) =>
+    isStalled && message.type === 'read' && JSON.stringify(message).includes('other=1');
+  const { member, report } = withReport({ ok: true }, new Member(14, {}, intercepted(raftCoordinator, isLost)));
+  member.request(report);
+  isStalled = true;
+  const request = { ...report, results: [...report.results, { executionId: 'other=1', fencingToken: 1, ok: false }] };
+  member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request } as Message, { correlation: 99 });
+  member.request(report);
+  expect(member.node.sent.filter(({ message }) => message.type === 'reported')).toHaveLength(3);
+});

@@ -189,12 +189,7 @@ it.each([true, false])('large runs leave the store early only if the archive has
 
 it.each([
   [14, { state: 'FAILED' }, 'declined\n    at charge', 'declined'],
-  [
-    14,
-    { state: 'FAILED' },
-    `a${'😀'.repeat(300)}; undone`,
-    `a${'😀'.repeat(39)}\uFFFD…\uFFFD${'😀'.repeat(19)}; undone`,
-  ],
+  [14, { state: 'FAILED' }, `a${'😀'.repeat(300)}; undone`, `a${'😀'.repeat(39)}…${'😀'.repeat(19)}; undone`],
   [14, { state: 'CANCELLED', undo: { state: 'UNDO_FAILED', outcome: 'cancelled', detail: '' } }, 'stuck', 'stuck'],
   [14, { state: 'CANCELLED' }, 'declined', undefined],
   [13, { state: 'FAILED' }, 'declined', undefined],

@@ -90,7 +90,7 @@ function shortReasonOf({ state, undo, history }: Execution): string | undefined 
   const reason = reasonOf(last);
   if (reason.length <= REASON_LENGTH) return reason;
   const endLength = REASON_LENGTH - REASON_START_LENGTH - 1;
-  return `${reason.slice(0, REASON_START_LENGTH)}…${reason.slice(-endLength)}`.toWellFormed();
+  return `${reason.slice(0, REASON_START_LENGTH)}…${reason.slice(-endLength)}`.replace(/\p{Surrogate}/gu, '');
 }
 
 /** How long after its end a removed run must still be recognised. */

@@ -110,7 +110,7 @@ export function isOutdated({ store }: BaseState, { registration }: Assignment): 
   return entriesOf(store, MIRRORS.workers).get(registration.key)?.modRevision !== registration.modRevision;
 }
 
-/** Whether a transaction in flight may leave a run waiting that must start before new runs of these work types. */
+/** Whether a transaction in flight may requeue an older run. New runs of these work types must then wait. */
 export function isRunReturning(
   state: LeaderWith<{ readonly assignments: Assignments }>,
   types: readonly string[] | null,

@@ -47,7 +47,7 @@ export const REMOTE_EXERCISES = [
   'awkwardProxies',
   'revocations',
 ] as const;
-/** These also fail the member's store requests, so the member must be in their own process. */
+/** These inject store failures, so the member must run in the same process. */
 export const LOCAL_MEMBER_EXERCISES = ['failingSessions'] as const;
 /** These also move sessions between members, if there are several. */
 export const SESSION_EXERCISES = ['cutConnections', 'lostRequests', 'missedCommands'] as const;
