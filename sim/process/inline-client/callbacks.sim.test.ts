@@ -11,6 +11,8 @@ const FILES = {
   'node_modules/feed/index.js': `exports.follow = (call) => setTimeout(() => call(), 50).unref();
     exports.close = () => {}; setInterval(() => require('assert').ok(true), 9000).unref();`,
   'same.cjs': `const { equal } = require('assert'); module.exports = (a, b) => equal(a, b);`,
+  'index.mjs': `import { verify } from './helpers.ts'; export default () => verify(); export const close = () => {};
+    export * from './helpers.ts'; export * as all from './helpers.ts'; export const hostname = () => verify();`,
   'helpers.ts': `import same from './same.cjs';
     export const verifyLater = () => setTimeout(() => verify(), 50).unref();
     export function verify(n: number = 2) { same(1, n); }
@@ -25,6 +27,7 @@ async function outcomeOf(client: string, servers: ServersDefinition['servers'] =
       simulateServers('test', { servers: {}, async client() { ${client} } });
       import { EventEmitter, on, once } from 'node:events'; import { setTimeout as sleep } from 'node:timers/promises';
       import * as helpers from './helpers.ts'; import { verify as check, log } from './helpers.ts'; import feed from 'feed';
+      import checkAll, { all, close, verify as passedOn } from './index.mjs'; import { hostname } from 'node:os';
       const bus = new EventEmitter(), signal = AbortSignal.timeout(50);
       test('other', () => { bus.on('other', () => expect(1).toBe(2)); });`,
   });
@@ -55,6 +58,15 @@ test.each([
   'const later = (n) => setTimeout(() => check(n), 5).unref(); later(1); await sleep(50); later(2)',
   'new helpers.Probe().start()',
   `const { verify: late } = await import('./helpers.ts'); setImmediate(() => late()).unref()`,
+  'signal.onabort = () => checkAll()',
+  'signal.onabort = () => passedOn()',
+  'signal.onabort = () => all.verify()',
+  'signal.onabort = helpers?.verify',
+  'signal.onabort = bus.handler ?? (() => check())',
+  'signal.onabort = bus ? () => check() : null',
+  'const handlers = { next: () => check() }; feed.follow({ ...handlers })',
+  'const open = () => new helpers.Probe(), probe = open(); signal.onabort = () => probe.check()',
+  'switch (1) { case 1: const late = () => check(); signal.onabort = late; }',
 ])('a client is warned about the assertion in %s', async (client) => {
   expect(await outcomeOf(client)).toMatch(WARNING);
 });
@@ -76,6 +88,10 @@ test.each([
   'new (class { constructor() { this.unused = () => check(); } })()',
   'expect.extend({ toBeSold() { check(); } }); log(new helpers.Probe(), helpers)',
   'const { verify } = { verify: 1 }, row = await log() ?? {}; log(verify, row.check, row.verify)',
+  'signal.onabort = () => close()',
+  'signal.onabort = () => hostname()',
+  'const open = async () => { const one = new EventEmitter(); return one; }, one = await open(); signal.onabort = () => one.start()',
+  'const handlers = { next() { check(1); log(handlers); } }; handlers.next()',
 ])('a client is not warned about %s', async (client) => {
   expect(await outcomeOf(client)).toBe('');
 });

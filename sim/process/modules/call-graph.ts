@@ -2,7 +2,7 @@
 import type { AnyNode, CallExpression, NewExpression } from 'acorn';
 import { hasAssertionName } from './checks.js';
 import { boundNames, forEachChild } from './edits.js';
-import { ASSERTION, ERROR_NAME, nameOf, Scope, type Target } from './scope.js';
+import { ASSERTION, ERROR_NAME, ModuleValues, nameOf, Scope, type Target } from './scope.js';
 
 /** A function, or the body of a `for await` loop. Sites are numbered within the module. */
 export interface FunctionFacts {
@@ -23,8 +23,10 @@ export interface Registration {
 export interface CallGraph {
   readonly functions: FunctionFacts[];
   readonly registrations: Registration[];
-  /** The names under which other modules may know its functions. `default` stands for the default export. */
-  readonly names: (readonly [name: string, targets: readonly Target[]])[];
+  /** Each `export * as name from specifier`. */
+  readonly namespaces: (readonly [name: string, specifier: string])[];
+  /** The targets of each export, method name and group. `default` stands for the default export. */
+  readonly names: (readonly [name: Target, targets: readonly Target[]])[];
 }
 
 interface Context {
@@ -45,18 +47,20 @@ const UNREACHABLE = /^(fail|unreachable|ifError)$/;
 
 /** @param sites The sites of statements, functions and awaits. A `for await` loop's variable has the site of its body. */
 export function callGraphOf(program: AnyNode, sites: ReadonlyMap<AnyNode, number>): CallGraph {
-  const builder = new GraphBuilder(sites);
-  builder.visit(program, { scope: new Scope(sites) });
+  const module = new ModuleValues(sites);
+  const builder = new GraphBuilder(module);
+  builder.visit(program, { scope: new Scope(module) });
+  for (const [name, members] of module.groups) builder.graph.names.push([name, [...members]]);
   return builder.graph;
 }
 
 class GraphBuilder {
-  readonly graph: CallGraph = { functions: [], registrations: [], names: [] };
+  readonly graph: CallGraph = { functions: [], registrations: [], namespaces: [], names: [] };
 
-  constructor(private readonly sites: ReadonlyMap<AnyNode, number>) {}
+  constructor(private readonly module: ModuleValues) {}
 
   visit(node: AnyNode, outer: Context): void {
-    const [site, scope] = [this.sites.get(node), outer.scope.enter(node)];
+    const [site, scope] = [this.module.sites.get(node), outer.scope.enter(node)];
     const isAwait = node.type === 'AwaitExpression';
     if (isAwait) outer.owner?.awaitSites.push(site!);
     const context = { ...outer, scope, site: isAwait ? outer.site : (site ?? outer.site) };
@@ -65,7 +69,7 @@ class GraphBuilder {
     this.addUses(node, context);
     forEachChild(node, (child) => {
       if (node.type !== 'ForOfStatement' || !node.await || child !== node.body) return this.visit(child, context);
-      const owner = this.addFunction(this.sites.get(node.left)!);
+      const owner = this.addFunction(this.module.sites.get(node.left)!);
       this.register([owner.site], 'on', context);
       this.visit(child, { scope, site: owner.site, owner });
     });
@@ -83,6 +87,8 @@ class GraphBuilder {
     };
     if ('key' in node && node.value) add(`.${nameOf(node.key)}`, scope.targetsOf(node.value));
     else if (node.type === 'ExportDefaultDeclaration') add('default', scope.targetsOf(node.declaration));
+    else if (node.type === 'ExportAllDeclaration' && node.exported)
+      this.graph.namespaces.push([nameOf(node.exported), nameOf(node.source)]);
     else if (node.type === 'ExportNamedDeclaration') {
       const { declaration, specifiers, source } = node;
       const declared = declaration?.type === 'VariableDeclaration' ? declaration.declarations : [declaration];
@@ -129,7 +135,9 @@ class GraphBuilder {
     // Outside functions, other callbacks are tests, hooks and exports.
     if (site === undefined || ITERATION.test(receiver) || (owner === undefined && kind === 'other')) return;
     // A function that registers itself again has already run.
-    if (kind !== 'removal' && owner !== undefined && targets.includes(owner.site)) return;
+    const hasOwner = (target: Target) =>
+      owner && (target === owner.site || this.module.groups.get(target)?.has(owner.site));
+    if (kind !== 'removal' && targets.some(hasOwner)) return;
     this.graph.registrations.push({ site, targets, kind });
   }
 }

@@ -12,16 +12,17 @@ export type Check = 'assertion' | 'guard' | undefined;
 const helpers = new WeakSet<AnyNode>();
 
 /** Makes the name of each function that asserts count as an assertion in its block, as in `promise.then(verify)`. */
-export function findAssertionHelpers(node: AnyNode, outer: ReadonlySet<string> = new Set()): void {
-  if (node.type === 'Identifier' && outer.has(node.name)) helpers.add(node);
+export function findAssertionHelpers(node: AnyNode, isOuter = (_name: string): boolean => false): void {
+  if (node.type === 'Identifier' && isOuter(node.name)) helpers.add(node);
   const declared = declarationsOf(node);
-  const names = declared.length === 0 ? undefined : new Set(outer);
+  const names = declared.length === 0 ? undefined : new Map<string, boolean>();
   for (const [id, value] of declared) {
     const isHelper = value?.type.includes('Function') && checkIn([value]) === 'assertion';
-    for (const name of boundNames(id)) names![isHelper ? 'add' : 'delete'](name);
+    for (const name of boundNames(id)) names!.set(name, isHelper === true);
   }
-  if (node.type === 'MemberExpression') findAssertionHelpers(node.object, outer);
-  else forEachChild(node, (child) => findAssertionHelpers(child, names ?? outer));
+  const isInner = names ? (name: string) => names.get(name) ?? isOuter(name) : isOuter;
+  if (node.type === 'MemberExpression') findAssertionHelpers(node.object, isOuter);
+  else forEachChild(node, (child) => findAssertionHelpers(child, isInner));
 }
 
 type Declaration = readonly [id: AnyNode, value?: AnyNode | null | undefined];

@@ -1,9 +1,12 @@
-import { basename } from 'node:path';
+import { isBuiltin } from 'node:module';
 import type { AnyNode } from 'acorn';
 import { boundNames } from './edits.js';
 
-/** The site of one of the module's functions, the name of any module's export, or a dot and the name of a method. */
-export type Target = number | string;
+/**
+ * The site of one of the module's functions, an import, or a name. The names are `verify` for an export, `.verify` for a
+ * method of any object, and `{12` for the module's twelfth group of targets.
+ */
+export type Target = number | string | { readonly name: string; readonly specifier: string };
 
 /** The target that stands for `expect` and the functions of `node:assert`. */
 export const ASSERTION = '(assertion)';
@@ -13,11 +16,28 @@ export const ERROR_NAME = /^(catch|(on)?error)$/i;
 /** What is known about an expression's value. */
 interface Value {
   readonly targets: readonly Target[];
-  readonly isModule?: boolean;
+  /** Set for a module. */
+  readonly specifier?: string;
+  /** Set for an instance of a class that is not the user's. */
+  readonly isForeign?: boolean;
+  /** Set for a function. Evaluates its final `return`. */
+  readonly result?: () => Value;
   /** Set if its properties may be the user's methods. The `result` of a call is more likely to hold data. */
   readonly origin?: 'object' | 'result';
 }
 
+/** The state that all scopes of a module share. */
+export class ModuleValues {
+  readonly values = new Map<AnyNode, Value>();
+  /** Each use of an object refers to its group, because copies of its members would take quadratic space. */
+  readonly groups = new Map<Target, ReadonlySet<Target>>();
+  depth = 0;
+
+  constructor(readonly sites: ReadonlyMap<AnyNode, number>) {}
+}
+
+/** A longer chain of definitions is not followed, so that generated code cannot overflow the stack. */
+const DEPTH_MAX = 100;
 const UNKNOWN: Value = { targets: [] };
 const OWN_MODULE = /^([.#~/]|@\/)/;
 
@@ -26,7 +46,7 @@ export class Scope {
   private readonly variables = new Map<string, () => Value>();
 
   constructor(
-    private readonly sites: ReadonlyMap<AnyNode, number>,
+    private readonly module: ModuleValues,
     private readonly outer?: Scope,
   ) {}
 
@@ -34,7 +54,7 @@ export class Scope {
   enter(node: AnyNode): Scope {
     const declarations = declarationsIn(node);
     if (declarations.length === 0) return this;
-    const inner = new Scope(this.sites, this);
+    const inner = new Scope(this.module, this);
     for (const declaration of declarations) if (declaration) inner.declare(declaration);
     return inner;
   }
@@ -73,21 +93,53 @@ export class Scope {
   }
 
   private lookUp(name: string): Value {
-    const evaluate = this.variables.get(name);
-    if (evaluate === undefined) return this.outer?.lookUp(name) ?? UNKNOWN;
-    // A variable that depends on itself is unknown.
-    let value = UNKNOWN;
-    this.variables.set(name, () => value);
-    return (value = evaluate());
+    return this.variables.get(name)?.() ?? this.outer?.lookUp(name) ?? UNKNOWN;
   }
 
   private evaluate(node: AnyNode, isCalled = false): Value {
-    if ('params' in node) return { targets: [this.sites.get(node)!], origin: 'object' };
+    if (isCalled) return this.compute(node, true);
+    const { module } = this;
+    if (!module.values.has(node) && module.depth < DEPTH_MAX) {
+      // An expression that depends on itself is unknown.
+      module.values.set(node, UNKNOWN);
+      module.depth++;
+      module.values.set(node, this.compute(node, false));
+      module.depth--;
+    }
+    return module.values.get(node) ?? UNKNOWN;
+  }
+
+  private groupOf(nodes: readonly AnyNode[]): readonly Target[] {
+    const members = new Set(nodes.flatMap((node) => this.targetsOf(node)));
+    if (members.size <= 1) return [...members];
+    const name = `{${this.module.groups.size + 1}`;
+    this.module.groups.set(name, members);
+    return [name];
+  }
+
+  private resultOf(body: AnyNode): Value {
+    if (body.type !== 'BlockStatement') return this.evaluate(body);
+    const last = body.body.at(-1);
+    return last?.type === 'ReturnStatement' && last.argument ? this.enter(body).evaluate(last.argument) : UNKNOWN;
+  }
+
+  private compute(node: AnyNode, isCalled: boolean): Value {
+    if ('params' in node) {
+      let returned: Value | undefined;
+      const result = (): Value => (returned ??= this.enter(node).resultOf(node.body));
+      return { targets: [this.module.sites.get(node)!], origin: 'object', result };
+    }
     switch (node.type) {
       case 'Identifier':
         return this.lookUp(node.name);
       case 'AwaitExpression':
         return this.evaluate(node.argument);
+      case 'ChainExpression':
+        return this.evaluate(node.expression, isCalled);
+      case 'LogicalExpression':
+        return { targets: this.groupOf([node.left, node.right]) };
+      case 'ConditionalExpression':
+        return { targets: this.groupOf([node.consequent, node.alternate]) };
       case 'SequenceExpression':
         return this.evaluate(node.expressions.at(-1)!, isCalled);
       case 'ImportExpression':
@@ -96,16 +148,19 @@ export class Scope {
         return propertyOf(this.evaluate(node.object), nameOf(node), isCalled);
       case 'ObjectExpression': {
         const values = node.properties.flatMap((each) =>
-          'key' in each && !ERROR_NAME.test(nameOf(each.key)) ? each.value : [],
+          each.type === 'SpreadElement' ? each.argument : ERROR_NAME.test(nameOf(each.key)) ? [] : each.value,
         );
-        return { targets: [...new Set(values.flatMap((value) => this.targetsOf(value)))], origin: 'object' };
+        return { targets: this.groupOf(values), origin: 'object' };
       }
       case 'CallExpression':
       case 'NewExpression': {
         if (nameOf(node.callee) === 'require' && node.arguments[0]) return moduleOf(node.arguments[0]);
         const callee = this.evaluate(node.callee);
         if (nameOf(node.callee) === 'bind') return callee;
-        return callee.origin ? { targets: [], origin: node.type === 'NewExpression' ? 'object' : 'result' } : UNKNOWN;
+        const isNew = node.type === 'NewExpression';
+        // A promise or a proxy may stand for one of the user's objects.
+        if (!callee.origin) return { targets: [], isForeign: isNew && !/^(Promise|Proxy)$/.test(nameOf(node.callee)) };
+        return callee.result?.().isForeign ? callee.result() : { targets: [], origin: isNew ? 'object' : 'result' };
       }
       default:
         return /^(This|Class)/.test(node.type) ? { targets: [], origin: 'object' } : UNKNOWN;
@@ -119,29 +174,33 @@ export function nameOf(node: AnyNode): string {
   return 'name' in node ? node.name : node.type === 'Literal' ? String(node.value) : '';
 }
 
-/** The target for a module's default export, from its file or specifier. */
-export function defaultExportOf(path: string): string {
-  return `default of ${basename(path.replace(/([\\/]index)?(\.[cm]?[jt]sx?)?$/, ''))}`;
-}
-
 function declarationsIn(node: AnyNode): readonly (AnyNode | null | undefined)[] {
   if ('params' in node) return node.params;
   if (node.type === 'Program' || node.type === 'BlockStatement') return node.body;
+  if (node.type === 'SwitchStatement') return node.cases.flatMap(({ consequent }) => consequent);
   if (node.type === 'ForOfStatement' || node.type === 'ForInStatement') return [node.left];
   return node.type === 'CatchClause' ? [node.param] : node.type === 'ForStatement' ? [node.init] : [];
 }
 
 function moduleOf(source: AnyNode): Value {
-  const module = nameOf(source);
-  if (/^(node:)?assert(\/strict)?$/.test(module)) return { targets: [ASSERTION] };
-  return { targets: [defaultExportOf(module)], isModule: true, ...(OWN_MODULE.test(module) && { origin: 'object' }) };
+  const specifier = nameOf(source);
+  if (/^(node:)?assert(\/strict)?$/.test(specifier)) return { targets: [ASSERTION] };
+  if (isBuiltin(specifier)) return UNKNOWN;
+  return {
+    targets: [{ name: 'default', specifier }],
+    specifier,
+    ...(OWN_MODULE.test(specifier) && { origin: 'object' }),
+  };
 }
 
 function propertyOf(object: Value, name: string, isCalled = false): Value {
-  const { targets, isModule, origin } = object;
+  const { targets, specifier, origin } = object;
   if (/^(default|bind|call|apply)$/.test(name) || (origin === undefined && targets.includes(ASSERTION))) return object;
   // A specifier that looks like a package's may be a path alias.
-  if (isModule && !isCalled) return { targets: [name], ...(origin && { origin }) };
+  if (specifier && !isCalled) return { targets: [{ name, specifier }], ...(origin && { origin }) };
   if (origin === undefined || name === '' || (origin === 'result' && !isCalled)) return UNKNOWN;
-  return { targets: isModule ? [name, `.${name}`] : [`.${name}`], origin };
+  if (specifier) return { targets: [{ name, specifier }, `.${name}`], origin };
+  // An import may be a namespace, from `export * as`.
+  const inNamespace = targets.flatMap((target) => (typeof target === 'object' ? `${target.name}.${name}` : []));
+  return { targets: [...inNamespace, `.${name}`], origin };
 }

@@ -1,11 +1,10 @@
 import type { AssertingCallback } from '../../world/host/machine.js';
-import type { CallGraph, Registration } from '../modules/call-graph.js';
 import { FIRST_SITE } from '../modules/instrument.js';
-import { ASSERTION, defaultExportOf, type Target } from '../modules/scope.js';
 import { placesOf } from '../modules/source-places.js';
+import { LinkedGraph, type Key, type LoadedModule } from '../modules/linked-graph.js';
 import { describeWait } from './pending-awaits.js';
 
-type Edges = Map<Target, Target[]>;
+const SITE_NUMBER = new RegExp(`(?<=\\${FIRST_SITE}\\+)\\d+`, 'g');
 
 /**
  * Finds the callbacks that the client of a test has registered and that lead to an assertion. It needs no knowledge of
@@ -13,11 +12,8 @@ type Edges = Map<Target, Target[]>;
  */
 export class TestCallbacks {
   /** By their first site. */
-  private readonly graphs = new Map<number, CallGraph>();
-  /** From a name to the targets that have it. */
-  private readonly meanings: Edges = new Map();
-  /** From a target to the functions and names that use it. */
-  private readonly users: Edges = new Map();
+  private readonly modules = new Map<number, LoadedModule>();
+  private linked: LinkedGraph | undefined;
   /** For each site, the value of `clock` when it last ran. */
   private readonly lastRuns = new Map<number, number>();
   private clock = 0;
@@ -25,19 +21,9 @@ export class TestCallbacks {
 
   addModule(file: string, firstSite: number): void {
     const graph = placesOf(file)?.callGraph;
-    if (graph === undefined || this.graphs.has(firstSite)) return;
-    this.graphs.set(firstSite, graph);
-    for (const { site, uses, awaitSites } of graph.functions) {
-      for (const target of shift(uses, firstSite)) link(this.users, target, firstSite + site);
-      for (const wait of awaitSites) link(this.users, firstSite + site, firstSite + wait);
-    }
-    for (const [exported, targets] of graph.names) {
-      const name = exported === 'default' ? defaultExportOf(file) : exported;
-      for (const target of shift(targets, firstSite)) {
-        link(this.meanings, name, target);
-        link(this.users, target, name);
-      }
-    }
+    if (graph === undefined || this.modules.has(firstSite)) return;
+    this.modules.set(firstSite, { file, firstSite, graph });
+    this.linked = undefined;
   }
 
   noteRun(site: number): void {
@@ -50,22 +36,33 @@ export class TestCallbacks {
   }
 
   /** Includes the sites of the functions that lead to an assertion, and of their awaits. */
-  asserting(): ReadonlySet<Target> {
-    return reachable(this.users, [ASSERTION]);
+  asserting(): ReadonlySet<Key> {
+    return this.graph.asserting;
   }
 
   /** @param timerSources The instrumented handlers of the timers that are still set. */
   list(timerSources: readonly string[]): readonly AssertingCallback[] {
-    const registered = this.registered();
-    const removals = registered.filter(({ kind }) => kind === 'removal');
+    const { graph } = this;
+    const registered = graph.registrations.filter(
+      ({ site, kind }) => this.lastRun(site) > (kind === 'other' ? this.clientStart : 0),
+    );
+    const removals = graph.maxByFunction(
+      registered.flatMap(({ site, kind, keys }) =>
+        kind === 'removal' ? keys.map((key) => [key, this.lastRun(site)] as const) : [],
+      ),
+    );
+    const timerSites = new Set(timerSources.flatMap((source) => source.match(SITE_NUMBER) ?? []).map(Number));
+    // A bound function has no source, so it may be any function.
+    const hasBoundTimer = timerSources.some((source) => source.includes('[native code]'));
+    const ranAt = graph.maxByKey((site) => this.lastRun(site));
+    const removedAt = graph.maxByKey((site) => removals.get(site) ?? 0);
+    const hasTimer = graph.maxByKey((_, siteInModule) => Number(hasBoundTimer || timerSites.has(siteInModule)));
     const places = new Map<string, boolean>();
-    for (const { site, kind, functions } of registered) {
-      const isLater = (other: number): boolean => this.lastRun(other) >= this.lastRun(site);
-      const hasRun = functions.some(isLater);
-      const isCancelled =
-        kind === 'timer'
-          ? !functions.some((each) => this.isHandler(each, timerSources))
-          : removals.some((removal) => isLater(removal.site) && removal.functions.includes(functions[0]!));
+    for (const { site, kind, keys } of registered) {
+      if (!keys.some((key) => ranAt.has(key))) continue;
+      const isLater = (times: typeof ranAt): boolean => keys.some((key) => (times.get(key) ?? 0) >= this.lastRun(site));
+      const hasRun = isLater(ranAt);
+      const isCancelled = kind === 'timer' ? !keys.some((key) => hasTimer.get(key)) : isLater(removedAt);
       const place = describeWait(site);
       // A callback that ran must not hide another one in the same statement.
       if (hasRun || !isCancelled) places.set(place, hasRun && places.get(place) !== false);
@@ -73,42 +70,11 @@ export class TestCallbacks {
     return [...places].map(([place, hasRun]) => ({ place, hasRun }));
   }
 
-  private registered(): readonly (Omit<Registration, 'targets'> & { readonly functions: readonly number[] })[] {
-    const asserting = this.asserting();
-    return [...this.graphs].flatMap(([firstSite, { registrations }]) =>
-      registrations.flatMap(({ site, kind, targets }) => {
-        if (this.lastRun(firstSite + site) <= (kind === 'other' ? this.clientStart : 0)) return [];
-        const functions = [...reachable(this.meanings, shift(targets, firstSite))].filter(
-          (target): target is number => typeof target === 'number' && asserting.has(target),
-        );
-        return functions.length === 0 ? [] : [{ site: firstSite + site, kind, functions }];
-      }),
-    );
-  }
-
-  /** A bound function has no source, so it may be any function. */
-  private isHandler(site: number, sources: readonly string[]): boolean {
-    const firstSite = Math.max(...[...this.graphs.keys()].filter((first) => first <= site));
-    const pattern = new RegExp(`\\${FIRST_SITE}\\+${site - firstSite}\\b|\\[native code]`);
-    return sources.some((source) => pattern.test(source));
+  private get graph(): LinkedGraph {
+    return (this.linked ??= new LinkedGraph([...this.modules.values()]));
   }
 
   private lastRun(site: number): number {
     return this.lastRuns.get(site) ?? 0;
   }
-}
-
-function shift(targets: readonly Target[], firstSite: number): readonly Target[] {
-  return targets.map((target) => (typeof target === 'number' ? firstSite + target : target));
-}
-
-function link(edges: Edges, from: Target, to: Target): void {
-  if (!edges.has(from)) edges.set(from, []);
-  edges.get(from)!.push(to);
-}
-
-function reachable(edges: Edges, starts: readonly Target[]): ReadonlySet<Target> {
-  const found = new Set(starts);
-  for (const target of found) for (const next of edges.get(target) ?? []) found.add(next);
-  return found;
 }
