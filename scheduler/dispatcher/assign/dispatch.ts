@@ -227,7 +227,8 @@ export function assignmentSettled(
     if (!isStart) assignment.untilMs = context.nowMs() + RETRY_MS;
     if (assignment.hasReturned) readQueue(context, state, queue);
   } else if (assignment !== undefined) {
-    const untilMs = context.nowMs() + RETRY_MS;
+    // The clock has whole microseconds. A rounding error must not make the delay outlast the only reread of the queue.
+    const untilMs = Math.round(1000 * (context.nowMs() + RETRY_MS)) / 1000;
     const [indexEntry] = settled.kind === 'lost' ? settled.results.map(foundIn) : [];
     noteAssignment(assignments, executionId, {
       ...assignment,

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
-import { execution } from '../../single-node.fixture.js';
-import { workerKey } from '../../store/keys.js';
-import { put } from '../../store/operations.js';
+import { execution, withCoordinatorHandlers } from '../../single-node.fixture.js';
+import { KEYS, workerKey } from '../../store/keys.js';
+import { isAbsent, put } from '../../store/operations.js';
 import { putInPlace } from '../../store/places.js';
 
 const NOOP = 'function noop';
@@ -44,4 +45,25 @@ test.each([
 ])('a stored run starts before a new one, although %s', (_name, types, fields) => {
   for (const submitMs of [1, 2, 3, 4, 8])
     expect.soft(assignmentOrder(types, fields, submitMs), `after ${submitMs} ms`).toEqual(['mail=old', 'mail=new']);
+});
+
+// Across a power of two, `nowMs + 100` can be larger than the clock's reading 100 ms later.
+test('a queued run starts after a failed assignment, however the end of its retry delay is rounded', () => {
+  let failureUs = 8_150_000;
+  while (failureUs / 1000 + 100 <= (failureUs + 100_000) / 1000) failureUs++;
+  let isRejected = false;
+  const coordinator = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
+    if (isRejected || message.type !== 'txn' || !JSON.stringify(message).includes(KEYS.work)) return handle(context);
+    isRejected = true;
+    message.compare = [...message.compare, isAbsent(KEYS.clusterVersion)];
+    handle(context);
+  });
+  const member = new Member(1, undefined, {}, coordinator);
+  member.passMs(1_000, 20);
+  member.node.advance(failureUs - member.node.nowUs);
+  const run = { ...execution('mail=1', 'PENDING', 1), task: { ...MAIL, priority: 7 } };
+  const then = putInPlace(run, 1, 0, 'packed');
+  member.node.tell('n1/coordinator', { type: 'txn', requestId: 'r', compare: [], then, else: [] } as Message);
+  member.skipMs(2_000);
+  expect([isRejected, member.running]).toEqual([true, ['mail=1']]);
 });
