@@ -4,7 +4,7 @@ import { sized } from '../test-support/long-run.fixture.js';
 import { loadBuiltInScenarios } from '../testing/built-in-scenarios.js';
 import { createCalendar } from '../runtime/node/calendar.js';
 import { runInline } from '../sim/index.js';
-import { FROZEN_SEEDS, type Fingerprints } from './frozen-fingerprints.js';
+import { FROZEN_SEEDS, frozenFingerprints, type Fingerprints } from './frozen-fingerprints.js';
 
 const { fingerprints } = JSON.parse(readFileSync(new URL('./frozen-fingerprints.json', import.meta.url), 'utf8')) as {
   fingerprints: Fingerprints;
@@ -22,6 +22,14 @@ const REMEDY =
 
 test('every built-in scenario has frozen fingerprints', () => {
   expect(Object.keys(fingerprints).sort()).toEqual(scenarios.map(({ name }) => name).sort());
+});
+
+test('runs with a violation are reported instead of frozen', () => {
+  const passing = scenarios.find(({ name }) => name === 'runtime')!;
+  const failing = { ...passing, properties: { always: { broken: () => ({ observe: () => 'wrong' }) } } };
+  expect(() => frozenFingerprints([failing], calendar, [2, 3])).toThrow(
+    'runtime, seed 2, violates broken: wrong\nruntime, seed 3, violates broken: wrong',
+  );
 });
 
 // These runs are expensive, so each one is used for three checks. One check is that no actor mutates a message, because

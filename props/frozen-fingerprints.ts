@@ -8,19 +8,26 @@ export type Fingerprints = Readonly<Record<string, Readonly<Record<string, strin
 
 /**
  * Runs a few seeds of each scenario and returns the fingerprint of each run. A fingerprint is a hash that changes
- * whenever the run's behaviour changes.
+ * whenever the run's behaviour changes. Throws after the last run if any run violated a property.
  */
 export function frozenFingerprints(
   scenarios: readonly Scenario[],
   calendar: Calendar,
   seeds = FROZEN_SEEDS,
 ): Fingerprints {
-  const fingerprintOf = (scenario: Scenario, seed: number): string =>
-    runInline(scenario, { seed }, { calendar }).fingerprint;
-  return Object.fromEntries(
+  const failures: string[] = [];
+  const fingerprintOf = (scenario: Scenario, seed: number): string => {
+    const { fingerprint, violations } = runInline(scenario, { seed }, { calendar });
+    for (const { property, message } of violations)
+      failures.push(`${scenario.name}, seed ${seed}, violates ${property}: ${message}`);
+    return fingerprint;
+  };
+  const fingerprints = Object.fromEntries(
     scenarios.map((scenario) => [
       scenario.name,
       Object.fromEntries(seeds.map((seed) => [String(seed), fingerprintOf(scenario, seed)])),
     ]),
   );
+  if (failures.length > 0) throw new Error(`Failing runs cannot be frozen. Fix these first:\n${failures.join('\n')}`);
+  return fingerprints;
 }
