@@ -28,7 +28,7 @@ const SPAN_MS = 80_000;
  * overlap policy needs the larger value. With that policy, the scheduler polls a queued run only about once a second.
  */
 const TOLERANCE_MS = 700;
-const QUEUED_TOLERANCE_MS = 5_000;
+const QUEUED_TOLERANCE_MS = TOLERANCE_MS + 1_100;
 
 function setup(random: Random): Setup {
   const { tasks, slots } = pickOne(random, FORECAST_CASES);

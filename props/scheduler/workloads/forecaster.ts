@@ -105,8 +105,11 @@ export const FORECAST_CASES: readonly { readonly slots: number; readonly tasks: 
     {
       slots: 16,
       tasks: [
+        // Each queued run may start a second late, and these delays add up. So each run ends just after a tick.
         ...OVERLAP_POLICIES.map((overlap) =>
-          at(overlap, '0-30/5', { overlap }, takes(overlap === 'queue-one' ? 7_200 : 11_700)),
+          overlap === 'queue-one'
+            ? at(overlap, '0,5,15-30/5', { overlap }, takes(10_300))
+            : at(overlap, '0-30/5', { overlap }, takes(11_700)),
         ),
         at('flaky', '*/20', { jitterMs: 5_000 }, takes(1_000, { failFirst: 2 })),
         at('hopeless', '*/20', {}, { ...takes(600, { exitCode: 3 }), heartbeatMs: 5_000 }),
