@@ -1,7 +1,7 @@
 import type { Context } from '../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf, type MessageSet } from '../../runtime/schema/schema.js';
 import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
-import { storeTimers, type StoreClient, type Transaction } from '../../protocols/recipes/client/client.js';
+import { storeTimers, type Part, type StoreClient } from '../../protocols/recipes/client/client.js';
 import { timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SlotLine } from '../dispatcher/reservation/api-side.js';
 import { slotAnswers } from '../dispatcher/reservation/protocol.js';
@@ -35,7 +35,7 @@ export const apiMessages: MessageSet<ApiMessage> = combineMessages(
 export type ApiContext = Context<ApiMessage>;
 
 /** A submission to a namespace, with the transaction that would create its run. */
-export type QueuedSubmission = { readonly continuation: CreateContinuation; readonly transaction: Transaction };
+export type QueuedSubmission = Part<CreateContinuation>;
 
 /** The submissions that wait for one namespace's quota check. Each queue has one store request in flight. */
 export interface AdmissionQueue {

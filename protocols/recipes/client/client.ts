@@ -146,6 +146,8 @@ export interface Part<C = object> {
   readonly transaction: Transaction;
   readonly continuation: C;
   readonly merging?: Merging | undefined;
+  /** The part may commit only in the same request as the part before it. See `rejectSeparated`. */
+  readonly followsPrevious?: boolean;
 }
 
 /** A queue of transactions that are sent in batches. See `transactTogether`. */

@@ -48,16 +48,25 @@ export function transactTogether<C extends object>(
   continuation: NoInfer<C>,
   merging?: Merging,
 ): void {
+  const part = merging === undefined ? { transaction, continuation } : { transaction, continuation, merging };
+  addToLane(context, client, name, part);
+}
+
+/** Like `transactTogether`, for a caller that already has a `Part`. */
+export function addToLane<C extends object>(
+  context: StoreContext,
+  client: StoreClient<C>,
+  name: string,
+  part: Part<NoInfer<C>>,
+): void {
   const lane = laneOf(client, name);
   const { waiting } = lane;
   if (waiting.length === 0 && lane.batchesInFlight === 0) {
     lane.isTimerSet = true;
     context.setTimer(`lane/${name}`, 0, { type: 'send-lane', lane: name });
   }
-  const count = waiting.push(
-    merging === undefined ? { transaction, continuation } : { transaction, continuation, merging },
-  );
-  const isHeavy = sizeOf(transaction.then) > BATCH_BYTES / TRANSACTIONS_MAX;
+  const count = waiting.push(part);
+  const isHeavy = sizeOf(part.transaction.then) > BATCH_BYTES / TRANSACTIONS_MAX;
   if (count >= TRANSACTIONS_MAX || (isHeavy && fillsBatch(waiting))) sendWaiting(context, client, name);
 }
 
@@ -159,7 +168,7 @@ function failedParts<C extends object>(
   if (!isRefused || parts.length === 1) {
     return parts.map(({ continuation }, position) => ({ continuation, left: parts.length - position - 1, ...outcome }));
   }
-  for (const part of parts) start(context, client, lane, [alone(part)]);
+  for (const part of parts) start(context, client, lane, rejectSeparated([part]).map(alone));
   return [];
 }
 
@@ -175,8 +184,25 @@ function sendWaiting(context: StoreContext, client: StoreClient, name: string, i
     const limit = batchLimit(context, TRANSACTIONS_MAX);
     const parts = takeBatch(waiting, limit);
     isDue &&= parts.length === limit;
-    start(context, client, name, groupsOf(parts));
+    start(context, client, name, groupsOf(rejectSeparated(parts)));
   }
+}
+
+const ALWAYS_LOST: Transaction = Object.freeze<Transaction>({
+  compare: [{ key: 'never', target: 'version', operator: '<', operand: 0 }],
+  then: [],
+  else: [],
+});
+
+/**
+ * Prepares the parts of one request. Leading parts with `followsPrevious` have been separated from their predecessor,
+ * and could overtake it. They are changed so that they write nothing, and settle as `lost` without results.
+ */
+export function rejectSeparated<C>(parts: readonly Part<C>[]): readonly Part<C>[] {
+  let count = 0;
+  while (parts[count]?.followsPrevious === true) count++;
+  if (count === 0) return parts;
+  return parts.map((part, index) => (index < count ? { ...part, transaction: ALWAYS_LOST } : part));
 }
 
 function fillsBatch(waiting: readonly Part[]): boolean {

@@ -6,7 +6,7 @@ import {
   type Completed,
   type Settled,
 } from '../../../protocols/recipes/client/client.js';
-import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
+import { addToLane, BATCH_BYTES, rejectSeparated } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { namespaceOf, qualified } from '../../model/namespaces/names.js';
 import { quotaIn } from '../../model/namespaces/quota.js';
@@ -67,9 +67,7 @@ function admit(context: ApiContext, state: ApiState, queue: AdmissionQueue, { re
   const { open: most } = quotaIn(quota);
   if (most === undefined) {
     state.admissions.delete(namespace);
-    for (const { transaction, continuation } of queue.waiting) {
-      transactTogether(context, state.store, 'submissions', transaction, continuation);
-    }
+    for (const part of rejectSeparated(queue.waiting)) addToLane(context, state.store, 'submissions', part);
     return;
   }
   queue.isLimited = true;
@@ -79,7 +77,7 @@ function admit(context: ApiContext, state: ApiState, queue: AdmissionQueue, { re
   const batch = firstBatch(queue.waiting, room > 0 ? Math.min(room, batchLimit(context, BATCH_MAX)) : BATCH_MAX);
   const refusal = room > 0 ? null : quotaExceeded(namespace, open, most);
   const continuation = { kind: 'admission', namespace, step: 'admit', size: batch.length, refusal } as const;
-  const parts = batch.map(({ transaction }) => ({ kind: 'txn', ...transaction }) as const);
+  const parts = rejectSeparated(batch).map(({ transaction }) => ({ kind: 'txn', ...transaction }) as const);
   if (refusal !== null) {
     const duplicateChecks = parts.map((part) => ({ ...part, then: [] }));
     return transact(context, state.store, { compare: [], then: duplicateChecks, else: [] }, continuation);

@@ -1,6 +1,6 @@
 import type { Compare, KeyValue, Operation, OperationResult } from '../../../protocols/coordinator/index.js';
 import { MERGE, transact, type Merging, type Transaction } from '../../../protocols/recipes/client/client.js';
-import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
+import { addToLane, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { isToBeRemembered } from '../../retention/remembered-key.js';
 import { expiringKeyIn, readSuccessor } from '../../store/expiring-key.js';
@@ -142,7 +142,10 @@ export function createQueued(
     else: [...conflictReads(execution, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
   };
   const transaction = isPlaced ? unlessRetried(execution, creation) : creation;
-  if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, { transaction, continuation });
+  const followsPrevious = inOrder !== undefined && execution.notBeforeMs > inOrder.fromMs;
+  const part = { transaction, continuation, followsPrevious };
+  if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, part);
+  else if (isPlaced && followsPrevious) addToLane(context, store, 'submissions', part);
   else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation, mergingOf(submission));
   else if (!options.assigns || !joinWriteInFlight(state, continuation))
     transact(context, store, transaction, continuation);

@@ -13,7 +13,7 @@ import type { ApiContext, ApiState, OrderLine } from '../state.js';
  * before the first position. If it does not, the group is written again after the queue's last run.
  */
 
-/** A group should fit in one batch. If it is split, its second part conflicts with the first and is written again. */
+/** A group should fit in one batch. If it is split, its second part is rejected and is written again. */
 const GROUP_MAX = 48;
 const GROUP_BYTES = BATCH_BYTES / 2;
 
@@ -62,7 +62,8 @@ export function orderedWriteSettled(
   const [, , , read] = results;
   const last = read?.kind === 'range' ? read.found[0] : undefined;
   const isNew = settled.kind === 'lost' && results.slice(0, 2).every((result) => foundIn(result) === undefined);
-  const hasConflict = isNew && (last !== undefined || submission.slotFrom !== null);
+  const wasSeparated = results.length === 0 && submission.refusal === undefined;
+  const hasConflict = isNew && (wasSeparated || last !== undefined || submission.slotFrom !== null);
   if (hasConflict) line.conflicted.push({ ...submission, slotFrom: null });
   line.nextMs = Math.max(line.nextMs, (last ? dueMsOf(last.key) : submission.execution.notBeforeMs) + 1);
   return { isSettled: !hasConflict, next: takeGroup(context, state, line) };
