@@ -1,35 +1,39 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { afterAll, expect, test } from 'vitest';
-import { branchesOf, mergeBranches } from './branches.js';
+import { translateFile, withoutAwaits } from '../../sim/process/modules/translate.js';
+import { branchesInProcesses, branchesOf, mergeBranches } from './branches.js';
 import { reportOf } from './report.js';
 
 const SOURCE = `type Unused = string;
 
-export function sign(n: number): string {
-  return n < 0 ? 'negative' : 'positive';
+export async function sign(n: Promise<number>) {
+  return (await n) < 0 ? 'negative' : 'positive';
 }
 `;
-const folder = mkdtempSync(join(tmpdir(), 'orrery-coverage-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const root = mkdtempSync(join(tmpdir(), 'orrery-coverage-'));
+afterAll(() => rmSync(root, { recursive: true }));
+// Like Orrery's own files, a package's files get no extra branches for tracing.
+const folder = join(root, 'node_modules', 'sign');
+mkdirSync(folder, { recursive: true });
 
 const built = join(folder, 'sign.js');
 const { outputText: code, sourceMapText = '' } = ts.transpileModule(SOURCE, {
   fileName: 'sign.ts',
-  compilerOptions: { sourceMap: true, module: ts.ModuleKind.ESNext },
+  compilerOptions: { sourceMap: true, module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ESNext },
 });
 writeFileSync(join(folder, 'sign.ts'), SOURCE);
 writeFileSync(built, code);
 writeFileSync(`${built}.map`, sourceMapText);
 
 /** What V8 reports after one call that did not evaluate `skipped`. */
-function callWithout(skipped: string): Profiler.FunctionCoverage[] {
-  const at = code.indexOf(skipped);
+function callWithout(skipped: string, text = code): Profiler.FunctionCoverage[] {
+  const at = text.indexOf(skipped);
   const ranges = [
-    { startOffset: 0, endOffset: code.length, count: 1 },
+    { startOffset: 0, endOffset: text.length, count: 1 },
     { startOffset: at, endOffset: at + skipped.length, count: 0 },
   ];
   return [{ functionName: 'sign', isBlockCoverage: true, ranges }];
@@ -41,6 +45,12 @@ test('reports a missed branch at its line in the source', async () => {
     folders: { 'scheduler/api-actor': { covered: 1, branches: 2, percent: 50 } },
     missed: [{ file: 'scheduler/api-actor/sign.ts', line: 4, arm: 'cond-expr 1/2' }],
   });
+});
+
+test('counts the branches that a simulated worker thread took', async () => {
+  const threadCode = withoutAwaits(built, translateFile(built)).code;
+  const { branches } = await branchesInProcesses(built, [{ functions: callWithout('"negative"', threadCode) }]);
+  expect(branches.map(({ isCovered }) => isCovered)).toEqual([false, true]);
 });
 
 test('counts all branches of a file that was never loaded as missed', async () => {

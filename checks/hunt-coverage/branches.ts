@@ -5,7 +5,7 @@ import { SourceMap, type SourceMapping } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { parse } from 'acorn';
 import { convert } from 'ast-v8-to-istanbul';
-import { translateFile } from '../../sim/process/modules/translate.js';
+import { translateFile, withoutAwaits } from '../../sim/process/modules/translate.js';
 
 /**
  * One branch as Istanbul defines it: either arm of an `if` (also a missing `else`) or of `?:`, an operand of `&&`, `||` or
@@ -36,11 +36,21 @@ export async function branchesInProcesses(
   builtFile: string,
   scripts: readonly Profiler.ScriptCoverage[],
 ): Promise<FileBranches> {
-  const { code } = translateFile(builtFile);
+  const translation = translateFile(builtFile);
+  const { code } = translation;
+  const inThread = withoutAwaits(builtFile, translation);
   let merged = await convertBranches(builtFile, code, []);
   for (const { functions } of scripts) {
-    if (functions[0]?.ranges[0]?.endOffset === code.length)
-      merged = mergeBranches(await convertBranches(builtFile, code, functions), merged);
+    const length = functions[0]?.ranges[0]?.endOffset;
+    if (length === code.length) merged = mergeBranches(await convertBranches(builtFile, code, functions), merged);
+    else if (length === inThread.code.length) {
+      const sourceMap = {
+        ...JSON.parse(inThread.loweringMap!),
+        sources: [builtFile],
+        sourcesContent: [`return ${code}`],
+      };
+      merged = mergeByLine(merged, await convertBranches(builtFile, inThread.code, functions, sourceMap));
+    }
   }
   const sourceMap = new SourceMap(JSON.parse(readFileSync(`${builtFile}.map`, 'utf8')));
   const sourceLine = (line: number): number =>
@@ -50,6 +60,16 @@ export async function branchesInProcesses(
     ...merged,
     branches: merged.branches.slice(2).map((branch) => ({ ...branch, line: sourceLine(branch.line) })),
   };
+}
+
+/** A worker thread runs a translation without `await`, which has extra branches. So the two are matched by line. */
+function mergeByLine(current: FileBranches, inThread: FileBranches): FileBranches {
+  const unmatched = [...inThread.branches];
+  const branches = current.branches.map((branch) => {
+    const index = unmatched.findIndex(({ line, arm }) => line === branch.line && arm === branch.arm);
+    return index >= 0 && unmatched.splice(index, 1)[0]!.isCovered ? { ...branch, isCovered: true } : branch;
+  });
+  return { ...current, branches };
 }
 
 async function convertBranches(
