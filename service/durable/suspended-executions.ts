@@ -6,10 +6,18 @@ import { tunableCount } from '../requests/tunable.js';
 const RECORDS_MIN = tunableCount(64);
 const EXECUTIONS_MAX = 100;
 const KEEP_MS = 30_000;
+/** A restore skips a billion revisions, so fencing tokens rise by more than this. No workload does so within `KEEP_MS`. */
+const RESTORE_TOKEN_GAP = 500_000_000;
+
+interface Kept {
+  readonly resumption: Resumption;
+  readonly fencingToken: number;
+  readonly timer: NodeJS.Timeout;
+}
 
 export interface Resumptions {
-  keep(scope: string, resumption: Resumption): void;
-  take(scope: string): Resumption | undefined;
+  keep(scope: string, resumption: Resumption, fencingToken: number): void;
+  take(scope: string, fencingToken: number): Resumption | undefined;
 }
 
 /**
@@ -18,19 +26,26 @@ export interface Resumptions {
  */
 export class SuspendedExecutions implements Resumptions {
   /** By the scope of the journal, oldest first. */
-  readonly #kept = new Map<string, { readonly resumption: Resumption; readonly timer: NodeJS.Timeout }>();
+  readonly #kept = new Map<string, Kept>();
 
-  keep(scope: string, resumption: Resumption): void {
+  keep(scope: string, resumption: Resumption, fencingToken: number): void {
     if (resumption.recordCount < RECORDS_MIN) return;
-    this.take(scope);
-    if (this.#kept.size === EXECUTIONS_MAX) this.take(this.#kept.keys().next().value!);
-    this.#kept.set(scope, { resumption, timer: setTimeout(() => this.take(scope), KEEP_MS).unref() });
+    this.#remove(scope);
+    if (this.#kept.size === EXECUTIONS_MAX) this.#remove(this.#kept.keys().next().value!);
+    this.#kept.set(scope, { resumption, fencingToken, timer: setTimeout(() => this.#remove(scope), KEEP_MS).unref() });
   }
 
-  take(scope: string): Resumption | undefined {
+  /** After a restore, the journal can lack records that the execution has seen. The run must then be replayed. */
+  take(scope: string, fencingToken: number): Resumption | undefined {
     const kept = this.#kept.get(scope);
+    if (kept === undefined) return undefined;
+    this.#remove(scope);
+    const gap = fencingToken - kept.fencingToken;
+    return gap >= 0 && gap < RESTORE_TOKEN_GAP ? kept.resumption : undefined;
+  }
+
+  #remove(scope: string): void {
+    clearTimeout(this.#kept.get(scope)?.timer);
     this.#kept.delete(scope);
-    if (kept !== undefined) clearTimeout(kept.timer);
-    return kept?.resumption;
   }
 }

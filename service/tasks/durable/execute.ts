@@ -97,7 +97,7 @@ async function outcomeOf(
     suspended = (handler.suspended ??= new SuspendedExecutions()),
   } = attempt;
   const { scope, isFirstStart, compensates } = work.durable;
-  const resumption = compensates === undefined ? suspended.take(scope) : undefined;
+  const resumption = compensates === undefined ? suspended.take(scope, work.fencingToken) : undefined;
   let input: unknown = given;
   try {
     if (!isFirstStart) await journal.load(resumption?.recordCount ?? 0);
@@ -125,7 +125,8 @@ async function outcomeOf(
   };
   const outcome = await (resumption?.resume(port, options) ??
     runDurable(handler.durable, input as never, port, options));
-  if (outcome.type === 'suspended' && outcome.resumption !== undefined) suspended.keep(scope, outcome.resumption);
+  if (outcome.type === 'suspended' && outcome.resumption !== undefined)
+    suspended.keep(scope, outcome.resumption, work.fencingToken);
   return outcome;
 }
 
