@@ -199,28 +199,28 @@ it('members whose commands are not deterministic end with one state that has eve
   }
 });
 
-const LARGE_MAP_SEEDS = Array.from({ length: sized(1, 10) }, (_, index) => index + 1);
-
-it.each(LARGE_MAP_SEEDS)('members that differ only at the end of a large Map are repaired, seed %i', (seed) => {
+it('members that differ only at the end of a large Map are repaired, under faults', () => {
   const commands = Array.from({ length: 36 }, (_, id) => ({ name: 'add', value: id }));
-  let calls = 0;
-  const add = (state, id) => {
-    while (state.size < 250_000) state.set(state.size, 0);
-    state.set(`added ${id}`, calls++);
-  };
-  const first = stateMachine({ init: () => new Map(), commands: { add } });
-  // A comparison runs once a minute, and samples two fifths of this state.
-  const parameters = { heartbeatMs: 100, electionTimeoutMs: { min: 400, max: 800 } };
-  const { replicas } = replicate({
-    seed,
-    commands,
-    programs: { first },
-    healMs: sized(600_000, 1_800_000),
-    parameters,
-  });
-  const ends = replicas.map(({ data }) => [...data].slice(250_000));
-  expect(ends[0]).toHaveLength(commands.length);
-  for (const end of ends) expect(end).toEqual(ends[0]);
+  for (let seed = 1; seed <= sized(1, 10); seed++) {
+    let calls = 0;
+    const add = (state, id) => {
+      while (state.size < 250_000) state.set(state.size, 0);
+      state.set(`added ${id}`, calls++);
+    };
+    const first = stateMachine({ init: () => new Map(), commands: { add } });
+    // A comparison runs once a minute, and samples two fifths of this state.
+    const parameters = { heartbeatMs: 100, electionTimeoutMs: { min: 400, max: 800 } };
+    const { replicas } = replicate({
+      seed,
+      commands,
+      programs: { first },
+      healMs: sized(600_000, 1_800_000),
+      parameters,
+    });
+    const ends = replicas.map(({ data }) => [...data].slice(250_000));
+    expect(ends[0]).toHaveLength(commands.length);
+    for (const end of ends) expect(end, `seed ${seed}`).toEqual(ends[0]);
+  }
 });
 
 describe('a new version of a stateMachine', () => {
