@@ -227,7 +227,7 @@ export function assignmentSettled(
     if (!isStart) assignment.untilMs = context.nowMs() + RETRY_MS;
     if (assignment.hasReturned) readQueue(context, state, queue);
   } else if (assignment !== undefined) {
-    // The clock has whole microseconds. A rounding error must not make the delay outlast the only reread of the queue.
+    // Round to whole microseconds, like the clock. If the delay ended after the reread, the run would never be retried.
     const untilMs = Math.round(1000 * (context.nowMs() + RETRY_MS)) / 1000;
     const [indexEntry] = settled.kind === 'lost' ? settled.results.map(foundIn) : [];
     noteAssignment(assignments, executionId, {

@@ -35,7 +35,7 @@ export class TestCallbacks {
     this.clientStart = this.clock;
   }
 
-  /** Includes the sites of the functions that lead to an assertion, and of their awaits. */
+  /** The functions that can reach an assertion, and the awaits in those functions. */
   asserting(): ReadonlySet<Key> {
     return this.graph.asserting;
   }
