@@ -155,6 +155,11 @@ export type JournalRecord =
   /** The run `runId` has copied this journal from a run whose compensation failed, and continues to compensate. */
   | { readonly type: 'undo-resumed'; readonly runId: string };
 
+/** Such a record differs from any that takes its place after a restore from a backup. */
+export function hasTimestamp(record: Plain): boolean {
+  return typeof record === 'object' && record !== null && 'atMs' in record;
+}
+
 /** The id of the `count`th step with this name, such as `poll` or `poll#2`. A `#` in the name is doubled. */
 export function stepIdOf(name: string, count: number): string {
   const escaped = name.replaceAll('#', '##');

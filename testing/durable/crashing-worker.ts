@@ -6,7 +6,8 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { childRunId, type JournalCallOf, type JournalReply } from '../../scheduler/durable/index.js';
 import type { WorkInput } from '../../scheduler/index.js';
 import type { AttemptFailure, TaskDefinition } from '../../scheduler/model/index.js';
-import type { Randomness, Resumption } from '../../service/durable/port.js';
+import type { Randomness } from '../../service/durable/port.js';
+import type { SuspendedExecution } from '../../service/tasks/durable/suspended-executions.js';
 import { DURABLE, WORK } from '../../service/executors/function/context-keys.js';
 import type {
   DurableAttempt,
@@ -71,7 +72,7 @@ export class CrashingWorker {
   /** Whether a call of `run.patched` has returned false. */
   tookOldBranch = false;
   #process = new AbortController();
-  readonly #resumptions = new Map<string, Resumption>();
+  readonly #resumptions = new Map<string, SuspendedExecution>();
   /** Counts the attempts and the recorded values of each journal. */
   readonly #counts = new Map<string, number>();
 

@@ -1,10 +1,11 @@
 import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import type { InboxMessage, JournalCursor, JournalReply, Shortage } from '../../../scheduler/durable/index.js';
 import type { TaskDefinition, WorkInput } from '../../../scheduler/model/index.js';
 import type { Append, PreparedChild } from '../../durable/port.js';
 import { inAppends } from '../../journal/appends.js';
-import type { JournalRecord } from '../../journal/records.js';
+import { hasTimestamp, type JournalRecord } from '../../journal/records.js';
 import type { JournalLink, JournalRequest } from '../../executors/function/journal-link.js';
 
 export interface Child extends PreparedChild {
@@ -23,6 +24,17 @@ export class CallRefused extends Error {
   }
 }
 
+/** Shows a later attempt whether the journal has only grown. A restore from a backup can also remove records. */
+export interface JournalEnd {
+  /** The start of an append at or before `at`. A read can only start there. */
+  readonly readFrom: number;
+  /** The index of the last record that has a timestamp, or 0. */
+  readonly at: number;
+  /** The records from `at` on. */
+  readonly records: readonly Plain[];
+}
+
+type Pages = (readonly Plain[])[];
 type ReplyOf<Kind> = Extract<JournalReply, { readonly kind: Kind }>;
 
 /** One attempt's access to the journal and the inbox of its run. The promises reject with `CallRefused`. */
@@ -35,7 +47,7 @@ export class AttemptJournal {
   /** From the reply to the last read or append. */
   shortage: Shortage | undefined;
   #listener: ((message: InboxMessage) => void) | undefined;
-  #recordCount = 0;
+  #end = { readFrom: 0, at: 0, records: [] as Plain[] };
   readonly #loadedMessages: InboxMessage[] = [];
   /** The `reject` functions of the calls in flight, by call id. */
   readonly #calls = new Map<number, (error: CallRefused) => void>();
@@ -48,16 +60,25 @@ export class AttemptJournal {
     readonly nowMs: () => number,
   ) {}
 
-  /** Reads the journal after its first `from` records, which must end with an append, and all pending messages. */
-  async load(from: number): Promise<void> {
-    await Promise.all([this.#loadRecords(from), this.#loadMessages()]);
+  get end(): JournalEnd {
+    return this.#end;
+  }
+
+  /**
+   * Reads the journal and all pending messages. Returns true if the journal still contains `known`. Then `records` has
+   * only the later records.
+   */
+  async load(known?: JournalEnd): Promise<boolean> {
+    const [isContinued] = await Promise.all([this.#loadRecords(known), this.#loadMessages()]);
+    return isContinued;
   }
 
   /** Copies the journal of the run whose compensation this run resumes. An earlier attempt may have copied a part. */
   async copyRetriedJournal(): Promise<void> {
     const runId = this.work.executionId;
     if (this.records.some((record) => record.type === 'undo-resumed' && record.runId === runId)) return;
-    const all = [...(await this.#read(0, { ofRetriedRun: true })), { type: 'undo-resumed', runId } as const];
+    const retried = (await this.#read(0, { ofRetriedRun: true })).flat() as JournalRecord[];
+    const all = [...retried, { type: 'undo-resumed', runId } as const];
     await this.extend(all.slice(this.#recordCount));
   }
 
@@ -103,7 +124,7 @@ export class AttemptJournal {
       ...(cancel.length > 0 && { cancel }),
     });
     this.shortage = reply.shortage;
-    this.#recordCount += records.length;
+    this.#advanceEnd(records as readonly Plain[]);
   }
 
   close(): void {
@@ -123,13 +144,43 @@ export class AttemptJournal {
     return this.work.details?.clusterVersion === undefined ? undefined : { canYield: true };
   }
 
-  async #loadRecords(from: number): Promise<void> {
-    this.records = await this.#read(from);
-    this.#recordCount = from + this.records.length;
+  get #recordCount(): number {
+    return this.#end.at + this.#end.records.length;
   }
 
-  async #read(from: number, options?: { readonly ofRetriedRun: true }): Promise<JournalRecord[]> {
-    const pages: (readonly Plain[])[] = [];
+  /** `records` are the next append, or the next page of whole appends. */
+  #advanceEnd(records: readonly Plain[]): void {
+    const readFrom = this.#recordCount;
+    const last = records.findLastIndex(hasTimestamp);
+    if (last === -1) for (const record of records) this.#end.records.push(record);
+    else this.#end = { readFrom, at: readFrom + last, records: records.slice(last) };
+  }
+
+  async #loadRecords(known: JournalEnd | undefined): Promise<boolean> {
+    if (known !== undefined && (await this.#loadAfter(known))) return true;
+    const pages = await this.#read(0);
+    for (const page of pages) this.#advanceEnd(page);
+    this.records = pages.flat() as JournalRecord[];
+    return false;
+  }
+
+  async #loadAfter(known: JournalEnd): Promise<boolean> {
+    const pages = await this.#read(known.readFrom).catch((error: unknown): Pages => {
+      // After a restore, no append may start at that index.
+      if (error instanceof CallRefused && error.code === 'invalid') return [];
+      throw error;
+    });
+    const stored = pages.flat().slice(known.at - known.readFrom);
+    const added = stored.splice(known.records.length);
+    if (pages.length === 0 || !plainEqual(stored, known.records)) return false;
+    this.#end = { ...known, records: stored };
+    this.#advanceEnd(added);
+    this.records = added as JournalRecord[];
+    return true;
+  }
+
+  async #read(from: number, options?: { readonly ofRetriedRun: true }): Promise<Pages> {
+    const pages: Pages = [];
     let cursor: JournalCursor | undefined = from === 0 ? undefined : { from, size: FIRST_PAGE };
     do {
       const page: ReplyOf<'records'> = await this.#call<'records'>({
@@ -142,7 +193,7 @@ export class AttemptJournal {
       this.shortage = page.shortage;
       cursor = page.next;
     } while (cursor !== undefined);
-    return pages.flat() as unknown as JournalRecord[];
+    return pages;
   }
 
   async #loadMessages(): Promise<void> {

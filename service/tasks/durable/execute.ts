@@ -14,7 +14,6 @@ import type { DurableFunction } from '../../durable/context.js';
 import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../../durable/port.js';
 import { restoreError } from '../../durable/recorded-values.js';
 import { runDurable } from '../../durable/run-durable.js';
-import { SuspendedExecutions, type Resumptions } from '../../durable/suspended-executions.js';
 import { formatFailure } from '../../executors/executor.js';
 import { CLOSING, DURABLE } from '../../executors/function/context-keys.js';
 import type { DurableAttempt, FunctionContext } from '../../executors/function/function-executor.js';
@@ -29,6 +28,7 @@ import { inputOfWork } from '../input.js';
 import { definitionOf } from '../task-options.js';
 import { AttemptJournal, CallRefused, type Child } from './attempt-journal.js';
 import { InputConflict, stableInput } from './recorded-input.js';
+import { SuspendedExecutions, type Resumptions } from './suspended-executions.js';
 
 /** A registered durable function, and the parts of its scheduler that it needs. */
 export interface DurableHandler extends Pick<ExecutionOptions, 'stepDefaults'> {
@@ -97,10 +97,11 @@ async function outcomeOf(
     suspended = (handler.suspended ??= new SuspendedExecutions()),
   } = attempt;
   const { scope, isFirstStart, compensates } = work.durable;
-  const resumption = compensates === undefined ? suspended.take(scope, work.fencingToken) : undefined;
+  let resumption = compensates === undefined ? suspended.take(scope) : undefined;
   let input: unknown = given;
   try {
-    if (!isFirstStart) await journal.load(resumption?.recordCount ?? 0);
+    const isContinued = !isFirstStart && (await journal.load(resumption?.journalEnd));
+    if (!isContinued) resumption = undefined;
     if (compensates !== undefined) await journal.copyRetriedJournal();
     if (handler.schema !== undefined && resumption === undefined) {
       const stable = await stableInput(handler.schema, inputOfWork(work), journal.records);
@@ -126,7 +127,7 @@ async function outcomeOf(
   const outcome = await (resumption?.resume(port, options) ??
     runDurable(handler.durable, input as never, port, options));
   if (outcome.type === 'suspended' && outcome.resumption !== undefined)
-    suspended.keep(scope, outcome.resumption, work.fencingToken);
+    suspended.keep(scope, { ...outcome.resumption, journalEnd: journal.end });
   return outcome;
 }
 

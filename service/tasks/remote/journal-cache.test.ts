@@ -15,6 +15,8 @@ class Member {
   appends: { readonly key: string; readonly value: readonly Plain[] }[] = [];
   downloaded = 0;
   #count = 0;
+  /** What each worker's suspended execution has seen. */
+  readonly #suspended = new Map();
 
   worker(bytesMax?: number): CachingJournalLink {
     const link = new CachingJournalLink(
@@ -26,12 +28,14 @@ class Member {
   }
 
   /** Runs an attempt that checks what it has loaded. `appends` says for each new record whether it has a timestamp. */
-  async wake(link: CachingJournalLink, appends: readonly (readonly boolean[])[]): Promise<void> {
+  async wake(link: CachingJournalLink, appends: readonly (readonly boolean[])[], resumes = false): Promise<void> {
     const journal = new AttemptJournal(link, WORK, () => 0);
-    await journal.load(0);
-    expect(journal.records).toEqual(this.appends.flatMap(({ value }) => value));
+    const kept = resumes ? this.#suspended.get(link) : undefined;
+    const earlier = (await journal.load(kept?.end)) ? kept.records : [];
+    expect([...earlier, ...journal.records]).toEqual(this.appends.flatMap(({ value }) => value));
     for (const append of appends)
       await journal.extend(append.map((isTimed) => (isTimed ? { atMs: this.#count++ } : { type: 'patch' })) as never);
+    this.#suspended.set(link, { end: journal.end, records: [...earlier, ...journal.records] });
   }
 
   #reply(call: JournalCall): object {
@@ -53,6 +57,7 @@ class Member {
 test('an attempt loads the stored journal, whichever workers wrote it and however often it was restored', async () => {
   const wakeUp = fc.record({
     worker: fc.nat(2),
+    resumes: fc.boolean(),
     appends: fc.array(fc.array(fc.boolean(), { minLength: 1, maxLength: 2 }), { maxLength: 3 }),
     lostAppends: fc.constantFrom(0, 0, 1, 2, 3),
   });
@@ -60,20 +65,22 @@ test('an attempt loads the stored journal, whichever workers wrote it and howeve
     fc.asyncProperty(fc.array(wakeUp, { maxLength: 20, size: 'max' }), async (wakeUps) => {
       const member = new Member();
       const links = [member.worker(), member.worker(), member.worker(1_200)];
-      for (const { worker, appends, lostAppends } of wakeUps) {
-        await member.wake(links[worker]!, appends);
+      for (const { worker, appends, resumes, lostAppends } of wakeUps) {
+        await member.wake(links[worker]!, appends, resumes);
         if (lostAppends > 0) member.appends.splice(-lostAppends);
       }
     }),
+    { numRuns: 500 },
   );
 });
 
 test.each([
-  ['its last append', undefined, 9],
-  ['a journal that exceeds the cache', 1_000, 90],
-])('at a wake-up, a worker downloads %s', async (_, bytesMax, downloaded) => {
+  ['its last append', undefined, false, 9],
+  ['a journal that exceeds the cache', 1_000, false, 90],
+  ['only its last append if it resumes the execution', 1_000, true, 9],
+])('at a wake-up, a worker downloads %s', async (_, bytesMax, resumes, downloaded) => {
   const member = new Member();
   const link = member.worker(bytesMax);
-  for (let count = 0; count < 10; count++) await member.wake(link, [[true], [true]]);
+  for (let count = 0; count < 10; count++) await member.wake(link, [[true], [true]], resumes);
   expect(member.downloaded).toBe(downloaded);
 });

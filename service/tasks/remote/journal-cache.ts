@@ -5,6 +5,7 @@ import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import type { JournalCall, JournalReply } from '../../../scheduler/durable/index.js';
 import type { WorkInput } from '../../../scheduler/model/index.js';
 import { JournalLink, type JournalRequest } from '../../executors/function/journal-link.js';
+import { hasTimestamp } from '../../journal/records.js';
 
 /** Twice the longest journal, as `plainSizeBytes` counts it. */
 const BYTES_MAX = 64_000_000;
@@ -55,7 +56,7 @@ export class CachingJournalLink extends JournalLink {
       return super.call(work, end, (reply) => replied(this.#firstPage(work, known, from, reply)));
     }
     return super.call(work, request, (reply) => {
-      if (reply.kind === 'records') this.#add(work, request.cursor?.from ?? 0, reply.records);
+      if (reply.kind === 'records') this.#addPage(work, request.cursor?.from ?? 0, reply.records);
       replied(reply);
     });
   }
@@ -74,16 +75,19 @@ export class CachingJournalLink extends JournalLink {
 
   /** Joins the `known` records before `from` with the member's page of the records from there on. */
   #firstPage(work: WorkInput, known: readonly Plain[], from: number, reply: JournalReply): JournalReply {
-    if (reply.kind === 'records') {
-      const overlap = reply.records.slice(0, known.length - from);
-      if (overlap.some(hasTimestamp) && plainEqual(overlap, known.slice(from, from + overlap.length))) {
-        this.#add(work, from, reply.records);
-        return { ...reply, records: [...known.slice(0, from), ...reply.records] };
-      }
+    if (reply.kind === 'records' && confirms(reply.records, from, known)) {
+      this.#add(work, from, reply.records);
+      return { ...reply, records: [...known.slice(0, from), ...reply.records] };
     }
     // An empty page makes the caller read the whole journal.
     const { executionId, fencingToken, callId } = reply;
     return { kind: 'records', executionId, fencingToken, callId, records: [], next: { from: 0, size: FIRST_PAGE } };
+  }
+
+  #addPage(work: WorkInput, from: number, page: readonly Plain[]): void {
+    const known = this.#find(work)?.records ?? [];
+    if (from > 0 && from < known.length && !confirms(page, from, known)) this.evict(work.executionId);
+    else this.#add(work, from, page);
   }
 
   #find({ executionId, durable }: WorkInput): Cached | undefined {
@@ -114,6 +118,8 @@ export class CachingJournalLink extends JournalLink {
   }
 }
 
-function hasTimestamp(record: Plain): boolean {
-  return typeof record === 'object' && record !== null && 'atMs' in record;
+/** Whether a page from index `from` on proves that the `known` records before it are still stored. */
+function confirms(page: readonly Plain[], from: number, known: readonly Plain[]): boolean {
+  const overlap = page.slice(0, known.length - from);
+  return overlap.some(hasTimestamp) && plainEqual(overlap, known.slice(from, from + overlap.length));
 }
