@@ -34,7 +34,7 @@ export type {
 } from './run.js';
 export type { RunHooks } from './world/run-hooks.js';
 export type { Tamper } from './world/tamper.js';
-export { InvalidRun } from './world/inputs/prepared-run.js';
+export { InvalidRun } from './world/inputs/invalid-run.js';
 
 export type { FaultPlan, FaultTarget, OnMessage, OnObservation, PlannedFault } from './faults/plan.js';
 export { findPlanFault, InvalidPlan, readPlan } from './faults/validate-plan.js';

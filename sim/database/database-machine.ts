@@ -10,7 +10,7 @@ import { ANY_V6 } from '../process/addresses.js';
 import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';
 import type { Database, DatabaseFacts, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
-import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun } from '../world/inputs/invalid-run.js';
 import { ChangeTracker } from './changes/change-tracker.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';

@@ -2,7 +2,7 @@
 import type { AnyActorDefinition } from '../../runtime/actor/actor.js';
 import { bindTo } from '../process/machine.js';
 import type { MachineHost } from '../world/host/machine.js';
-import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun } from '../world/inputs/invalid-run.js';
 import { DatabaseMachine } from './database-machine.js';
 import { installationOf } from './engines/installation.js';
 import type { DatabaseParams } from './params.js';

@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { brotliCompressSync, brotliDecompressSync, constants, crc32 } from 'node:zlib';
 import type { DatabaseRecording } from '../run.js';
-import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun } from '../world/inputs/invalid-run.js';
 import type { Query, QueryResult, Request, Response, Server } from './server/server.js';
 
 const JSON_BYTES_MAX = 128 * 1024 * 1024;

@@ -3,7 +3,7 @@ import type { FaultPlan } from '../faults/plan.js';
 import type { Placement } from '../run.js';
 import type { Scenario, ScenarioReference } from '../scenario.js';
 import { loadScenario } from '../loading/load-scenario.js';
-import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun } from '../world/inputs/invalid-run.js';
 import { expectationsOf } from '../usage/expectations.js';
 import { FaultTotals } from '../usage/fault-totals.js';
 import { findingsOf, NO_FINDINGS } from '../usage/findings.js';

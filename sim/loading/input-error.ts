@@ -1,7 +1,7 @@
 import { BadInputError } from '../artifact/bad-input.js';
 import { InvalidPlan } from '../faults/validate-plan.js';
 import { ModuleNotUsable } from './load-scenario.js';
-import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun } from '../world/inputs/invalid-run.js';
 
 /** Whether an error reports invalid user input. Such errors are shown without a stack trace. */
 export function isInputError(error: unknown): error is Error {

@@ -1,7 +1,8 @@
 import { performance } from 'node:perf_hooks';
 import type { RunResult, RunSettings } from '../run.js';
 import type { RunSpec, ScenarioReference } from '../scenario.js';
-import { InvalidRun, type PreparedRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun } from '../world/inputs/invalid-run.js';
+import type { PreparedRun } from '../world/inputs/prepared-run.js';
 import { prepareHere } from '../world/run-in-progress.js';
 import { fromEventLoop } from '../process/microtasks.js';
 import { createCalendar } from '../../runtime/node/calendar.js';

@@ -1,6 +1,6 @@
 import type { RunResult } from '../run.js';
 import type { RunSpec, Scenario } from '../scenario.js';
-import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { InvalidRun } from '../world/inputs/invalid-run.js';
 import { runInline, type InlineOptions } from '../world/run-inline.js';
 
 // Captured early, because a simulated process and a test's fake timers both replace the globals. A browser has neither.

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { TraceRecord } from '../run.js';
 import { countingRing } from './counting-ring.fixture.js';
-import { InvalidRun } from './inputs/prepared-run.js';
+import { InvalidRun } from './inputs/invalid-run.js';
 import { RunInProgress } from './run-in-progress.js';
 import { runInline } from './run-inline.js';
 

@@ -8,7 +8,7 @@ import type { Monitor } from '../properties/property.js';
 import type { RunSettings } from '../run.js';
 import type { Scenario } from '../scenario.js';
 import { countingRing } from './counting-ring.fixture.js';
-import { InvalidRun } from './inputs/prepared-run.js';
+import { InvalidRun } from './inputs/invalid-run.js';
 import { runInline } from './run-inline.js';
 import type { Tamper } from './tamper.js';
 

@@ -16,7 +16,7 @@ import { drawApplication } from './application/draw-application.js';
 import { drawJob, longJob } from './application/draw-job.js';
 import { productProperties } from './properties/index.js';
 import { isInstalled } from './application/packages.js';
-import { InvalidRun } from '../../sim/world/inputs/prepared-run.js';
+import { InvalidRun } from '../../sim/world/inputs/invalid-run.js';
 import { drawOperations } from './application/draw-operations.js';
 import { FOCUS } from './application/features.js';
 

@@ -6,7 +6,7 @@ import { PlacedRun } from '../../../sim/placement/placed-run.js';
 import { runWithin } from '../../../sim/placement/run-within.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
 import type { RunSpec } from '../../../sim/scenario.js';
-import { InvalidRun } from '../../../sim/world/inputs/prepared-run.js';
+import { InvalidRun } from '../../../sim/world/inputs/invalid-run.js';
 import { causeOfRun } from '../../runs/run-cause.js';
 import type { FailingRun } from './failing-run.js';
 import type { Effort } from './investigate.js';

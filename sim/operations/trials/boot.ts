@@ -11,7 +11,7 @@ import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import type { Setup } from '../../setup.js';
 import { databaseOf } from '../../process-nodes.js';
-import { InvalidRun } from '../../world/inputs/prepared-run.js';
+import { InvalidRun } from '../../world/inputs/invalid-run.js';
 import { SteeredRun } from './steered-run.js';
 import { Collector } from '../outcome/collector.js';
 import type { Command } from '../programs/protocol.js';

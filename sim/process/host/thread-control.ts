@@ -1,5 +1,5 @@
 // Lets the tools that drive a thread control its processes. This module must stay light, because all hunts load it.
-import { InvalidRun } from '../../world/inputs/prepared-run.js';
+import { InvalidRun } from '../../world/inputs/invalid-run.js';
 import { Globals, onHost, restoreHostGlobals, runningProcess } from '../globals.js';
 import type { Process } from '../process.js';
 import { canEnableHooks, HAS_INSPECTOR, resetAsyncState, suspendAsyncStackCheck } from './async-state.js';

@@ -14,6 +14,7 @@ import type { SearchFacts } from '../../usage/coverage.js';
 import { databaseOf } from '../../process-nodes.js';
 import { timingOf, type Timing } from '../../timing.js';
 import { validateWorkload } from './validate-workload.js';
+import { InvalidRun } from './invalid-run.js';
 
 /** All inputs of a run, generated or given, after validation. */
 export interface PreparedRun {
@@ -45,14 +46,6 @@ export interface UnlessHit {
   readonly node: number;
   /** Names of the planned faults. */
   readonly faults: readonly string[];
-}
-
-/** A scenario or `RunSpec` is invalid. The message names the field and says how to fix it. */
-export class InvalidRun extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = 'InvalidRun';
-  }
 }
 
 /**

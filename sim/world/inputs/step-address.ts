@@ -1,5 +1,5 @@
 import type { Setup } from '../../setup.js';
-import { InvalidRun } from './prepared-run.js';
+import { InvalidRun } from './invalid-run.js';
 
 /** A parsed `node:step` address, with the node as an index. */
 export interface StepOf {
