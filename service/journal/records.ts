@@ -155,7 +155,7 @@ export type JournalRecord =
   /** The run `runId` has copied this journal from a run whose compensation failed, and continues to compensate. */
   | { readonly type: 'undo-resumed'; readonly runId: string };
 
-/** Such a record differs from any that takes its place after a restore from a backup. */
+/** A timestamp distinguishes a record from one that is written at the same index after a restore. */
 export function hasTimestamp(record: Plain): boolean {
   return typeof record === 'object' && record !== null && 'atMs' in record;
 }

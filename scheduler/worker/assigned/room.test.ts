@@ -200,3 +200,10 @@ it('a burst of large signals to different runs cannot overfill the store', () =>
   member.passMs(200, 20);
   expect(ids.flatMap((id) => member.inbox(id))).toHaveLength(2);
 });
+
+it('an append counts after the worker has looked for records that a restore removed', () => {
+  const { member, a } = fullMember();
+  member.call(a, { kind: 'read', cursor: { from: 200, size: 1 } });
+  member.call(a, { kind: 'read' });
+  expect(member.call(a, { ...STEP, canYield: true })()).toMatchObject({ shortage: { mustYield: true } });
+});

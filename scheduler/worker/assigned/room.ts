@@ -40,7 +40,11 @@ function growthOf(attempt: AssignedAttempt): Growth {
 /** Counts the records at index `at`, unless this attempt has already done so. A call can arrive twice. */
 export function countRecords(attempt: AssignedAttempt, at: number, records: readonly Plain[], append?: Append): void {
   const growth = growthOf(attempt);
-  if (at < growth.recordCount) return;
+  // After a restore, a worker first reads the end that it knew, and then the whole journal.
+  if (at < (growth.countedFrom ?? Infinity)) {
+    growth.countedFrom = at;
+    growth.readBytes = 0;
+  } else if (at < growth.recordCount) return;
   growth.recordCount = at + records.length;
   growth[append === undefined ? 'readBytes' : 'recordBytes'] += estimatedBytes(records);
   if (append?.children !== undefined) growth.childBytes += estimatedBytes(append.children);

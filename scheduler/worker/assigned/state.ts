@@ -79,7 +79,8 @@ export interface Growth {
   readBytes: number;
   recordBytes: number;
   childBytes: number;
-  /** The records before this index have been counted. */
+  /** The records from this index up to `recordCount` have been counted. */
+  countedFrom?: number;
   recordCount: number;
   /** The function has stopped, and the run only winds down. */
   isStopping: boolean;

@@ -24,7 +24,7 @@ export class CallRefused extends Error {
   }
 }
 
-/** Shows a later attempt whether the journal has only grown. A restore from a backup can also remove records. */
+/** The last records of a journal. A later attempt compares them with the store to detect a restore from a backup. */
 export interface JournalEnd {
   /** The start of an append at or before `at`. A read can only start there. */
   readonly readFrom: number;
@@ -166,7 +166,7 @@ export class AttemptJournal {
 
   async #loadAfter(known: JournalEnd): Promise<boolean> {
     const pages = await this.#read(known.readFrom).catch((error: unknown): Pages => {
-      // After a restore, no append may start at that index.
+      // After a restore, this index can be in the middle of an append.
       if (error instanceof CallRefused && error.code === 'invalid') return [];
       throw error;
     });
