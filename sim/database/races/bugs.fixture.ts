@@ -20,6 +20,9 @@ export const HELPERS = `
 
 const both = (first: string, second = first): string =>
   `await Promise.all([call('${first}', 1), call('${second}', 2)]);`;
+/** The search also crashes the server, so the retry waits until it is back. */
+const withRetry = (name: string): string =>
+  `await call('${name}').catch(() => sleep(2000).then(() => call('${name}')));`;
 const counts = (n: number): string => `assert.equal(await call('get', 1), ${n});`;
 const RAISE = 'raise: async () => (isFixed ? add(1, 1) : set(1, (await get(1)) + 1))';
 
@@ -160,7 +163,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   'a retry after a commit whose reply was lost': {
     needsFaults: true,
     routes: 'pay: () => transaction((run) => (isFixed ? set : add)(1, 1, run))',
-    client: `await call('pay').catch(() => call('pay')); ${counts(1)}`,
+    client: `${withRetry('pay')} ${counts(1)}`,
   },
   'a crash between two writes': {
     needsFaults: true,
@@ -179,6 +182,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       if (isFixed || memory === undefined) memory = (await get(1)) || memory || 0;
       await new Promise((done) => own.on('error', done));
     });`,
-    client: `await call('raise').catch(() => call('raise')); await sleep(5000); assert.equal(await call('known'), 1);`,
+    client: `${withRetry('raise')} await sleep(5000); assert.equal(await call('known'), 1);`,
   },
 };
