@@ -14,6 +14,7 @@ import { Stats } from './stats.js';
 import { callNow, runAsync, runPromise, runSync } from './steps.js';
 import { streamExports } from './streams.js';
 import { SystemCalls } from './system-calls.js';
+import { rmSync } from './tree-operations.js';
 import { FilePollers, watch, watchAsIterator } from './watchers.js';
 import { constants } from './host-paths.js';
 
@@ -50,6 +51,7 @@ export function fsModule(process: Process): Exports {
   const close = fs['close'] as Callback;
   Object.assign(fs, streamExports(fs), {
     close: (fd: unknown, done: unknown = throwIfFailed) => close(fd, done),
+    rmSync: synchronous(process, 'rm', rmSync),
     existsSync: synchronous(process, 'exists', exists),
     exists: Object.assign(
       (path: unknown, done: Callback) => {

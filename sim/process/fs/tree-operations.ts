@@ -3,6 +3,7 @@
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { toOptions, toPath, type Options } from './arguments.js';
 import { codeOf, treeError } from '../host/file-errors.js';
+import { NODE_MAJOR } from '../modules/translate.js';
 import { copyFile } from './file-operations.js';
 import {
   chmod,
@@ -34,6 +35,17 @@ export function* rm(calls: SystemCalls, file: unknown, given?: unknown): Steps {
   if (!stats.isDirectory()) return yield* unlessMissing(unlink(calls, path));
   if (recursive !== true) throw treeError('ERR_FS_EISDIR', 'EISDIR', 'rm', path, 'Path is a directory');
   yield* unlessMissing(removeTree(calls, path));
+}
+
+/** Newer versions of Node skip the check of the path if both options are set, so a path below a file counts as missing. */
+export function* rmSync(calls: SystemCalls, file: unknown, given?: unknown): Steps {
+  try {
+    yield* rm(calls, file, given);
+  } catch (error) {
+    if (NODE_MAJOR < 23 || codeOf(error) !== 'ENOTDIR') throw error;
+    const { force, recursive } = toOptions(given);
+    if (force !== true || recursive !== true) throw error;
+  }
 }
 
 function* removeTree(calls: SystemCalls, path: string): Steps {
