@@ -24,7 +24,7 @@ import { observe } from 'orrery/process';
 async function post() {
   await sleep(Math.random() * 2000);
   const options = { method: 'POST', body: String(performance.now()), signal: AbortSignal.timeout(500) };
-  const length = await fetch('http://n1/', options).then(async (response) => (await response.text()).length, () => -1);
+  const length = await fetch('http://n1/', options).then(async (response) => (await response.text()).length).catch(() => -1);
   observe({ type: 'posted', length });
 }
 await Promise.all(Array.from({ length: 6 }, post));
