@@ -4,7 +4,7 @@ import { sized } from '../../test-support/long-run.fixture.js';
 import type { CrashPoint, DefineDurable } from '../../testing/durable/options.js';
 import { delay, fail } from '../../testing/durable/trial.fixture.js';
 import { runTrial, type Trial } from '../../testing/durable/trial.js';
-import { defineTask } from '../tasks/index.js';
+import { defineTask, TaskRejected } from '../tasks/index.js';
 import type { CallOptions, DurableContext, StepContext } from './context.js';
 import { restoreValue } from './recorded-values.js';
 import { stepIdOf } from '../journal/records.js';
@@ -70,6 +70,7 @@ class Execution {
   /** The number of outcomes that had been delivered when the latest step started. */
   outcomesAtStep = -1;
   readonly #counts = new Map<string, number>();
+  #hasSeenFailure = false;
 
   constructor(
     private readonly run: DurableContext,
@@ -108,6 +109,7 @@ class Execution {
       case 'throw':
         return fail('thrown');
       case 'random':
+        this.world.isRetryAmbiguous ||= this.#hasSeenFailure;
         return run.random();
       case 'microtasks':
         for (let left = 7 * program.count; left > 0; left--) await null;
@@ -155,6 +157,7 @@ class Execution {
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
     const id = stepIdOf(name, this.#counts.get(name)!);
     this.trace.push([this.outcomes.length, `called ${id}`]);
+    this.world.isRetryAmbiguous ||= this.#hasSeenFailure && this.#counts.get(name)! > 1;
     const promise = call(id);
     promise.then(
       (value) => this.outcomes.push([id, value]),
@@ -164,6 +167,7 @@ class Execution {
       (value) => value ?? this.world.noteFailure(),
       () => this.world.noteFailure(),
     );
+    promise.catch(() => (this.#hasSeenFailure = true));
     return promise;
   }
 }
@@ -177,6 +181,8 @@ class World {
   readonly keys = new Map<string, string[]>();
   #count = 0;
   firstFailure = Infinity;
+  /** After a step failed, an execution used a name again or drew a random value. A retry may then be refused. */
+  isRetryAmbiguous = false;
 
   readonly define: DefineDurable<Program, unknown> = (scheduler) =>
     scheduler.durable('main', (program: Program, run: DurableContext) => {
@@ -293,7 +299,12 @@ test(
     const property = fc.asyncProperty(programs(3), typed('sequence', 'all'), fc.nat(20), async (body, type, write) => {
       const world = new World();
       const input = withOwnNames({ type, parts: [body, failing] } as Program);
-      const trial = await runTrial(world.define, { input }, { retries: 3, crashes: [`before write ${write}`] });
+      const plan = { retries: 3, crashes: [`before write ${write}`] };
+      const trial = await runTrial(world.define, { input }, plan).catch((error) => {
+        // This run does not count, so fast-check draws another program.
+        fc.pre(!(error instanceof TaskRejected && world.isRetryAmbiguous));
+        throw error;
+      });
       expect(trial.problem).toBeUndefined();
       for (const keys of world.keys.values()) {
         // A step gets a new key after its compensation, and only then.
