@@ -55,15 +55,35 @@ test('a lost probe is repeated', () => {
   expect(cluster.assigned(1_000)).toEqual(['dead/mail']);
 });
 
-test('a worker that only reaches the store gets work once it has published its clock twice', () => {
+/** A run waits for a worker that ignores probes. `publishAfter` writes its node's clock and returns the assignments. */
+function withSilentWorker(): { cluster: Dispatching; publishAfter: (gapMs: number) => readonly string[] } {
   const cluster = withDeadWorker();
-  const publishClock = (): readonly string[] => {
-    cluster.write([put(clockKey('dead'), { wallMs: 0 })]);
+  let wallMs = 0;
+  const publishAfter = (gapMs: number): readonly string[] => {
+    wallMs += gapMs;
+    cluster.write([put(clockKey('dead'), { wallMs })]);
     return cluster.assigned(1_500);
   };
-  publishClock();
+  publishAfter(0);
   cluster.submit('mail', { route: { node: 'dead' } });
-  expect([cluster.assigned(1_500), publishClock(), publishClock()]).toEqual([[], [], ['dead/mail']]);
+  expect(cluster.assigned(1_500)).toEqual([]);
+  return { cluster, publishAfter };
+}
+
+test('a worker that only reaches the store gets work once it has published its clock twice', () => {
+  expect([2_000, 2_000].map(withSilentWorker().publishAfter)).toEqual([[], ['dead/mail']]);
+});
+
+test('the clock writes of a node in a crash loop do not revive its dead worker', () => {
+  expect([2_000, 200, 900, 1_500, 200].flatMap(withSilentWorker().publishAfter)).toEqual([]);
+});
+
+test('clock writes from before a worker restarted do not count for its new session', () => {
+  const { cluster, publishAfter } = withSilentWorker();
+  publishAfter(2_000);
+  cluster.announce('dead', 9, {}, 'restarted');
+  cluster.alive.delete('dead');
+  expect([2_000, 2_000].map(publishAfter)).toEqual([[], ['dead/mail']]);
 });
 
 test('an idle dispatcher sends no probes, and neither does one below version 12', () => {

@@ -1,6 +1,7 @@
 import { openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
+import { clockType, decode } from '../../model/execution/records.js';
 import type { RunnerRequest } from '../../model/worker-messages.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
@@ -32,6 +33,8 @@ const HOLD_MS = 40;
  * enough, because it may have been made before the probe.
  */
 const CLOCK_WRITES_NEEDED = 2;
+/** Periodic clock writes are at least this fraction of `clockEveryMs` apart. The margin allows for clock drift. */
+const PERIODIC_GAP_MIN = 0.9;
 
 /** What the dispatcher knows about whether one worker is alive. Times are monotonic. */
 interface WorkerContact {
@@ -41,8 +44,8 @@ interface WorkerContact {
   trustedUntilMs: number;
   /** The probe in flight. */
   probe: { readonly probeId: string; readonly sentMs: number } | null;
-  /** Counts the clock updates from the worker's node since the worker stopped responding. */
-  clockWrites: number;
+  /** Counts the periodic clock writes of the worker's node while this session was announced and did not respond. */
+  clockWrites: { readonly session: string; readonly count: number } | null;
 }
 
 export interface Liveness {
@@ -88,7 +91,7 @@ export function probeWorkers(context: DispatcherContext, state: State): number {
 function contactOf({ contacts }: Liveness, address: string): WorkerContact {
   const known = contacts.get(address);
   if (known !== undefined) return known;
-  const contact = { session: '', answeredMs: -Infinity, trustedUntilMs: -Infinity, probe: null, clockWrites: 0 };
+  const contact = { session: '', answeredMs: -Infinity, trustedUntilMs: -Infinity, probe: null, clockWrites: null };
   contacts.set(address, contact);
   return contact;
 }
@@ -120,7 +123,7 @@ export function probeAnswered(context: DispatcherContext, state: State, probeId:
   const nowMs = context.nowMs();
   if (nowMs - contact.probe.sentMs > PROBE_TIMEOUT_MS) return sendProbe(context, address, contact);
   const trustedUntilMs = nowMs + TRUST_MS;
-  liveness.contacts.set(address, { session, answeredMs: nowMs, trustedUntilMs, probe: null, clockWrites: 0 });
+  liveness.contacts.set(address, { session, answeredMs: nowMs, trustedUntilMs, probe: null, clockWrites: null });
   if (liveness.awaited.delete(address) && liveness.awaited.size === 0) {
     liveness.holdUntilMs = Math.min(liveness.holdUntilMs, nowMs);
   }
@@ -143,15 +146,29 @@ export function repeatProbes(context: DispatcherContext, { store, leadership: { 
  */
 export function clocksChanged(context: DispatcherContext, state: State, changes: readonly Change[]): void {
   const { liveness, roster } = state.leadership;
-  for (const { key, before, after } of changes) {
-    if (before === undefined || after === undefined) continue;
-    const node = lastPartOf(key);
+  for (const change of changes) {
+    if (!isPeriodicWrite(change, state.options.clockEveryMs)) continue;
+    const node = lastPartOf(change.key);
     for (const { address, session } of roster.probed.values()) {
       const contact = liveness.contacts.get(address);
-      if (nodeOf(address) !== node || !contact?.probe || ++contact.clockWrites < CLOCK_WRITES_NEEDED) continue;
-      if (contact.clockWrites === CLOCK_WRITES_NEEDED) context.observe({ type: 'worker-unreachable', worker: node });
+      if (nodeOf(address) !== node || !contact?.probe) continue;
+      const count = contact.clockWrites?.session === session ? contact.clockWrites.count + 1 : 1;
+      contact.clockWrites = { session, count };
+      if (count < CLOCK_WRITES_NEEDED) continue;
+      if (count === CLOCK_WRITES_NEEDED) context.observe({ type: 'worker-unreachable', worker: node });
       contact.session = session;
       contact.trustedUntilMs = context.nowMs() + 1.5 * state.options.clockEveryMs;
     }
   }
+}
+
+/**
+ * A node also publishes its clock whenever it starts, while the announcement of its dead worker may still be stored.
+ * The record does not name its incarnation, so a write that comes before the interval has passed proves nothing.
+ */
+function isPeriodicWrite({ before, after }: Change, everyMs: number): boolean {
+  const previous = before && decode(clockType, before);
+  const latest = after && decode(clockType, after);
+  if (previous === undefined || latest === undefined) return false;
+  return latest.value.wallMs - previous.value.wallMs >= PERIODIC_GAP_MIN * everyMs;
 }
