@@ -5,8 +5,9 @@ import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
 import { tasksOf } from '../workloads/workload.js';
 import { firstViolation } from '../run-log.js';
+import { LimitUsage } from './limit-usage.js';
 
-/** The dispatcher of a healthy cluster knows of a waiting run after this long. */
+/** The dispatcher of a healthy cluster knows of a waiting run, or of room in a limit, after this long. */
 const NOTICE_MS = 100;
 /** A new dispatcher has read the queues after this long. */
 const LOAD_MS = 1_000;
@@ -22,8 +23,10 @@ interface Tenant {
   readonly waitingSinceMs: Map<string, number>;
   /** The revision of each run's first start. */
   readonly startedAt: Map<string, number>;
-  /** The fencing tokens of the attempts that started, by revision. */
-  readonly starts: Map<number, Set<number>>;
+  /** The ids of the runs that started an attempt, by revision and fencing token. */
+  readonly starts: Map<number, Map<number, string>>;
+  /** The limit of each run that has one. */
+  readonly limits: Map<string, LimitUsage>;
 }
 
 /**
@@ -51,9 +54,12 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
       waitingSinceMs: new Map(),
       startedAt: new Map(),
       starts: new Map(),
+      limits: new Map(),
     };
     return tenants.get(`${kind} ${name}`) ?? tenants.set(`${kind} ${name}`, fresh).get(`${kind} ${name}`);
   };
+  const limits = new Map<string, LimitUsage>();
+  for (const { limit } of tasks.values()) if (limit !== undefined) limits.set(limit.key, new LimitUsage(limit.atOnce));
   const weights = new Map<string, number>();
   const dueMs = new Map<string, number>();
   return {
@@ -65,7 +71,10 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
         const { executionId, state, revision, version } = fact;
         const task = tasks.get(fact.taskId);
         const tenant = tenantOf(task);
+        const limit = task?.limit && limits.get(task.limit.key);
+        limit?.record(fact, atUs / 1000);
         if (tenant === undefined) return undefined;
+        if (limit !== undefined) tenant.limits.set(executionId, limit);
         tenant.firstAt = Math.min(tenant.firstAt, revision);
         // Ordered and debounced runs wait for other reasons. Their starts still count against their tenant.
         const isReady = state === 'PENDING' && version === 1 && (task?.orderKey ?? task?.debounceMs) === undefined;
@@ -74,7 +83,10 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
         if (state !== 'RUNNING') return undefined;
         if (!seenMs.has(revision)) seenMs.set(revision, atUs / 1000);
         tenant.startedAt.set(executionId, Math.min(revision, tenant.startedAt.get(executionId) ?? Infinity));
-        tenant.starts.set(revision, (tenant.starts.get(revision) ?? new Set<number>()).add(fact.token));
+        tenant.starts.set(
+          revision,
+          (tenant.starts.get(revision) ?? new Map<number, string>()).set(fact.token, executionId),
+        );
       }
       return undefined;
     }),
@@ -121,7 +133,8 @@ function findLead(
   let period = { from: 0, ahead: 0, behind: 0 };
   for (const [revision, atMs] of revisions) {
     period.from ||= revision;
-    period.ahead += ahead.starts.get(revision)?.size ?? 0;
+    for (const id of ahead.starts.get(revision)?.values() ?? [])
+      if (couldTakeTurn(behind, ahead.limits.get(id), revision, atMs)) period.ahead++;
     period.behind += behind.starts.get(revision)?.size ?? 0;
     const lead = period.ahead / ahead.weight - period.behind / behind.weight;
     if (lead <= 0 || !isWaiting(behind, revision, atMs)) period = { from: 0, ahead: 0, behind: 0 };
@@ -133,6 +146,17 @@ function findLead(
     }
   }
   return undefined;
+}
+
+/**
+ * Whether the tenant could have started a run in place of another tenant's run, whose limit is `usedLimit`. A run whose
+ * limit is full competes only with the runs that share that limit.
+ */
+function couldTakeTurn(tenant: Tenant, usedLimit: LimitUsage | undefined, revision: number, atMs: number): boolean {
+  return isWaiting(tenant, revision, atMs, (id) => {
+    const limit = tenant.limits.get(id);
+    return limit === undefined || limit === usedLimit || !limit.wasFull(atMs - NOTICE_MS, revision);
+  });
 }
 
 /**
@@ -155,8 +179,13 @@ function findOvertaking(
 }
 
 /** Whether the tenant has a run that the dispatcher knew of at this revision, and that started only later. */
-function isWaiting({ waitingSinceMs, startedAt }: Tenant, revision: number, atMs: number): boolean {
+function isWaiting(
+  { waitingSinceMs, startedAt }: Tenant,
+  revision: number,
+  atMs: number,
+  matches: (executionId: string) => boolean = () => true,
+): boolean {
   return [...waitingSinceMs].some(
-    ([id, sinceMs]) => sinceMs + NOTICE_MS <= atMs && (startedAt.get(id) ?? 0) > revision,
+    ([id, sinceMs]) => sinceMs + NOTICE_MS <= atMs && (startedAt.get(id) ?? 0) > revision && matches(id),
   );
 }
