@@ -26,6 +26,8 @@ interface Starting {
    * This entry is removed when the watch cache of assigned runs reaches this revision. 0 while the write is in flight.
    */
   shownFrom: number;
+  /** True if a copy of the transaction may have committed without a response. */
+  isInDoubt: boolean;
   /** The assignment's transaction. It is resent until its outcome is known. */
   readonly part: Part<Continuation>;
 }

@@ -109,7 +109,7 @@ export function countStart(
   countRunning(counts, keys, executionId);
   // If the run's previous attempt is still counted as starting, stop counting it. That attempt has already ended.
   forgetRunning(counts, counts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
-  counts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, part });
+  counts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, isInDoubt: false, part });
   if (limit?.breaker !== undefined) countProbe(breakers.circuits, limit.key, nowMs);
   if (limit?.retryBudget !== undefined && awaitsRetry(execution)) {
     countRetry(budgets, limit.key, limit.retryBudget, nowMs);
@@ -119,11 +119,15 @@ export function countStart(
 
 /**
  * If an assignment's outcome is unknown, returns its transaction so that the caller can resend it. At most one copy can
- * succeed, so the run starts only once. The second response reveals the outcome.
+ * succeed, so the run starts only once. The outcome is known once the store responds to a copy.
  */
 export function unsettledStart(counts: Counts, executionId: string, settled: Outcome): Part<Continuation> | undefined {
-  const isUnsettled = settled.kind === 'failed' && settled.mayHaveHappened;
-  return isUnsettled ? counts.starting.get(executionId)?.part : undefined;
+  if (settled.kind !== 'failed') return undefined;
+  const start = counts.starting.get(executionId);
+  if (start === undefined) return undefined;
+  // A resend that did not reach the store says nothing about the earlier copies.
+  start.isInDoubt = settled.mayHaveHappened || (start.isInDoubt && settled.error === 'unavailable');
+  return start.isInDoubt ? start.part : undefined;
 }
 
 /** Call when an assignment has definitely succeeded or failed. Returns the limit keys whose queues can be unblocked. */
