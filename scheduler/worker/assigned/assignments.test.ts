@@ -38,3 +38,30 @@ it('does not start an outdated assignment that arrives after the worker has lost
   expect(member.node.types()).toContain('attempt-claimed');
   expect(member.node.works).toEqual([]);
 });
+
+it.each([
+  { until: 'its own `leaseMs` has passed', silentMs: 800, lastsMs: 500 },
+  { until: 'the longer lease expires', silentMs: 2_700, lastsMs: 300 },
+])('an attempt that waits for a shorter lease runs until $until', ({ silentMs, lastsMs }) => {
+  let renewals = 0;
+  let isCutOff = false;
+  const member = new WholeNode(undefined, {}, (actor) =>
+    withHandlers(actor, (handle, context, { type }) => {
+      const isRenewal = actor.name === 'runner' && ['lease-kept', 'lease-granted'].includes(type);
+      if (isRenewal) renewals++;
+      if (!isRenewal || !isCutOff) handle(context);
+    }),
+  );
+  const before = renewals;
+  for (let ms = 0; ms < MAIL.leaseMs; ms++) if (renewals === before) member.passMs(1);
+  isCutOff = true;
+  member.passMs(silentMs);
+  member.node.tell('n1/scheduler', { type: 'submit', submissionId: 'a', task: { ...MAIL, leaseMs: 500 } });
+  member.passMs(50);
+  // This timer can be left over from an earlier attempt.
+  member.node.tell('n1/runner', { type: 'review-attempts' });
+  member.passMs(lastsMs - 100);
+  expect([member.node.works.length, member.node.cancelledWorks.length]).toEqual([1, 0]);
+  member.passMs(100);
+  expect(member.node.cancelledWorks).toHaveLength(1);
+});

@@ -55,7 +55,11 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   const attempt: AssignedAttempt = Object.assign(newAttempt(execution, token), { key, assignment });
   state.attempts.set(executionId, attempt);
   state.busySlots = Math.max(state.busySlots, state.attempts.size);
-  if (!state.isSole) state.ttlMs = Math.min(state.ttlMs, task.leaseMs);
+  if (!state.isSole && task.leaseMs < state.ttlMs) {
+    const atMs = context.nowMs();
+    state.shortened = { atMs, oldLeaseLeftMs: leaseLeftMs(state, state.ttlMs, atMs) };
+    state.ttlMs = task.leaseMs;
+  }
   // If the worker has lost its lease, older assignments may have been reclaimed. The checkpoint read also checks for
   // that.
   const mayBeStale = assignment.revision < (state.rejoinedRevision ?? Infinity);
@@ -196,11 +200,10 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
   const nowMs = context.nowMs();
   const { checkedMs } = state;
   state.checkedMs = nowMs;
-  const silentMs = nowMs - state.confirmedMs;
   let soonestMs = Infinity;
   for (const attempt of state.attempts.values()) {
     if (attempt.hold !== undefined || (attempt.phase !== 'running' && attempt.phase !== 'prefetched')) continue;
-    const leftMs = attempt.execution.task.leaseMs - silentMs;
+    const leftMs = leaseLeftMs(state, attempt.execution.task.leaseMs, nowMs);
     if (leftMs > 0) soonestMs = Math.min(soonestMs, leftMs);
     else if (attempt.phase === 'prefetched') giveBack(context, state, attempt);
     else {
@@ -211,6 +214,17 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
     }
   }
   if (soonestMs < Infinity) context.setTimer('review', Math.ceil(soonestMs), { type: 'review-attempts' });
+}
+
+/**
+ * How much longer an attempt with this `leaseMs` may run without a renewal. A long lease is renewed too rarely for a
+ * short `leaseMs`, so the time before the worker shortened its lease does not count. The attempt must still stop when
+ * the old lease expires, because the worker may still be registered under that lease.
+ */
+function leaseLeftMs({ confirmedMs, shortened }: RunnerState, leaseMs: number, nowMs: number): number {
+  const leftMs = leaseMs - (nowMs - confirmedMs);
+  if (shortened === undefined) return leftMs;
+  return Math.max(leftMs, Math.min(leaseMs, shortened.oldLeaseLeftMs) - (nowMs - shortened.atMs));
 }
 
 /** Returns a prefetched attempt to the queue, so that a worker with a free slot can run it. */
