@@ -41,6 +41,8 @@ export interface FinishedRuns extends Totals {
   addedBytes: number;
   /** The number of runs that have ended since the last selection. */
   addedCount: number;
+  /** Set once a scan has added the missing runs to the index. */
+  isComplete?: boolean;
 }
 
 export function noFinishedRuns(): FinishedRuns {

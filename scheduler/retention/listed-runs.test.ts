@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Operation } from '../../protocols/coordinator/index.js';
+import type { Coordinator, Operation } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
@@ -18,9 +18,9 @@ const MINUTE_MS = 60_000;
 class History extends SingleNode {
   readonly #reads: { scans: number; markers: number; deletions: number };
 
-  constructor(options: Partial<SchedulerOptions>, scanFails = (): boolean => false) {
+  constructor(options: Partial<SchedulerOptions>, scanFails = (): boolean => false, coordinator = raftCoordinator) {
     const reads = { scans: 0, markers: 0, deletions: 0 };
-    const counting = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
+    const counting = withCoordinatorHandlers(coordinator, (handle, context, message) => {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
       if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) {
         reads.scans++;
@@ -134,6 +134,23 @@ it('runs from before the index are read on every pass until they are gone', () =
   ]);
   expect(history.ids()).toEqual(['a=new']);
   expect(history.prune(4, 'second')).toBe(false);
+});
+
+it('runs from before the index give way in a full store, without a periodic cleanup', () => {
+  const small: Coordinator = {
+    ...raftCoordinator,
+    memberActors: (node, cluster) => raftCoordinator.memberActors(node, cluster, { maxStateBytes: 100_000 }),
+  };
+  const history = new History({}, undefined, small);
+  for (let n = 10; n < 30; n++) history.end(`a=${n}`, 0, false, 'x'.repeat(10_000));
+  for (const id of ['b=1', 'b=2']) history.end(id, 0, false);
+  history.write([put(endedKey(NOW_MS, 'b=1'), '1000 b=1\n1000 b=2\n'), put(KEYS.clusterVersion, { version: 13 })]);
+  history.write([put(KEYS.spaceWanted, '')]);
+  history.passMs(500, 5);
+  expect(JSON.stringify(history.read(KEYS.doneExecutions)).length).toBeLessThan(60_000);
+  const listed = history.read(KEYS.ended).flatMap(endedRunsIn);
+  expect(listed.map(({ executionId }) => executionId)).toEqual(history.ids());
+  expect(listed).toHaveLength(22);
 });
 
 it('a run that a lagging node did not list is found within an hour', () => {

@@ -14,6 +14,9 @@ export type Records = (typeof RECORDS)[number];
  */
 type Bounds = { readonly executionsMs: number; readonly keysMs: number };
 
+/** The runs that the index listed at one revision. */
+export type IndexSnapshot = { readonly revision: number; readonly ids: Set<string> };
+
 /** One scan through a group of records. */
 export type Round = {
   readonly of: Records;
@@ -28,6 +31,8 @@ export type Round = {
   archive: 'none' | 'unasked' | 'asked' | 'ready';
   /** The lowest revision among the index entries that are kept. A run that ended before it is not in the index. */
   readonly listedFromRevision: number;
+  /** Set if this scan adds the missing runs to the index. */
+  readonly listed?: IndexSnapshot;
   /** When the runs themselves must be read again (cluster time), because the index does not cover some record. */
   scanDueMs: number;
   /** The rollouts that a schedule refers to. All schedules are read before the first rollout. */

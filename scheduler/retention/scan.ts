@@ -26,6 +26,8 @@ import {
   type ScanContinuation,
 } from './state.js';
 import { oldestOf } from './finished-runs.js';
+import { clusterMs } from '../clock/cluster-time-user.js';
+import { isMuchUnlisted, listingOf, snapshotIndex } from './unlisted-runs.js';
 
 /*
  * A scan reads a group of records page by page, and deletes the ones that have expired. From cluster version 12, finished
@@ -66,11 +68,7 @@ export function scanIfDue(context: RetentionContext, state: RetentionState, clea
   const isBusy = count > BUSY_FACTOR * Math.max(options.retentionCount, DEFAULT_SCHEDULER_OPTIONS.retentionCount);
   if (trim.hasNewMarkers || (!isBusy && isScanDue(state, cleanup))) {
     trim.hasNewMarkers &&= state.rounds.has('executions');
-    const listedFrom = [...entries.values()].reduce(
-      (lowest, { entry }) => Math.min(lowest, entry.createRevision),
-      Infinity,
-    );
-    return scan(context, state, 'executions', cleanup, listedFrom);
+    return scan(context, state, 'executions', cleanup, lowestListedRevision(state));
   }
   // Runs beyond the count or size limit are deleted as soon as they are old enough.
   const hasExcess =
@@ -79,6 +77,23 @@ export function scanIfDue(context: RetentionContext, state: RetentionState, clea
   const oldestExpiryMs = (oldestOf(trim.runs)?.finishedMs ?? Infinity) + options.retentionMs;
   const expiryMs = hasExcess ? cleanup.nowMs : Math.min(oldestExpiryMs, lastScan?.dueMs ?? 0);
   scanFinished(context, state, cleanup.startedMs + expiryMs - cleanup.nowMs);
+}
+
+/** A store that may be filled with unlisted runs cannot wait for the next cleanup. Each leader does this scan once. */
+export function scanForUnlisted(context: RetentionContext, state: RetentionState): void {
+  const { guard, runs } = state.trim;
+  if (guard === null || state.epochMs === null || state.rounds.has('executions')) return;
+  if (runs.isComplete === true || !isMuchUnlisted(state)) return;
+  const cleanup = { guard, nowMs: clusterMs(context, state), startedMs: context.nowMs(), includesRollouts: true };
+  state.reminder.scansLeft++;
+  scan(context, state, 'executions', cleanup, lowestListedRevision(state));
+}
+
+function lowestListedRevision({ trim }: RetentionState): number {
+  return [...trim.runs.entries.values()].reduce(
+    (lowest, { entry }) => Math.min(lowest, entry.createRevision),
+    Infinity,
+  );
 }
 
 export function resumeScan(context: RetentionContext, state: RetentionState): void {
@@ -111,6 +126,7 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
     from,
     reading,
     ...index,
+    ...(of === 'executions' && isMuchUnlisted(state) ? { listed: snapshotIndex(state) } : {}),
     ...rollouts,
     ...pace,
     ...changing,
@@ -181,6 +197,7 @@ function endRound(context: RetentionContext, state: RetentionState, round: Round
   state.rounds.delete(of);
   const finish = (expiryMs: number): void => scanFinished(context, state, round.startedMs + expiryMs - nowMs);
   if (of !== 'executions') return finish(round.expiryMs);
+  if (round.listed !== undefined) state.trim.runs.isComplete = true;
   const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
   const { executionsMs: executions, keysMs: keys } = kept;
   state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
@@ -239,7 +256,8 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
 }
 
 /**
- * Returns an operation that deletes or shrinks a finished run's record, if it has expired. Unreadable records are kept.
+ * Returns an operation that deletes or shrinks a finished run's record, if it has expired, or that lists the run in the
+ * index. Unreadable records are kept.
  */
 function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { options } = state;
@@ -257,7 +275,7 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
     noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
   else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
-  if (left === execution) return undefined;
+  if (left === execution) return round.listed && listingOf(round.listed, entry, execution);
   if (!isRememberedKey(execution)) notePruned(state, entry.modRevision, execution.finishedMs);
   const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
   const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);

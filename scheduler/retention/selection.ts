@@ -13,7 +13,7 @@ import { deletionsAfter } from './pace.js';
 export type Removal = { readonly entry: KeyValue; readonly action: 'delete' | 'mark' | 'shrink' | 'offload' };
 
 /** The index counts two bytes for a character, and the store counts one. */
-const INDEX_BYTES_PER_BYTE = 2;
+export const INDEX_BYTES_PER_BYTE = 2;
 /** With an archive, the store keeps only this much of the large runs, because every snapshot writes them again. */
 const LARGE_BYTES_KEPT = 8_000_000;
 /** The other members' archives get this long to read a large run. */

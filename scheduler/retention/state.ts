@@ -51,6 +51,8 @@ export type TrimContinuation =
   | { readonly kind: 'runs'; readonly batch: readonly Removal[] };
 export type RetentionContinuation = ScanContinuation | TrimContinuation;
 
+export const INDEX_MIRROR = 'ended';
+
 /** Finished runs are deleted after this long, even if the archive has not read them. */
 export const ARCHIVE_TIMEOUT_MS = 30_000;
 

@@ -23,10 +23,11 @@ import { foundIn, put } from '../store/operations.js';
 import { applyChange, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
-import { notePruned, scanIfDue } from './scan.js';
+import { notePruned, scanForUnlisted, scanIfDue } from './scan.js';
 import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
 import {
   ARCHIVE_TIMEOUT_MS,
+  INDEX_MIRROR,
   type Pass,
   type RetentionContext,
   type RetentionState,
@@ -43,7 +44,6 @@ import { FOR_RUNS } from './requests.js';
  * store, selects the oldest entries, lets the archive read their runs, and removes them in small transactions.
  */
 
-const INDEX_MIRROR = 'ended';
 const RESYNC_MS = 3_600_000;
 const PASS_TIMER = 'trim';
 const ARCHIVE_TIMER = 'trim-archive';
@@ -95,6 +95,7 @@ function planPass(context: RetentionContext, state: RetentionState, pauseMs: num
   const { options, store, trim } = state;
   if (trim.cleanup !== null || isSpaceWanted(state) || isUsageStale(trim.runs, store.usage))
     return startPass(context, state);
+  scanForUnlisted(context, state);
   const isWanted =
     hasExcess(trim.runs, options, store.usage) || (triesArchive && canOffload(trim.runs, options, store.usage));
   if (isWanted && !context.hasTimer(PASS_TIMER)) context.setTimer(PASS_TIMER, pauseMs, { type: 'trim-now' });
