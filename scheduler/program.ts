@@ -8,7 +8,7 @@ import { CLOCK_ACTOR } from './clock/cluster-time-user.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from './options.js';
 import { dispatcher } from './dispatcher/dispatcher.js';
 import { planner } from './schedules/planner/planner.js';
-import { RETENTION_ACTOR } from './retention/address.js';
+import { RETENTION_ACTOR } from './retention/requests.js';
 import { retention } from './retention/retention.js';
 import { rolloutController } from './rollouts/controller.js';
 import { ROLLOUT_CONTROLLER_ACTOR } from './requests/rollouts.js';

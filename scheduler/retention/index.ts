@@ -1,2 +1,2 @@
 export { forgottenMs, isRememberedKey } from './remembered-key.js';
-export { RETENTION_ACTOR } from './address.js';
+export { RETENTION_ACTOR } from './requests.js';

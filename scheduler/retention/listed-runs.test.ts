@@ -9,11 +9,15 @@ import { doneKey, endedKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { executionIn } from '../store/stored-execution.js';
 import { isRememberedKey } from './remembered-key.js';
-import { RETENTION_ACTOR } from './address.js';
+import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
 
 const NOW_MS = 100_000_000;
 const MINUTE_MS = 60_000;
+const SMALL_STORE: Coordinator = {
+  ...raftCoordinator,
+  memberActors: (node, cluster) => raftCoordinator.memberActors(node, cluster, { maxStateBytes: 100_000 }),
+};
 
 class History extends SingleNode {
   readonly #reads: { scans: number; markers: number; deletions: number };
@@ -137,11 +141,7 @@ it('runs from before the index are read on every pass until they are gone', () =
 });
 
 it('runs from before the index give way in a full store, without a periodic cleanup', () => {
-  const small: Coordinator = {
-    ...raftCoordinator,
-    memberActors: (node, cluster) => raftCoordinator.memberActors(node, cluster, { maxStateBytes: 100_000 }),
-  };
-  const history = new History({}, undefined, small);
+  const history = new History({}, undefined, SMALL_STORE);
   for (let n = 10; n < 30; n++) history.end(`a=${n}`, 0, false, 'x'.repeat(10_000));
   for (const id of ['b=1', 'b=2']) history.end(id, 0, false);
   history.write([put(endedKey(NOW_MS, 'b=1'), '1000 b=1\n1000 b=2\n'), put(KEYS.clusterVersion, { version: 13 })]);
@@ -151,6 +151,17 @@ it('runs from before the index give way in a full store, without a periodic clea
   const listed = history.read(KEYS.ended).flatMap(endedRunsIn);
   expect(listed.map(({ executionId }) => executionId)).toEqual(history.ids());
   expect(listed).toHaveLength(22);
+});
+
+it('runs from before the index wait for the archive once, up to the revision at which they ended', () => {
+  const history = new History({ hasArchive: true }, undefined, SMALL_STORE);
+  for (let n = 10; n < 30; n++) history.end(`a=${n}`, 0, false, 'x'.repeat(10_000));
+  history.write([put(KEYS.clusterVersion, { version: 13 })]);
+  history.write([put(KEYS.spaceWanted, '')]);
+  history.passMs(500, 5);
+  const waits = history.node.observed.filter(({ observation }) => observation.type === 'retention-waits');
+  const endRevision = history.read(KEYS.doneExecutions).at(-1).modRevision;
+  expect(waits.map(({ observation }) => observation.revision)).toEqual([endRevision]);
 });
 
 it('a run that a lagging node did not list is found within an hour', () => {

@@ -13,7 +13,7 @@ import { SCHEDULER_ACTOR } from '../requests/messages.js';
 import { endedSchedule, newSchedule } from '../store/schedule.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { newAgeSample, addToSample, startOfNewest } from './age-sample.js';
-import { RETENTION_ACTOR } from './address.js';
+import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
 
 const NOW_MS = 10_000_000;

@@ -29,6 +29,8 @@ export type Round = {
   readonly includesRollouts: boolean;
   /** A round asks the node's archive before its first deletion. `none`: there is no archive, or no finished run. */
   archive: 'none' | 'unasked' | 'asked' | 'ready';
+  /** A scan that only lists runs does not wait for the archive. */
+  removesRuns: boolean;
   /** The lowest revision among the index entries that are kept. A run that ended before it is not in the index. */
   readonly listedFromRevision: number;
   /** Set if this scan adds the missing runs to the index. */

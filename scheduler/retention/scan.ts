@@ -115,7 +115,7 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
   const kept = { executionsMs: newAgeSample(), keysMs: newAgeSample() };
   const from = { executionsMs, keysMs };
   const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
-  const changing = { changes: [], transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
+  const changing = { changes: [], removesRuns: false, transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
   const round: Round = {
     of,
     guard,
@@ -141,7 +141,7 @@ function proceed(context: RetentionContext, state: RetentionState, round: Round)
   const { changes, reading } = round;
   if (reading !== undefined && !fillsBatch(changes)) return readAfterPause(context, state, round);
   if (changes.length === 0) return endRound(context, state, round);
-  if (round.archive === 'unasked') return askArchive(context, round);
+  if (round.archive === 'unasked' && round.removesRuns) return askArchive(context, round);
   round.waitsSinceMs = context.nowMs();
   do changeBatch(context, state, round);
   while (fillsBatch(changes) && round.transactionsInFlight < round.transactionsMax);
@@ -275,7 +275,8 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
     noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
   else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
-  if (left === execution) return round.listed && listingOf(round.listed, entry, execution);
+  if (left === execution) return round.listed && listingOf(state, round.listed, entry, execution);
+  round.removesRuns = true;
   if (!isRememberedKey(execution)) notePruned(state, entry.modRevision, execution.finishedMs);
   const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
   const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);

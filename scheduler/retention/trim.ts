@@ -20,7 +20,7 @@ import { observed } from '../observations.js';
 import { endedRunsIn } from '../store/ended-runs.js';
 import { doneKey, finishedMsOf, KEYS } from '../store/keys.js';
 import { foundIn, put } from '../store/operations.js';
-import { applyChange, noFinishedRuns } from './finished-runs.js';
+import { applyChange, endRevisionOf, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
 import { notePruned, scanForUnlisted, scanIfDue } from './scan.js';
@@ -147,7 +147,8 @@ function select(
   pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
-    options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
+    options.hasArchive === true &&
+    pass.removals.some(({ entry }) => endRevisionOf(trim.runs, entry) > trim.archivedRevision);
   if (!needsArchive) return proceed(context, state, pass);
   pass.awaitedRevision = trim.runs.newestRevision;
   context.observe(observed.retentionWaits(pass.awaitedRevision));
@@ -199,7 +200,7 @@ function proceed(context: RetentionContext, state: RetentionState, pass: Pass): 
 
 function dropsHistory(state: RetentionState, removals: readonly Removal[]): boolean {
   const { trim } = state;
-  const isUnarchived = ({ entry }: Removal): boolean => entry.createRevision > trim.archivedRevision;
+  const isUnarchived = ({ entry }: Removal): boolean => endRevisionOf(trim.runs, entry) > trim.archivedRevision;
   return bytesToFree(trim.runs, usageOf(state)) > 0 && removals.some(isUnarchived);
 }
 
@@ -240,7 +241,7 @@ function write(
   const nowMs = clusterMs(context, state);
   const version = clusterVersionOf(records.get(KEYS.clusterVersion)?.value ?? null);
   const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, version, nowMs));
-  for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
+  for (const { entry } of batch) notePruned(state, endRevisionOf(state.trim.runs, entry), finishedMsOf(entry.key));
   commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);
 }
 

@@ -28,9 +28,16 @@ export function snapshotIndex({ store, trim }: RetentionState): IndexSnapshot {
 }
 
 /** Returns an operation that adds a run to the index, if the run is missing there and may give way. */
-export function listingOf({ revision, ids }: IndexSnapshot, record: KeyValue, run: Execution): Operation | undefined {
+export function listingOf(
+  { trim }: RetentionState,
+  { revision, ids }: IndexSnapshot,
+  record: KeyValue,
+  run: Execution,
+): Operation | undefined {
   if (record.createRevision > revision || ids.has(run.executionId)) return undefined;
   if (isRememberedKey(run) || isNeededForUndo(run)) return undefined;
   const key = endedKey(run.finishedMs, run.executionId);
+  if (trim.runs.entries.has(key)) return undefined;
+  trim.runs.endRevisions.set(key, record.modRevision);
   return ifUnchanged(record, [put(key, lineOf(endedRunOf(run)))], [isAbsent(key)]);
 }

@@ -45,7 +45,7 @@ import {
 import { noteYield, shouldYield } from './yield.js';
 import { addressOf } from '../../../runtime/actor/address.js';
 import type { Operation, OperationResult } from '../../../protocols/coordinator/index.js';
-import { RETENTION_ACTOR } from '../../retention/address.js';
+import { RETENTION_ACTOR } from '../../retention/requests.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
 
 /** Multiplies the cache reload interval for schedules. There may be many schedules, so reloading them is expensive. */

@@ -1,2 +1,0 @@
-/** The path of the actor that deletes old records. It works only while the planner on its node is the leader. */
-export const RETENTION_ACTOR = 'retention';
