@@ -21,6 +21,7 @@ const TELLING_BYTES = 3;
 const CLOSES_SESSIONS = Number.parseInt(process.versions.node) >= 24;
 
 let socketKey: symbol | undefined;
+let readHooks: object | undefined;
 
 /** Node's request and response classes find a session's socket under an internal symbol. */
 function findSocketKey(): symbol {
@@ -28,6 +29,20 @@ function findSocketKey(): symbol {
   const stream = Object.assign(new EventEmitter(), { session });
   const { Http2ServerRequest } = hostModule<typeof http2>('http2');
   return new Http2ServerRequest(stream as never, {}, {}, []).socket.remoteAddress as unknown as symbol;
+}
+
+/**
+ * In recent releases of Node 22 and 24, a request calls an internal method of its stream when it is read or closed.
+ * That method updates the native flow control, so a simulated stream gets an empty one.
+ */
+function findReadHooks(): object {
+  const hooks: Record<PropertyKey, () => void> = {};
+  const stream = new EventEmitter();
+  const { Http2ServerRequest } = hostModule<typeof http2>('http2');
+  const request = new Http2ServerRequest(stream as never, {}, {}, []);
+  Object.setPrototypeOf(stream, new Proxy({}, { get: (_target, key) => (hooks[key] = () => undefined) }));
+  request.emit('close');
+  return hooks;
 }
 
 class ServerHttp2Session extends Http2Session {
@@ -70,7 +85,8 @@ class ServerHttp2Session extends Http2Session {
   }
 
   #open(id: number, request: Headers, hasPeerEnded: boolean, incoming = new IncomingMessage()): ServerHttp2Stream {
-    const stream = Object.assign(new ServerHttp2Stream(this, request), { endAfterHeaders: hasPeerEnded });
+    readHooks ??= findReadHooks();
+    const stream = Object.assign(new ServerHttp2Stream(this, request), readHooks, { endAfterHeaders: hasPeerEnded });
     this.streams.add(stream);
     stream.attach(id, { isOpen: true, hasPeerEnded, incoming });
     return stream;
