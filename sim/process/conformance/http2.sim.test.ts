@@ -87,7 +87,7 @@ const PROGRAMS = {
       }), async (client) => {
         client.once('goaway', (code, last) => log('goaway', code, last)).on('error', ({ code }) => log(code));
         log(how, await Promise.all([story(client.request()), closed(client)]));
-        try { client.request(); } catch ({ code }) { log(code); }
+        try { log('emits', (await once(client.request(), 'error'))[0].code); } catch ({ code }) { log(code); }
       });
     }
     const gone = http2.createServer().listen(0, '127.0.0.1');

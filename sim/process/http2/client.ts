@@ -8,7 +8,7 @@ import { copyHeaders, decodeHeaders, encodeValidHeaders, type Headers } from './
 import { IncomingMessage } from './incoming-message.js';
 import { Http2Session, type SessionSocket } from './session.js';
 import { Http2Stream } from './stream.js';
-import { requireOptionalObject, validator } from './validation.js';
+import { requireOptionalObject, throwsIfClosed, validator } from './validation.js';
 
 type Options = http2.SecureClientSessionOptions;
 type Listener = () => void;
@@ -28,8 +28,8 @@ class ClientHttp2Session extends Http2Session {
   }
 
   request(given?: Headers, options: http2.ClientSessionRequestOptions = {}): Http2Stream {
-    this.requireUsable();
-    if (this.closed) throw http2Error('GOAWAY_SESSION');
+    const refusal = this.destroyed ? http2Error('INVALID_SESSION') : this.closed && http2Error('GOAWAY_SESSION');
+    if (refusal && throwsIfClosed()) throw refusal;
     requireOptionalObject('options', options);
     const { signal, ...others } = options;
     if (signal && !('aborted' in Object(signal))) throw invalidType('options.signal', 'AbortSignal', signal);
@@ -46,6 +46,10 @@ class ClientHttp2Session extends Http2Session {
     this.streams.add(stream);
     stream.start(headers, block, { ...options, endStream: options.endStream ?? /^(GET|HEAD|DELETE)$/.test(method) });
     if (signal) addAbortSignal(signal, stream);
+    if (refusal) {
+      process.nextTick(() => stream.destroy(refusal));
+      return stream;
+    }
     this.whenConnected(() => {
       if (this.closed) stream.destroy(http2Error('GOAWAY_SESSION'));
       if (!stream.destroyed) stream.attach(this.takeId(), { incoming: new IncomingMessage(method) });

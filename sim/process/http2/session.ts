@@ -47,7 +47,7 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
   ) {
     super();
     this.#socket = socket;
-    this.socket = guardedSocket(socket);
+    this.socket = guardedSocket(socket, this);
     this.#nextId = 2 - type;
     this.multiplexer = new Multiplexer(currentProcess().loop, socket, type === 1);
     this.multiplexer.peerStreamsMax = options.peerMaxConcurrentStreams ?? this.multiplexer.peerStreamsMax;
