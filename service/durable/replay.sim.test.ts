@@ -291,20 +291,25 @@ function withOwnNames(program: Program): Program {
   ) as Program;
 }
 
+/** If a retry is refused for a documented reason, returns the trial that stops before that retry. */
+async function runWithRetries(input: Program, crash: CrashPoint, retries: number) {
+  const world = new World();
+  try {
+    return { world, trial: await runTrial(world.define, { input }, { retries, crashes: [crash] }) };
+  } catch (error) {
+    if (retries === 0 || !(error instanceof TaskRejected && world.isRetryAmbiguous)) throw error;
+    return runWithRetries(input, crash, retries - 1);
+  }
+}
+
 test(
   'retries from a failed step repeat no step before the failure, unless it was compensated',
   { timeout: 3_600_000 },
   async () => {
     const failing: Program = { type: 'step', name: '', ms: 1, failures: 2, hasUndo: false };
     const property = fc.asyncProperty(programs(3), typed('sequence', 'all'), fc.nat(20), async (body, type, write) => {
-      const world = new World();
       const input = withOwnNames({ type, parts: [body, failing] } as Program);
-      const plan = { retries: 3, crashes: [`before write ${write}`] };
-      const trial = await runTrial(world.define, { input }, plan).catch((error) => {
-        // This run does not count, so fast-check draws another program.
-        fc.pre(!(error instanceof TaskRejected && world.isRetryAmbiguous));
-        throw error;
-      });
+      const { world, trial } = await runWithRetries(input, `before write ${write}`, 3);
       expect(trial.problem).toBeUndefined();
       for (const keys of world.keys.values()) {
         // A step gets a new key after its compensation, and only then.
