@@ -85,8 +85,8 @@ const INTERPRETER = `
       if (name === 'read') args.splice(1, 0, buffer, 1, 4);
       const result = await STYLES[style](name, args).then(
         (value) => (name === 'open' ? fds.unshift(value) : name === 'read' ? show([value, buffer]) : name === 'mkdir' ? value?.replace(process.cwd() + '/', '') : show(value)),
-        // The details of these errors differ between versions of Node. In Node 24, rmSync has no code for a loop of links.
-        (error) => (['rm', 'realpath', 'mkdir'].includes(name) ? 'failed ' + (error.code || 'ELOOP').replace('ENOTDIR', 'ENOENT') : [error.message, Object.entries(error).sort()]),
+        // The details of these errors differ between versions of Node.
+        (error) => (['rm', 'realpath', 'mkdir'].includes(name) ? 'failed ' + error.code.replace('ENOTDIR', 'ENOENT') : [error.message, Object.entries(error).sort()]),
       );
       if (name === 'close') fds.splice(given[0].slot, 1);
       console.log(index, style, JSON.stringify([name, ...given]), JSON.stringify(result));

@@ -37,14 +37,16 @@ export function* rm(calls: SystemCalls, file: unknown, given?: unknown): Steps {
   yield* unlessMissing(removeTree(calls, path));
 }
 
-/** Newer versions of Node skip the check of the path if both options are set, so a path below a file counts as missing. */
+/** From Node 23, `force` with `recursive` ignores a path below a file, and gives no error code for a loop of links. */
 export function* rmSync(calls: SystemCalls, file: unknown, given?: unknown): Steps {
   try {
     yield* rm(calls, file, given);
   } catch (error) {
-    if (NODE_MAJOR < 23 || codeOf(error) !== 'ENOTDIR') throw error;
+    const code = codeOf(error);
+    if (NODE_MAJOR < 23 || (code !== 'ENOTDIR' && code !== 'ELOOP')) throw error;
     const { force, recursive } = toOptions(given);
     if (force !== true || recursive !== true) throw error;
+    if (code === 'ELOOP') throw Object.assign(error as Error, { code: '' });
   }
 }
 
