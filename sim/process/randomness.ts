@@ -1,4 +1,4 @@
-import { types } from 'node:util';
+import { webcrypto } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
 import type { Process } from './process.js';
 import { invalidType } from './host/host-modules.js';
@@ -6,7 +6,6 @@ import { invalidType } from './host/host-modules.js';
 type Fillable = ArrayBufferView | ArrayBuffer;
 
 const WORD_RANGE = 0x1_0000_0000;
-const WEB_BYTES_MAX = 65_536;
 
 /** The seeded sources of randomness of one process. */
 export class Randomness {
@@ -59,10 +58,8 @@ export class Randomness {
   };
 
   readonly getRandomValues = <T extends ArrayBufferView>(target: T): T => {
-    if (!types.isTypedArray(target) || target[Symbol.toStringTag].startsWith('Float'))
-      throw new DOMException('The data argument must be an integer-type TypedArray', 'TypeMismatchError');
-    if (target.byteLength > WEB_BYTES_MAX)
-      throw new DOMException(`The requested length exceeds ${WEB_BYTES_MAX} bytes`, 'QuotaExceededError');
+    // Node validates the argument, because the errors differ between releases. The seeded bytes replace all of Node's.
+    webcrypto.getRandomValues(target as never);
     return this.fill(target);
   };
 }

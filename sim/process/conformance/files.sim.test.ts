@@ -69,6 +69,10 @@ const PROGRAMS = {
     log(/^t\\/tmp-\\w{6}$/.test(made), fs.statSync(made).mode, fs.realpathSync.native('t/link'), fs.statfsSync('t').bavail > 0);
     await fsp.rm('t', { recursive: true });
     log(fs.existsSync('t'), await promisify(fs.exists)('deep'), fs.statSync('t', { throwIfNoEntry: false }));
+    fs.writeFileSync('plain', '');
+    for (const name of ['statSync', 'lstatSync', 'rmSync']) for (const path of ['plain/below', 'x'.repeat(300)]) {
+      try { log(name, fs[name](path, { throwIfNoEntry: false, force: true, recursive: true })); } catch ({ code }) { log(name, code); }
+    }
     log(await codeOf(() => process.chdir('t')));`,
   'invalid arguments': `
     const fd = fs.openSync('f', 'w+');

@@ -16,7 +16,7 @@ import {
   type Parameters,
 } from './web-algorithms.js';
 import { exportKey, generateKey, importKey } from './web-keys.js';
-import { asOperation, validated } from './web-validation.js';
+import { asOperation, rejectsShortKeyWrap, validated } from './web-validation.js';
 
 type Encrypt = (algorithm: Algorithm, key: Key, data: Data) => Promise<unknown>;
 
@@ -193,6 +193,8 @@ function runCipher(
   const { name, iv, counter, additionalData, tagLength = 128 } = algorithm;
   const mode = /^AES-(GCM|CBC|CTR|KW)$/.exec(name)?.[1]?.toLowerCase();
   if (mode === undefined) return undefined;
+  if (mode === 'kw' && data.length < 2 * KEY_WRAP_IV.length && rejectsShortKeyWrap())
+    throw new RangeError('the data is too short for AES-KW');
   const tagBytes = mode === 'gcm' ? tagLength >> 3 : 0;
   const { length } = key.algorithm as Parameters;
   const cipherName = (mode === 'kw' ? `id-aes${length}-wrap` : `aes-${length}-${mode}`) as crypto.CipherGCMTypes;

@@ -32,6 +32,19 @@ function cheapened(argument: unknown): unknown {
   return argument;
 }
 
+/**
+ * Whether this release of Node rejects AES-KW data of fewer than two blocks. Only a job would show that, so this
+ * function tests the stricter `getRandomValues` that came with the same change (nodejs/node#66237).
+ */
+export function rejectsShortKeyWrap(): boolean {
+  try {
+    webcrypto.getRandomValues(null as never);
+  } catch (error) {
+    return (error as Error).name === 'TypeError';
+  }
+  return false;
+}
+
 /** Web Crypto reports every failure of OpenSSL with the same error. */
 export function asOperation<T>(work: () => T): T {
   try {

@@ -1,7 +1,8 @@
 // The functions of `node:fs` that work on names and attributes.
 import type { Buffer } from 'node:buffer';
-import type { Dirent } from 'node:fs';
+import { lstatSync, statSync, type Dirent } from 'node:fs';
 import { dirname, join, parse, resolve, sep } from 'node:path';
+import { execPath } from 'node:process';
 import { encodeName, toDescriptor, toInteger, toMode, toOptions, toPath, toTimeMs, type Options } from './arguments.js';
 import { codeOf, Errno, fail } from '../host/file-errors.js';
 import { DISK_BYTES, ENTRIES_MAX } from './file-system.js';
@@ -37,8 +38,18 @@ export function* stat(variant: Variant, calls: SystemCalls, file: unknown, given
   try {
     return yield* onInode(calls, variant, 'stat', file, (inode) => statsOf(calls.files.tree, inode, bigint));
   } catch (error) {
-    if (throwIfNoEntry === false && (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR')) return undefined;
+    if (throwIfNoEntry === false && countsAsMissing(variant, error)) return undefined;
     throw error;
+  }
+}
+
+/** Releases of Node disagree on whether a path below a file counts as missing, so the host's Node decides. */
+function countsAsMissing(variant: Variant, error: unknown): boolean {
+  if (codeOf(error) !== 'ENOTDIR') return codeOf(error) === 'ENOENT';
+  try {
+    return (variant === 'l' ? lstatSync : statSync)(join(execPath, 'below'), { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false;
   }
 }
 

@@ -37,16 +37,16 @@ export function* rm(calls: SystemCalls, file: unknown, given?: unknown): Steps {
   yield* unlessMissing(removeTree(calls, path));
 }
 
-/** From Node 23, `force` with `recursive` ignores a path below a file, and gives no error code for a loop of links. */
+/** From Node 23, `force` with `recursive` ignores a path below a file, and has no error code for other bad paths. */
 export function* rmSync(calls: SystemCalls, file: unknown, given?: unknown): Steps {
   try {
     yield* rm(calls, file, given);
   } catch (error) {
     const code = codeOf(error);
-    if (NODE_MAJOR < 23 || (code !== 'ENOTDIR' && code !== 'ELOOP')) throw error;
+    if (NODE_MAJOR < 23 || (code !== 'ENOTDIR' && code !== 'ELOOP' && code !== 'ENAMETOOLONG')) throw error;
     const { force, recursive } = toOptions(given);
     if (force !== true || recursive !== true) throw error;
-    if (code === 'ELOOP') throw Object.assign(error as Error, { code: '' });
+    if (code !== 'ENOTDIR') throw Object.assign(error as Error, { code: '' });
   }
 }
 

@@ -213,7 +213,7 @@ export abstract class Http2Session extends EventEmitter implements StreamOwner {
     return (this.#nextId += 2) - 2;
   }
 
-  protected requireUsable(): void {
+  private requireUsable(): void {
     if (this.destroyed) throw http2Error('INVALID_SESSION');
   }
 
