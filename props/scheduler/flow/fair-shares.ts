@@ -2,6 +2,7 @@ import type { TaskDefinition } from '../../../scheduler/index.js';
 import { namespaceOf } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
+import { withExemptions, type Excuses } from '../../exemptions.js';
 import { watching } from '../../watching.js';
 import { tasksOf } from '../workloads/workload.js';
 import { firstViolation } from '../run-log.js';
@@ -32,9 +33,8 @@ interface Tenant {
 /**
  * Checks the bound of weighted fair queuing. Over any period in which two tenants both have waiting runs, their numbers
  * of starts `a` and `b` satisfy |a / weightA - b / weightB| <= 1 / weightA + 1 / weightB. The check covers the time
- * from
- * `fromMs` on, when the cluster is healthy. Under faults, the dispatcher may not know of a run, or may spend a turn on
- * an assignment that the store rejects.
+ * from `fromMs` on, when the cluster is healthy. Under faults, the dispatcher may not know of a run, or may spend a
+ * turn on an assignment that the store rejects.
  */
 export function sharesFair(setup: Setup, fromMs: number): Monitor {
   const tasks = tasksOf(setup);
@@ -62,7 +62,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
   for (const { limit } of tasks.values()) if (limit !== undefined) limits.set(limit.key, new LimitUsage(limit.atOnce));
   const weights = new Map<string, number>();
   const dueMs = new Map<string, number>();
-  return {
+  return withExemptions((excuses) => ({
     ...watching(['execution-changed', 'dispatcher-active', 'operator-answered'], (fact, { atUs }) => {
       if (fact.type === 'dispatcher-active') fromMs = Math.max(fromMs, atUs / 1000 + LOAD_MS);
       else if (fact.type === 'operator-answered') {
@@ -98,10 +98,11 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
       const pairs = all.flatMap((ahead) => all.filter(({ kind }) => kind === ahead.kind).map((one) => [ahead, one]));
       return firstViolation(
         pairs,
-        ([ahead, behind]) => findLead(ahead!, behind!, revisions) ?? findOvertaking(ahead!, behind!, revisions),
+        ([ahead, behind]) =>
+          findLead(ahead!, behind!, revisions, excuses) ?? findOvertaking(ahead!, behind!, revisions),
       );
     },
-  };
+  }));
 }
 
 /**
@@ -128,16 +129,20 @@ function findLead(
   ahead: Tenant,
   behind: Tenant,
   revisions: readonly (readonly [number, number])[],
+  excuses: Excuses,
 ): string | undefined {
+  if (ahead === behind) return undefined;
   const bound = 1 / ahead.weight + 1 / behind.weight;
   let period = { from: 0, ahead: 0, behind: 0 };
   for (const [revision, atMs] of revisions) {
     period.from ||= revision;
+    const hasWaitingRun = isWaiting(behind, revision, atMs);
     for (const id of ahead.starts.get(revision)?.values() ?? [])
-      if (couldTakeTurn(behind, ahead.limits.get(id), revision, atMs)) period.ahead++;
+      if (hasWaitingRun && !excuses('full limit', !couldTakeTurn(behind, ahead.limits.get(id), revision, atMs)))
+        period.ahead++;
     period.behind += behind.starts.get(revision)?.size ?? 0;
     const lead = period.ahead / ahead.weight - period.behind / behind.weight;
-    if (lead <= 0 || !isWaiting(behind, revision, atMs)) period = { from: 0, ahead: 0, behind: 0 };
+    if (lead <= 0 || !hasWaitingRun) period = { from: 0, ahead: 0, behind: 0 };
     else if (lead > bound + 1e-9) {
       return (
         `from revision ${period.from} to ${revision}, the ${ahead.kind} ${ahead.name} (weight ${ahead.weight}) got ` +
