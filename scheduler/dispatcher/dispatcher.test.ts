@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import { withCoordinatorHandlers } from '../single-node.fixture.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { workerKey } from '../store/keys.js';
 import { VERSION_MIRROR } from '../upgrade/cluster-version.js';
@@ -27,6 +29,18 @@ test('a dispatcher that steps down while a worker is missing keeps only its mirr
   expect(mirrors.has('short-leases')).toBe(true);
   resign(cluster);
   expect([...mirrors.keys()]).toEqual([VERSION_MIRROR]);
+});
+
+test('a dispatcher whose resignation is lost does not resume the same term', () => {
+  let resignations = 0;
+  const coordinator = withCoordinatorHandlers(raftCoordinator, (handle, context, { type }) => {
+    if (type !== 'resign' || ++resignations > 1) handle(context);
+  });
+  const cluster = new Dispatching(undefined, coordinator);
+  const { token } = stateOf(cluster).leadership!;
+  cluster.takeOver();
+  cluster.passMs(2 * stateOf(cluster).options.campaignEveryMs, 20);
+  expect(stateOf(cluster).leadership!.token).toBeGreaterThan(token);
 });
 
 test('timers and messages from an ended term have no effect, and the next term assigns runs', () => {

@@ -18,7 +18,7 @@ import { hasDueWork } from './assign/fair-order.js';
 import { isReady, MIRRORS } from './base-state.js';
 import { outcomeRead, readOutcomes } from './breakers/outcomes.js';
 import { breakersRead, breakersStored, storeBreakers } from './breakers/stored-breakers.js';
-import { countShown } from './limits/limits.js';
+import { countShown, mayStartLater } from './limits/limits.js';
 import { ORDER_MIRROR, orderKeysChanged, orderQueueRead } from './limits/order-keys.js';
 import { QUOTAS_MIRROR, quotasChanged } from './limits/quotas.js';
 import { baselineSettled, followRates, RATES_MIRROR, retryBaseline } from './limits/stored-rates.js';
@@ -209,6 +209,8 @@ function fillSlotsSoon(context: DispatcherContext, state: LeaderState): void {
 
 function onStore(context: DispatcherContext, state: DispatcherState, event: StoreEvent<Continuation>): void {
   if (isLeader(state)) {
+    // Every copy of an assignment is conditional on this term, so ending the term stops a delayed copy.
+    if (event.kind === 'settled' && mayStartLater(state, event.settled)) return election.rejoin(context, state);
     if (event.kind === 'settled') onSettled(context, state, event.settled);
     else onChanged(context, state, event.mirror, event.changes);
     checkSoon(context, state);

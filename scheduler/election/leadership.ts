@@ -29,6 +29,8 @@ interface Candidate {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
   leadership: Leadership | null;
+  /** The token of the last term from which this actor resigned. */
+  resignedToken?: number;
 }
 
 type ElectionContext = StoreContext & Pick<Context<{ readonly type: 'campaign-now' }>, 'setTimer' | 'hasTimer'>;
@@ -90,6 +92,7 @@ export function leaderElection<State extends Candidate, C extends ElectionContex
 
   function resign(context: C, state: State): void {
     if (state.leadership === null) return;
+    state.resignedToken = state.leadership.token;
     sendToCoordinator(context, { type: 'resign', election: role.key, token: state.leadership.token });
     stepDown(context, state);
   }
@@ -98,6 +101,8 @@ export function leaderElection<State extends Candidate, C extends ElectionContex
     handlers: {
       elected(context, state, { election, token, guard }) {
         if (election !== role.key || state.leadership?.token === token) return;
+        // The resignation was lost. The term must still end, because the actor has forgotten its requests in flight.
+        if (token === state.resignedToken) return sendToCoordinator(context, { type: 'resign', election, token });
         stepDown(context, state);
         context.cancelTimer('campaign');
         context.observe(role.active(token));

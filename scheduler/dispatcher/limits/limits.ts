@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
-import type { Outcome, Part } from '../../../protocols/recipes/client/client.js';
+import type { Outcome, Part, Settled } from '../../../protocols/recipes/client/client.js';
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { awaitsRetry } from '../../model/execution/hand-over.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -11,6 +11,7 @@ import { KEYS, lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { headOf, mayHaveLimit, namesOnlyLimit } from '../../store/packed-execution.js';
 import { decodePlaced, placeIn, type Placed } from '../../store/places.js';
+import { assignmentOf, isOutdated } from '../assign/assignments.js';
 import { mirrorRevision, MIRRORS } from '../base-state.js';
 import { countRetry } from '../breakers/budgets.js';
 import { countProbe, untilProbeMs } from '../breakers/circuits.js';
@@ -119,15 +120,32 @@ export function countStart(
 
 /**
  * If an assignment's outcome is unknown, returns its transaction so that the caller can resend it. At most one copy can
- * succeed, so the run starts only once. The outcome is known once the store responds to a copy.
+ * succeed, so the run starts only once.
  */
 export function unsettledStart(counts: Counts, executionId: string, settled: Outcome): Part<Continuation> | undefined {
   if (settled.kind !== 'failed') return undefined;
   const start = counts.starting.get(executionId);
   if (start === undefined) return undefined;
+  start.isInDoubt ||= settled.mayHaveHappened;
   // A resend that did not reach the store says nothing about the earlier copies.
-  start.isInDoubt = settled.mayHaveHappened || (start.isInDoubt && settled.error === 'unavailable');
-  return start.isInDoubt ? start.part : undefined;
+  return settled.mayHaveHappened || (start.isInDoubt && settled.error === 'unavailable') ? start.part : undefined;
+}
+
+/**
+ * Whether the store rejected a resent assignment for a temporary reason, such as a pause. An earlier copy may still
+ * be on its way, and could then succeed. It cannot succeed once the run or the worker's registration has changed.
+ */
+export function mayStartLater(state: LeaderState, settled: Settled<Continuation>): boolean {
+  if (settled.kind === 'done' || settled.continuation.kind !== 'assign') return false;
+  const { executionId } = settled.continuation;
+  const { counts, assignments } = state.leadership;
+  const start = counts.starting.get(executionId);
+  if (start?.isInDoubt !== true || start.keys.length === 0) return false;
+  if (settled.kind === 'failed') return !settled.mayHaveHappened && settled.error !== 'unavailable';
+  const assignment = assignmentOf(assignments, executionId);
+  if (assignment === undefined || isOutdated(state, assignment)) return false;
+  const [indexEntry] = settled.results.map(foundIn);
+  return indexEntry?.modRevision === assignment.fromRevision;
 }
 
 /** Call when an assignment has definitely succeeded or failed. Returns the limit keys whose queues can be unblocked. */

@@ -39,10 +39,8 @@ it('does not start an outdated assignment that arrives after the worker has lost
   expect(member.node.works).toEqual([]);
 });
 
-it.each([
-  { until: 'its own `leaseMs` has passed', silentMs: 800, lastsMs: 500 },
-  { until: 'the longer lease expires', silentMs: 2_700, lastsMs: 300 },
-])('an attempt that waits for a shorter lease runs until $until', ({ silentMs, lastsMs }) => {
+/** A member whose worker has received no lease response for `silentMs`, and receives no more. */
+function cutOffFor(silentMs: number): WholeNode {
   let renewals = 0;
   let isCutOff = false;
   const member = new WholeNode(undefined, {}, (actor) =>
@@ -56,6 +54,14 @@ it.each([
   for (let ms = 0; ms < MAIL.leaseMs; ms++) if (renewals === before) member.passMs(1);
   isCutOff = true;
   member.passMs(silentMs);
+  return member;
+}
+
+it.each([
+  { until: 'its own `leaseMs` has passed', silentMs: 800, lastsMs: 500 },
+  { until: 'the longer lease expires', silentMs: 2_700, lastsMs: 300 },
+])('an attempt that waits for a shorter lease runs until $until', ({ silentMs, lastsMs }) => {
+  const member = cutOffFor(silentMs);
   member.node.tell('n1/scheduler', { type: 'submit', submissionId: 'a', task: { ...MAIL, leaseMs: 500 } });
   member.passMs(50);
   // This timer can be left over from an earlier attempt.
@@ -64,4 +70,18 @@ it.each([
   expect([member.node.works.length, member.node.cancelledWorks.length]).toEqual([1, 0]);
   member.passMs(100);
   expect(member.node.cancelledWorks).toHaveLength(1);
+});
+
+it('a second shorter lease does not take time from an earlier attempt', () => {
+  const member = cutOffFor(800);
+  for (const leaseMs of [600, 1_200, 500]) {
+    member.node.tell('n1/scheduler', { type: 'submit', submissionId: `s${leaseMs}`, task: { ...MAIL, leaseMs } });
+    member.passMs(30);
+  }
+  member.node.tell('n1/runner', { type: 'review-attempts' });
+  member.passMs(1_000);
+  const { workId } = member.node.works[1]!;
+  expect(member.node.cancelledWorks).not.toContain(workId);
+  member.passMs(200);
+  expect(member.node.cancelledWorks).toContain(workId);
 });

@@ -57,7 +57,8 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   state.busySlots = Math.max(state.busySlots, state.attempts.size);
   if (!state.isSole && task.leaseMs < state.ttlMs) {
     const atMs = context.nowMs();
-    state.shortened = { atMs, oldLeaseLeftMs: leaseLeftMs(state, state.ttlMs, atMs) };
+    const recent = state.shortenings?.filter((earlier) => earlier.atMs + earlier.oldLeaseLeftMs > atMs) ?? [];
+    state.shortenings = [...recent, { atMs, oldLeaseLeftMs: leaseLeftMs(state, state.ttlMs, atMs) }];
     state.ttlMs = task.leaseMs;
   }
   // If the worker has lost its lease, older assignments may have been reclaimed. The checkpoint read also checks for
@@ -221,10 +222,11 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
  * short `leaseMs`, so the time before the worker shortened its lease does not count. The attempt must still stop when
  * the old lease expires, because the worker may still be registered under that lease.
  */
-function leaseLeftMs({ confirmedMs, shortened }: RunnerState, leaseMs: number, nowMs: number): number {
-  const leftMs = leaseMs - (nowMs - confirmedMs);
-  if (shortened === undefined) return leftMs;
-  return Math.max(leftMs, Math.min(leaseMs, shortened.oldLeaseLeftMs) - (nowMs - shortened.atMs));
+function leaseLeftMs({ confirmedMs, shortenings = [] }: RunnerState, leaseMs: number, nowMs: number): number {
+  let leftMs = leaseMs - (nowMs - confirmedMs);
+  for (const { atMs, oldLeaseLeftMs } of shortenings)
+    leftMs = Math.max(leftMs, Math.min(leaseMs, oldLeaseLeftMs) - (nowMs - atMs));
+  return leftMs;
 }
 
 /** Returns a prefetched attempt to the queue, so that a worker with a free slot can run it. */

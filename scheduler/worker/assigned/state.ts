@@ -148,8 +148,8 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   delays: Delays;
   /** The TTL of the worker's lease. It is the shortest `leaseMs` among the tasks assigned to this worker so far. */
   ttlMs: number;
-  /** When an assignment last lowered `ttlMs` (monotonic), and how much time the previous lease had left then. */
-  shortened?: { readonly atMs: number; readonly oldLeaseLeftMs: number };
+  /** When assignments lowered `ttlMs` (monotonic), and how much time the previous lease had left on each occasion. */
+  shortenings?: readonly { readonly atMs: number; readonly oldLeaseLeftMs: number }[];
   /** When the worker sent its last successful lease renewal (monotonic). */
   confirmedMs: number;
   /** The monotonic time at which the leases were last checked. A long gap means that the process was stalled. */
