@@ -210,6 +210,12 @@ export function queuePrefix(limitKey: string, priority: number, routeClass = '',
   return `${KEYS.queued}${limitKey === '' ? '-' : limitKey}${ofClass}${ofKey}/${priority}/`;
 }
 
+/** The limit key in a prefix built by `queuePrefix`, or ''. */
+export function limitKeyOfQueue(queue: string): string {
+  const [part] = queue.slice(KEYS.queued.length, -'/5/'.length).split(/[|*]/, 1);
+  return part === '-' ? '' : part!.replace(RETRIES, '');
+}
+
 /** The fairness key and weight in a prefix built by `queuePrefix`. */
 export function fairnessOfQueue(queue: string): Fairness {
   const at = queue.lastIndexOf('*');

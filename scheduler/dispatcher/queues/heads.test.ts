@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { execution } from '../../single-node.fixture.js';
-import { queueOf } from '../../store/keys.js';
+import { limitKeyOfQueue, queueOf } from '../../store/keys.js';
 import { putInPlace } from '../../store/places.js';
 import { countTurn, holdBack, moveHead, newQueues, queueInTurn, releaseQueues, setTime, type Queue } from './heads.js';
 
@@ -18,7 +18,13 @@ class Backlog {
       const entry = putInPlace({ ...run, task: { ...run.task, ...fields } }, 1, 0, 'packed')[0] as unknown as KeyValue;
       const prefix = queueOf(entry.key);
       const empty = { endKey: '', readsInFlight: 0, pageSize: 0, firstKey: '', known: null, head: '', flow: null };
-      const queue: Queue = this.queues.byPrefix.get(prefix) ?? { ...empty, entries: [], gate: '', atGate: 'passed' };
+      const queue: Queue = this.queues.byPrefix.get(prefix) ?? {
+        ...empty,
+        entries: [],
+        limitKey: limitKeyOfQueue(prefix),
+        gate: '',
+        atGate: 'passed',
+      };
       this.queues.byPrefix.set(prefix, queue);
       queue.entries.push(entry);
       moveHead(this.queues, prefix, queue);
@@ -116,4 +122,67 @@ test("a namespace's new weight applies to the queues that already wait", () => {
   backlog.queues.weights.set('1', 3);
   const started = Array.from({ length: 42 }, () => Number.parseInt(backlog.start()!));
   expect(started.filter((namespace) => namespace === 1).length).toBe(31);
+});
+
+/** The largest lead of `ahead` over `behind` in any part of `starts`, in turns. */
+function largestLead(starts: readonly number[], weights: readonly number[], ahead: number, behind: number): number {
+  let [lead, largest] = [0, 0];
+  for (const tenant of starts) {
+    if (tenant === ahead) lead += 1 / weights[ahead]!;
+    if (tenant === behind) lead = Math.max(0, lead - 1 / weights[behind]!);
+    largest = Math.max(largest, lead);
+  }
+  return largest;
+}
+
+test('tenants under a limit keep their shares while the limit fills and empties beside other work', () => {
+  const allWeights = fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 3, maxLength: 5 });
+  const phase = fc.record({
+    whileFull: fc.nat(4),
+    withRoom: fc.oneof(fc.nat(2), fc.nat(12)),
+    arrivals: fc.nat(3),
+    releases: fc.integer({ min: 1, max: 2 }),
+  });
+  fc.assert(
+    fc.property(
+      allWeights,
+      fc.boolean(),
+      fc.array(phase, { minLength: 8, maxLength: 8 }),
+      (weights, areNamespaces, phases) => {
+        const backlog = new Backlog();
+        const starts: number[] = [];
+        const arrivedAt: number[] = [];
+        // Tenant 0 has no limit.
+        const arrive = (): void => {
+          const tenant = arrivedAt.push(starts.length) - 1;
+          const limit = tenant > 0 && { limit: { key: 'api' } };
+          backlog.queues.weights.set(String(tenant), weights[tenant]!);
+          if (areNamespaces) backlog.add(`${tenant}:a`, { ...limit }, 128);
+          else backlog.add(`${tenant}`, { fairnessKey: `k${tenant}`, fairnessWeight: weights[tenant]!, ...limit }, 128);
+        };
+        arrive();
+        for (const { whileFull, withRoom, arrivals, releases } of phases) {
+          for (let left = arrivals; left > 0 && arrivedAt.length < weights.length; left--) arrive();
+          for (let left = whileFull; left > 0; left--) {
+            for (let head; (head = queueInTurn(backlog.queues, 5))?.prefix.includes('api');)
+              holdBack(backlog.queues, head!.prefix, 'api');
+            starts.push(Number.parseInt(backlog.start()!));
+          }
+          const roomFrom = starts.length;
+          for (let left = releases; left > 0; left--) releaseQueues(backlog.queues, ['api']);
+          for (let left = withRoom; left > 0; left--) starts.push(Number.parseInt(backlog.start()!));
+          for (const ahead of arrivedAt.keys())
+            for (const behind of arrivedAt.keys()) {
+              const from = ahead === 0 ? roomFrom : arrivedAt[behind];
+              const bound = 1 / weights[ahead]! + 1 / weights[behind]!;
+              expect(
+                largestLead(starts.slice(from), weights, ahead, behind),
+                `${ahead} over ${behind} in ${starts.join('')}`,
+              ).toBeLessThan(bound + 1e-9);
+            }
+        }
+      },
+    ),
+    { numRuns: 100 },
+  );
 });

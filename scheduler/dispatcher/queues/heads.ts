@@ -8,13 +8,16 @@ import { fairnessOfQueue, inKey, isOrderQueue, isQueueOfClass, lastPartOf, TIME_
 import { mayHavePriorityOrFairness } from '../../store/packed-execution.js';
 import { decodePlaced, type StoredPlaced } from '../../store/places.js';
 import {
+  applyOffset,
   charge,
+  copyTurn,
   flowOf,
   headInTurn,
   isSameFlow,
   join,
   leave,
   offer,
+  skipMissedTurns,
   withdraw,
   withNamespaceWeight,
   type Flow,
@@ -50,7 +53,9 @@ export interface Queue {
   head: string;
   /** The flow of the first run. It stays while the next page is read. Null before the queue's first entry. */
   flow: Flow | null;
-  /** The gate that last blocked this queue, or ''. The queue's starts count against its share of that gate. */
+  /** The limit that all runs of this queue have, or ''. It is also the name of a gate. */
+  readonly limitKey: string;
+  /** The gate that last blocked this queue, or else its limit. The queue's starts count against its share of that gate. */
   gate: string;
   /** `released`: the gate has just unblocked this queue. When the queue advances, the gate unblocks the next one. */
   atGate: 'held' | 'released' | 'passed';
@@ -72,7 +77,7 @@ export interface Queues {
   timeMs: number;
   /** The head that stands for the due runs that are in no queue, or ''. */
   unqueued: string;
-  /** The blocked queues, by gate. */
+  /** The queues of each gate. Only the blocked ones wait for a turn there. */
   readonly held: Map<string, Shares>;
   /** The weights that quotas give to namespaces. */
   readonly weights: Map<string, number>;
@@ -131,7 +136,7 @@ function reposition(queues: Queues, prefix: string, queue: Queue, gate: string):
   queue.atGate = gate === '' ? 'passed' : 'held';
   if (queue.firstKey !== '') {
     const flow = flowOfFirst(queues, prefix, queue);
-    setFlow(queues, queue, flow, gate || gateBefore);
+    setFlow(queues, queue, flow, gate || gateBefore || queue.limitKey);
     // A malformed time counts as due, so that it cannot block the queue.
     const keyMs = Number(queue.firstKey.slice(prefix.length, prefix.length + TIME_DIGITS)) || 0;
     // In an order queue, the time is only a position. It can be in the future, although the run has no delay.
@@ -198,6 +203,11 @@ function releaseFirst(queues: Queues, gate: string, priority: string): void {
   const queue = queues.byPrefix.get(prefix)!;
   reposition(queues, prefix, queue, '');
   queue.atGate = 'released';
+  if (isAtLimit(queue)) skipMissedTurns(queues.due, shares!, queue.flow!);
+}
+
+function isAtLimit({ gate, limitKey }: Queue): boolean {
+  return gate !== '' && gate === limitKey;
 }
 
 function dueMsIn(head: string): number {
@@ -237,6 +247,7 @@ export function countTurn({ byPrefix, due, dueCount, held, weights }: Queues, pr
   const queue = byPrefix.get(prefix);
   // The namespace's weight may have changed while the run waited.
   const flow = queue?.flow ? withNamespaceWeight(queue.flow, weights) : UNQUEUED_FLOW;
+  if (queue !== undefined && isAtLimit(queue)) copyTurn(due, held.get(queue.gate)!, flow);
   charge(due, flow);
   if (queue !== undefined && queue.gate !== '') charge(held.get(queue.gate)!, flow);
 }
@@ -256,8 +267,12 @@ export function firstQueue({ heads }: Queues, priority: number, afterMs = -1): Q
 }
 
 /** Returns the due queue of this priority whose turn it is. The prefix '' stands for the unqueued runs. */
-export function queueInTurn({ due }: Queues, priority: number): QueueHead | undefined {
-  return parseHead(headInTurn(due, PRIORITIES[priority - 1]!));
+export function queueInTurn({ byPrefix, due, held }: Queues, priority: number): QueueHead | undefined {
+  for (;;) {
+    const head = parseHead(headInTurn(due, PRIORITIES[priority - 1]!));
+    const queue = head && byPrefix.get(head.prefix);
+    if (queue === undefined || !isAtLimit(queue) || !applyOffset(due, held.get(queue.gate)!, queue.flow!)) return head;
+  }
 }
 
 function parseHead(head: string | undefined): QueueHead | undefined {

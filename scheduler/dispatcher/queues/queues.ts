@@ -7,7 +7,7 @@ import {
 } from '../../../protocols/recipes/client/client.js';
 import { FIRST_PAGE, nextPageSize, totalSizeBytes } from '../../../protocols/recipes/client/page-size.js';
 import type { Execution } from '../../model/execution/records.js';
-import { endOfQueue, KEYS, queueOf } from '../../store/keys.js';
+import { endOfQueue, KEYS, limitKeyOfQueue, queueOf } from '../../store/keys.js';
 import type { StoredPlaced } from '../../store/places.js';
 import { isLeaving } from '../assign/assignments.js';
 import type { DispatcherContext, QueueContinuation } from '../messages.js';
@@ -190,6 +190,7 @@ function queueAt(state: LeaderState, prefix: string): Queue {
     known: null,
     head: '',
     flow: null,
+    limitKey: limitKeyOfQueue(prefix),
     gate: '',
     atGate: 'passed',
   };

@@ -7,6 +7,10 @@ import { addKey, emptyKeys, removeKey, type SortedKeys } from '../../../protocol
  * Each namespace and key has a virtual time for its next turn. The lowest time goes first, and a start adds 1 / weight
  * to it. A newcomer starts one turn after the last start, so it can neither save up turns nor starve the others. Every
  * operation takes logarithmic time.
+ *
+ * One tree holds all due queues, and each limit has a tree of its own queues. While a limit is full, other work advances
+ * the first tree. The limit's flows must not save up those turns, but must keep their distances from each other. So they
+ * all move by the same offset, which each flow applies when its turn comes.
  */
 
 /** The priority, namespace and fairness key of a run, with their weights. */
@@ -24,6 +28,8 @@ interface Share {
   nextTurn: number;
   /** The virtual time of the last turn that one of this node's children took. */
   lastTurn: number;
+  /** In the tree of a limit: add this to a child's virtual time to get its time in the tree of all due queues. */
+  offset: number;
   /** This node's entry in its parent's `waiting`, or '' if no queue below it waits for a turn. */
   rank: string;
   /** The ranks of the children that wait for a turn. For a fairness key, the heads of its queues. */
@@ -35,6 +41,8 @@ export type Shares = Map<string, Share>;
 
 const KEY_LEVEL = 2;
 const TURN_LENGTH = 20;
+/** Smaller differences between virtual times are rounding errors. */
+const TURN_PRECISION = 1e-6;
 /** A head starts with its priority and due time. The older head wins if two nodes have the same virtual time. */
 const TIE_LENGTH = 17;
 
@@ -58,7 +66,14 @@ export function join(shares: Shares, { path, weights }: Flow): void {
   path.forEach((name, level) => {
     let share = shares.get(name);
     if (share === undefined) {
-      share = { members: 0, nextTurn: lastTurn + 1 / weights[level]!, lastTurn: 0, rank: '', waiting: emptyKeys() };
+      share = {
+        members: 0,
+        nextTurn: lastTurn + 1 / weights[level]!,
+        lastTurn: 0,
+        offset: 0,
+        rank: '',
+        waiting: emptyKeys(),
+      };
       shares.set(name, share);
     }
     share.members++;
@@ -100,12 +115,49 @@ export function charge(shares: Shares, { path, weights }: Flow): void {
     const share = shares.get(path[level]!)!;
     parent.lastTurn = Math.max(parent.lastTurn, share.nextTurn);
     share.nextTurn = parent.lastTurn + 1 / weights[level]!;
-    if (share.rank !== '') {
-      removeKey(parent.waiting, share.rank);
-      rank(parent, share, share.rank.slice(TURN_LENGTH));
-    }
+    rerank(parent, share);
     parent = share;
   }
+}
+
+/** Call when a limit has unblocked a queue of this flow. Moves the limit's flows past the turns that they missed. */
+export function skipMissedTurns(due: Shares, ofLimit: Shares, { path }: Flow): void {
+  for (let level = 1; level <= KEY_LEVEL; level++) {
+    const [share, limited] = [due.get(path[level]!)!, ofLimit.get(path[level]!)!];
+    const parent = ofLimit.get(path[level - 1]!)!;
+    const turn = share.members === limited.members ? share.nextTurn : due.get(path[level - 1]!)!.lastTurn;
+    parent.offset = Math.max(parent.offset, turn - limited.nextTurn);
+  }
+}
+
+/**
+ * Applies a limit's offset to a flow, and returns whether that postponed its turn. A node that also has queues outside
+ * the limit stays where it is, because the limit did not block it.
+ */
+export function applyOffset(due: Shares, ofLimit: Shares, { path }: Flow): boolean {
+  for (let level = 1; level <= KEY_LEVEL; level++) {
+    const [share, limited] = [due.get(path[level]!)!, ofLimit.get(path[level]!)!];
+    const turn = limited.nextTurn + ofLimit.get(path[level - 1]!)!.offset;
+    if (share.members !== limited.members || turn <= share.nextTurn + TURN_PRECISION) continue;
+    share.nextTurn = turn;
+    rerank(due.get(path[level - 1]!)!, share);
+    return true;
+  }
+  return false;
+}
+
+/** Call before `charge`. A flow that was new or idle may take its turn later than the limit's tree expected. */
+export function copyTurn(due: Shares, ofLimit: Shares, { path }: Flow): void {
+  for (let level = 1; level <= KEY_LEVEL; level++) {
+    const [share, limited] = [due.get(path[level]!)!, ofLimit.get(path[level]!)!];
+    if (share.members === limited.members) limited.nextTurn = share.nextTurn - ofLimit.get(path[level - 1]!)!.offset;
+  }
+}
+
+function rerank(parent: Share, share: Share): void {
+  if (share.rank === '') return;
+  removeKey(parent.waiting, share.rank);
+  rank(parent, share, share.rank.slice(TURN_LENGTH));
 }
 
 function rank(parent: Share, share: Share, suffix: string): void {
