@@ -32,15 +32,28 @@ class Backlog {
     setTime(this.queues, this.#dueMs);
   }
 
-  /** Starts the next run, and returns its task id. */
-  start(): string | undefined {
+  /** Starts the next run that has no gate, and returns its task id. */
+  start(gateOf: (queue: Queue) => string = () => ''): string | undefined {
     const prefix = queueInTurn(this.queues, 5)?.prefix;
     if (prefix === undefined) return undefined;
     const queue = this.queues.byPrefix.get(prefix)!;
+    if (gateOf(queue) !== '') {
+      holdBack(this.queues, prefix, gateOf(queue));
+      return this.start(gateOf);
+    }
     countTurn(this.queues, prefix);
     const { key } = queue.entries.shift()!;
     moveHead(this.queues, prefix, queue);
     return /([^/]*)=\d+$/.exec(key)![1];
+  }
+
+  startMany(count: number, gateOf?: (queue: Queue) => string): string {
+    return Array.from({ length: count }, () => this.start(gateOf)).join('');
+  }
+
+  /** Adds runs whose task id is their fairness key. */
+  addKeyed(fairnessKey: string, limitKey: string, count: number, fairnessWeight = 1): void {
+    this.add(fairnessKey, { fairnessKey, fairnessWeight, ...(limitKey !== '' && { limit: { key: limitKey } }) }, count);
   }
 
   /** Like `start`, for runs under a limit of one. */
@@ -50,6 +63,8 @@ class Backlog {
     return this.start();
   }
 }
+
+const atFullLimit = ({ limitKey }: Queue): string => limitKey;
 
 const tenants = fc.array(
   fc.record({ weight: fc.integer({ min: 1, max: 7 }), queues: fc.integer({ min: 1, max: 3 }) }),
@@ -163,14 +178,10 @@ test('tenants under a limit keep their shares while the limit fills and empties 
         arrive();
         for (const { whileFull, withRoom, arrivals, releases } of phases) {
           for (let left = arrivals; left > 0 && arrivedAt.length < weights.length; left--) arrive();
-          for (let left = whileFull; left > 0; left--) {
-            for (let head; (head = queueInTurn(backlog.queues, 5))?.prefix.includes('api');)
-              holdBack(backlog.queues, head!.prefix, 'api');
-            starts.push(Number.parseInt(backlog.start()!));
-          }
+          starts.push(...Array.from(backlog.startMany(whileFull, atFullLimit), Number));
           const roomFrom = starts.length;
           for (let left = releases; left > 0; left--) releaseQueues(backlog.queues, ['api']);
-          for (let left = withRoom; left > 0; left--) starts.push(Number.parseInt(backlog.start()!));
+          starts.push(...Array.from(backlog.startMany(withRoom), Number));
           for (const ahead of arrivedAt.keys())
             for (const behind of arrivedAt.keys()) {
               const from = ahead === 0 ? roomFrom : arrivedAt[behind];
@@ -185,4 +196,44 @@ test('tenants under a limit keep their shares while the limit fills and empties 
     ),
     { numRuns: 100 },
   );
+});
+
+test('keys that are blocked elsewhere do not postpone a backlog by passing through its limit', () => {
+  const backlog = new Backlog();
+  backlog.addKeyed('b', 'api', 50);
+  backlog.addKeyed('u', '', 50);
+  for (let key = 0; key < 20; key++) backlog.addKeyed(`${key}`, 'full', 1);
+  backlog.startMany(10, ({ limitKey }) => (limitKey === 'full' ? limitKey : ''));
+  for (let key = 0; key < 20; key++) {
+    backlog.addKeyed(`${key}`, 'api', 1);
+    backlog.start();
+  }
+  expect(backlog.startMany(30)).not.toContain('uuu');
+});
+
+test('a queue that is unblocked late does not postpone the other keys of its limit', () => {
+  const backlog = new Backlog();
+  backlog.addKeyed('a', 'older', 20);
+  for (const key of 'ac') backlog.addKeyed(key, 'api', 100);
+  backlog.addKeyed('u', '', 100);
+  backlog.startMany(6, atFullLimit);
+  releaseQueues(backlog.queues, ['older', 'api']);
+  backlog.addKeyed('b', 'api', 100);
+  expect(backlog.startMany(120).replaceAll('a', '')).not.toContain('uuu');
+});
+
+test('keys that wait for workers and for their limit in turn get starts by weight', () => {
+  const backlog = new Backlog();
+  backlog.addKeyed('b', 'api', 100);
+  backlog.addKeyed('c', 'api', 100, 5);
+  backlog.addKeyed('u', '', 200);
+  let starts = '';
+  for (let cycle = 0; cycle < 30; cycle++) {
+    for (const gate of ['workers', 'api']) {
+      backlog.startMany(2, ({ limitKey }) => limitKey && gate);
+      releaseQueues(backlog.queues, [gate]);
+    }
+    starts += backlog.startMany(2);
+  }
+  expect(starts).toMatch(/^(c{4,6}b)+c{0,6}$/);
 });

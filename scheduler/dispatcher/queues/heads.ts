@@ -10,7 +10,7 @@ import { decodePlaced, type StoredPlaced } from '../../store/places.js';
 import {
   applyOffset,
   charge,
-  copyTurn,
+  chargeLimit,
   flowOf,
   headInTurn,
   isSameFlow,
@@ -53,9 +53,9 @@ export interface Queue {
   head: string;
   /** The flow of the first run. It stays while the next page is read. Null before the queue's first entry. */
   flow: Flow | null;
-  /** The limit that all runs of this queue have, or ''. It is also the name of a gate. */
+  /** The limit that all runs of this queue have, or ''. The queue always has a share of the gate with this name. */
   readonly limitKey: string;
-  /** The gate that last blocked this queue, or else its limit. The queue's starts count against its share of that gate. */
+  /** The gate that last blocked this queue, or ''. The queue's starts count against its share of that gate. */
   gate: string;
   /** `released`: the gate has just unblocked this queue. When the queue advances, the gate unblocks the next one. */
   atGate: 'held' | 'released' | 'passed';
@@ -136,7 +136,7 @@ function reposition(queues: Queues, prefix: string, queue: Queue, gate: string):
   queue.atGate = gate === '' ? 'passed' : 'held';
   if (queue.firstKey !== '') {
     const flow = flowOfFirst(queues, prefix, queue);
-    setFlow(queues, queue, flow, gate || gateBefore || queue.limitKey);
+    setFlow(queues, queue, flow, gate || gateBefore);
     // A malformed time counts as due, so that it cannot block the queue.
     const keyMs = Number(queue.firstKey.slice(prefix.length, prefix.length + TIME_DIGITS)) || 0;
     // In an order queue, the time is only a position. It can be in the future, although the run has no delay.
@@ -167,23 +167,30 @@ function flowOfFirst({ weights }: Queues, prefix: string, queue: Queue): Flow {
   );
 }
 
-/** Makes a queue a member of `flow`, both among the due queues and at `gate`. */
+/** Makes a queue a member of `flow` among the due queues, at its limit and at `gate`. */
 function setFlow({ due, held }: Queues, queue: Queue, flow: Flow | null, gate: string): void {
-  const { flow: before, gate: gateBefore } = queue;
+  const { flow: before, gate: gateBefore, limitKey } = queue;
   queue.flow = flow;
   queue.gate = gate;
-  const isSame = flow !== null && before !== null && isSameFlow(flow, before);
-  if (!isSame && flow !== null) join(due, flow);
-  if (!isSame && before !== null) leave(due, before);
-  if (isSame && gate === gateBefore) return;
-  if (flow !== null && gate !== '') {
-    if (!held.has(gate)) held.set(gate, new Map());
-    join(held.get(gate)!, flow);
+  if (flow !== null && before !== null && isSameFlow(flow, before) && gate === gateBefore) return;
+  // The queue joins before it leaves, so that it keeps its turn wherever it stays.
+  if (flow !== null) {
+    join(due, flow);
+    for (const name of gatesOf(limitKey, gate)) {
+      if (!held.has(name)) held.set(name, new Map());
+      join(held.get(name)!, flow);
+    }
   }
-  const left = held.get(gateBefore);
-  if (left === undefined || before === null) return;
-  leave(left, before);
-  if (left.size === 0) held.delete(gateBefore);
+  if (before === null) return;
+  leave(due, before);
+  for (const name of gatesOf(limitKey, gateBefore)) {
+    leave(held.get(name)!, before);
+    if (held.get(name)!.size === 0) held.delete(name);
+  }
+}
+
+function gatesOf(limitKey: string, gate: string): readonly string[] {
+  return (gate === limitKey ? [gate] : [limitKey, gate]).filter((name) => name !== '');
 }
 
 function offerDue(queues: Queues, { flow, head }: Queue): void {
@@ -203,11 +210,7 @@ function releaseFirst(queues: Queues, gate: string, priority: string): void {
   const queue = queues.byPrefix.get(prefix)!;
   reposition(queues, prefix, queue, '');
   queue.atGate = 'released';
-  if (isAtLimit(queue)) skipMissedTurns(queues.due, shares!, queue.flow!);
-}
-
-function isAtLimit({ gate, limitKey }: Queue): boolean {
-  return gate !== '' && gate === limitKey;
+  if (gate === queue.limitKey) skipMissedTurns(queues.due, shares!, queue.flow!);
 }
 
 function dueMsIn(head: string): number {
@@ -247,9 +250,10 @@ export function countTurn({ byPrefix, due, dueCount, held, weights }: Queues, pr
   const queue = byPrefix.get(prefix);
   // The namespace's weight may have changed while the run waited.
   const flow = queue?.flow ? withNamespaceWeight(queue.flow, weights) : UNQUEUED_FLOW;
-  if (queue !== undefined && isAtLimit(queue)) copyTurn(due, held.get(queue.gate)!, flow);
+  const { limitKey = '', gate = '' } = queue ?? {};
   charge(due, flow);
-  if (queue !== undefined && queue.gate !== '') charge(held.get(queue.gate)!, flow);
+  if (limitKey !== '') chargeLimit(due, held.get(limitKey)!, flow);
+  if (gate !== '' && gate !== limitKey) charge(held.get(gate)!, flow);
 }
 
 /** A non-empty queue and the due time of its first entry. */
@@ -271,7 +275,8 @@ export function queueInTurn({ byPrefix, due, held }: Queues, priority: number): 
   for (;;) {
     const head = parseHead(headInTurn(due, PRIORITIES[priority - 1]!));
     const queue = head && byPrefix.get(head.prefix);
-    if (queue === undefined || !isAtLimit(queue) || !applyOffset(due, held.get(queue.gate)!, queue.flow!)) return head;
+    const ofLimit = queue && held.get(queue.limitKey);
+    if (ofLimit === undefined || !applyOffset(due, ofLimit, queue!.flow!)) return head;
   }
 }
 

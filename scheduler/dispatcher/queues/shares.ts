@@ -6,7 +6,7 @@ import { addKey, emptyKeys, removeKey, type SortedKeys } from '../../../protocol
  *
  * Each namespace and key has a virtual time for its next turn. The lowest time goes first, and a start adds 1 / weight
  * to it. A newcomer starts one turn after the last start, so it can neither save up turns nor starve the others. Every
- * operation takes logarithmic time.
+ * function here takes logarithmic time.
  *
  * One tree holds all due queues, and each limit has a tree of its own queues. While a limit is full, other work advances
  * the first tree. The limit's flows must not save up those turns, but must keep their distances from each other. So they
@@ -110,14 +110,8 @@ export function withdraw(shares: Shares, { path }: Flow, head: string): void {
 
 /** Counts one start against a flow. */
 export function charge(shares: Shares, { path, weights }: Flow): void {
-  let parent = shares.get(path[0])!;
-  for (let level = 1; level <= KEY_LEVEL; level++) {
-    const share = shares.get(path[level]!)!;
-    parent.lastTurn = Math.max(parent.lastTurn, share.nextTurn);
-    share.nextTurn = parent.lastTurn + 1 / weights[level]!;
-    rerank(parent, share);
-    parent = share;
-  }
+  for (let level = 1; level <= KEY_LEVEL; level++)
+    takeTurn(shares.get(path[level - 1]!)!, shares.get(path[level]!)!, weights[level]!);
 }
 
 /** Call when a limit has unblocked a queue of this flow. Moves the limit's flows past the turns that they missed. */
@@ -126,7 +120,7 @@ export function skipMissedTurns(due: Shares, ofLimit: Shares, { path }: Flow): v
     const [share, limited] = [due.get(path[level]!)!, ofLimit.get(path[level]!)!];
     const parent = ofLimit.get(path[level - 1]!)!;
     const turn = share.members === limited.members ? share.nextTurn : due.get(path[level - 1]!)!.lastTurn;
-    parent.offset = Math.max(parent.offset, turn - limited.nextTurn);
+    parent.offset = Math.max(parent.offset, turn - Math.max(limited.nextTurn, parent.lastTurn));
   }
 }
 
@@ -146,12 +140,24 @@ export function applyOffset(due: Shares, ofLimit: Shares, { path }: Flow): boole
   return false;
 }
 
-/** Call before `charge`. A flow that was new or idle may take its turn later than the limit's tree expected. */
-export function copyTurn(due: Shares, ofLimit: Shares, { path }: Flow): void {
+/** Counts one start in a limit's tree. Call it after the start has been counted in `due`. */
+export function chargeLimit(due: Shares, ofLimit: Shares, { path, weights }: Flow): void {
   for (let level = 1; level <= KEY_LEVEL; level++) {
     const [share, limited] = [due.get(path[level]!)!, ofLimit.get(path[level]!)!];
-    if (share.members === limited.members) limited.nextTurn = share.nextTurn - ofLimit.get(path[level - 1]!)!.offset;
+    const parent = ofLimit.get(path[level - 1]!)!;
+    const { lastTurn } = due.get(path[level - 1]!)!;
+    // A flow that was new or idle may take its turn later than the limit's tree expected.
+    if (share.members === limited.members) limited.nextTurn = lastTurn - parent.offset;
+    takeTurn(parent, limited, weights[level]!);
+    // Other flows can advance this tree faster than `due`. That must not postpone anyone.
+    parent.offset = Math.min(parent.offset, lastTurn - parent.lastTurn);
   }
+}
+
+function takeTurn(parent: Share, share: Share, weight: number): void {
+  parent.lastTurn = Math.max(parent.lastTurn, share.nextTurn);
+  share.nextTurn = parent.lastTurn + 1 / weight;
+  rerank(parent, share);
 }
 
 function rerank(parent: Share, share: Share): void {
