@@ -1,4 +1,5 @@
 import { assert, expect, test } from 'vitest';
+import type { Message } from '../../runtime/schema/data.js';
 import type { SchedulerRequest } from '../requests/messages.js';
 import { taskOf, withClockAhead, withHandlers } from '../single-node.fixture.js';
 import { WholeNode } from '../whole-node.fixture.js';
@@ -36,4 +37,30 @@ test('a worker without the cluster time measures from when the attempt was assig
   assert(first?.outcome === 'timed-out');
   expect(first.endedMs - first.startedMs).toBeGreaterThanOrEqual(500);
   expect(first.endedMs - first.startedMs).toBeLessThan(5_000);
+});
+
+test('a worker without the cluster time keeps the backoff when an assignment is delayed', () => {
+  let isHolding = false;
+  const held: Message[] = [];
+  const member = new WholeNode(undefined, {}, (actor) => {
+    if (actor.name !== 'runner') return actor;
+    return withHandlers(actor, (handle, context, message) => {
+      if (isHolding && message.type === 'watch-events') held.push(message);
+      else if (message.type !== 'cluster-time') handle(context);
+    });
+  });
+  const retry = { maxAttempts: 2, initialMs: 20_000, maxMs: 20_000, multiplier: 1, jitterPercent: 0 };
+  const retryDueAfterMs = (id: string, delayMs: number): number => {
+    isHolding = delayMs > 0;
+    member.request({ type: 'submit', submissionId: '1', task: { ...taskOf(id), retry } });
+    member.passMs(delayMs, 10);
+    isHolding = false;
+    for (const message of held.splice(0)) member.node.tell('n1/runner', message, { from: 'n1/coordinator' });
+    member.passMs(5_000, 10);
+    const shown = member.request({ type: 'show', executionId: `${id}=1` });
+    assert(shown?.type === 'shown' && shown.execution?.history[0]?.outcome === 'timed-out');
+    return shown.execution.notBeforeMs - shown.execution.history[0].startedMs;
+  };
+  const promptMs = retryDueAfterMs('a', 0);
+  expect(retryDueAfterMs('b', 700) - promptMs).toBeCloseTo(700, -2);
 });

@@ -51,6 +51,8 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   const { execution } = assignment.value;
   const { executionId, attempt: number, task, claim } = execution;
   const token = tokenOf(assignment);
+  if (state.epochMs === null && claim !== null)
+    state.minEpochMs = Math.max(state.minEpochMs, claim.claimedMs - context.nowMs());
   context.observe(withSnoozes(observed.attemptClaimed(executionId, number, token, claim?.dispatcherToken), execution));
   const attempt: AssignedAttempt = Object.assign(newAttempt(execution, token), { key, assignment });
   state.attempts.set(executionId, attempt);

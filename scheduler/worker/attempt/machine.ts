@@ -3,7 +3,7 @@ import type { Outcome } from '../../../protocols/recipes/client/client.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
-import { clusterMs } from '../../clock/cluster-time-user.js';
+import { clusterMs, isSurelyAfter } from '../../clock/cluster-time-user.js';
 import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { withoutLastStep } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
@@ -242,14 +242,21 @@ export function recordProgress(
   attempt.progress = { attempt: number, sequence, atMs, ...storedValue(value, types) };
 }
 
+/** An assignment normally reaches its worker within this time. */
+const USUAL_DELIVERY_MS = 50;
+
 /**
  * Returns the cluster time for an attempt's timestamps. A new node can get runs before it knows the cluster time. Its
  * own clock may be off by days, which would delay retries. So it estimates the time from the assignment's timestamp.
+ * If the assignment was delayed, that would shorten the backoff, so the node uses the fastest assignment instead.
  */
 export function attemptTimeMs(context: AttemptContext, state: BaseWorkerState, attempt: Attempt): number {
   const { claim } = attempt.execution;
   if (state.epochMs !== null || claim === null) return clusterMs(context, state);
-  return claim.claimedMs + (attempt.phase === 'acquiring' ? 0 : Math.floor(context.nowMs() - attempt.startedMs));
+  const ownMs = claim.claimedMs + (attempt.phase === 'acquiring' ? 0 : Math.floor(context.nowMs() - attempt.startedMs));
+  const bestMs = Math.floor(context.nowMs() + state.minEpochMs);
+  // A much later estimate may come from an assignment that was made before the clocks were corrected.
+  return bestMs > ownMs + USUAL_DELIVERY_MS && !isSurelyAfter(bestMs, ownMs) ? bestMs : ownMs;
 }
 
 /** Retention counts the journal towards its size limit. */

@@ -95,12 +95,15 @@ export interface BaseWorkerState<A extends Attempt = Attempt> extends KnowsTime,
   running: number;
   /** The monotonic time of the next check for overdue attempts, or Infinity if none is scheduled. */
   overdueMs: number;
+  /** A lower bound on `epochMs`, from the assignment that arrived fastest. Used only while `epochMs` is null. */
+  minEpochMs: number;
 }
 
 export function newBaseState<A extends Attempt>(options: SchedulerOptions): Omit<BaseWorkerState<A>, 'store'> {
   return {
     options,
     epochMs: null,
+    minEpochMs: -Infinity,
     leases: new Map(),
     session: '',
     offer: options.offer ?? {},
