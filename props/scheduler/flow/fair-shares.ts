@@ -30,6 +30,14 @@ interface Tenant {
   readonly limits: Map<string, LimitUsage>;
 }
 
+/** A due time that was stored for a run. A clock correction stores another, earlier one. */
+interface DueTime {
+  /** In cluster time. */
+  readonly dueMs: number;
+  /** The simulated time at which a member saw the write. */
+  readonly atMs: number;
+}
+
 /**
  * Checks the bound of weighted fair queuing. Over any period in which two tenants both have waiting runs, their numbers
  * of starts `a` and `b` satisfy |a / weightA - b / weightB| <= 1 / weightA + 1 / weightB. The check covers the time
@@ -61,7 +69,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
   const limits = new Map<string, LimitUsage>();
   for (const { limit } of tasks.values()) if (limit !== undefined) limits.set(limit.key, new LimitUsage(limit.atOnce));
   const weights = new Map<string, number>();
-  const dueMs = new Map<string, number>();
+  const dueTimes = new Map<string, DueTime[]>();
   return withExemptions((excuses) => ({
     ...watching(['execution-changed', 'dispatcher-active', 'operator-answered'], (fact, { atUs }) => {
       if (fact.type === 'dispatcher-active') fromMs = Math.max(fromMs, atUs / 1000 + LOAD_MS);
@@ -79,7 +87,11 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
         // Ordered and debounced runs wait for other reasons. Their starts still count against their tenant.
         const isReady = state === 'PENDING' && version === 1 && (task?.orderKey ?? task?.debounceMs) === undefined;
         if (isReady && !tenant.waitingSinceMs.has(executionId)) tenant.waitingSinceMs.set(executionId, atUs / 1000);
-        if (isReady) dueMs.set(executionId, fact.notBeforeMs);
+        if (isReady)
+          dueTimes.set(executionId, [
+            ...(dueTimes.get(executionId) ?? []),
+            { dueMs: fact.notBeforeMs, atMs: atUs / 1000 },
+          ]);
         if (state !== 'RUNNING') return undefined;
         if (!seenMs.has(revision)) seenMs.set(revision, atUs / 1000);
         tenant.startedAt.set(executionId, Math.min(revision, tenant.startedAt.get(executionId) ?? Infinity));
@@ -94,7 +106,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
       const all = [...tenants.values()];
       for (const tenant of all) if (tenant.kind === 'namespace') tenant.weight = weights.get(tenant.name) ?? 1;
       const revisions = [...seenMs].filter(([, atMs]) => atMs >= fromMs).sort(([left], [right]) => left - right);
-      waitUntilDue(all, dueMs, new Map(revisions));
+      waitUntilDue(all, dueTimes, new Map(revisions));
       const pairs = all.flatMap((ahead) => all.filter(({ kind }) => kind === ahead.kind).map((one) => [ahead, one]));
       return firstViolation(
         pairs,
@@ -107,20 +119,25 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
 
 /**
  * A member whose cluster time is ahead writes runs that are not yet due for the dispatcher. Those runs count as waiting
- * only once they are due. Each start of a queued run gives a lower bound for the dispatcher's time.
+ * only once they are due. A clock correction backdates them, so a due time applies only from when it was stored. Each
+ * start of a queued run gives a lower bound for the dispatcher's time.
  */
 function waitUntilDue(
   tenants: readonly Tenant[],
-  dueMs: ReadonlyMap<string, number>,
+  dueTimes: ReadonlyMap<string, readonly DueTime[]>,
   seenMs: ReadonlyMap<number, number>,
 ): void {
+  const earliestDueMs = (id: string) => Math.min(...(dueTimes.get(id)?.map(({ dueMs }) => dueMs) ?? [-Infinity]));
   const offsets = tenants.flatMap(({ startedAt }) =>
-    [...startedAt].map(([id, revision]) => (dueMs.get(id) ?? -Infinity) - (seenMs.get(revision) ?? Infinity)),
+    [...startedAt].map(([id, revision]) => earliestDueMs(id) - (seenMs.get(revision) ?? Infinity)),
   );
   const offsetMs = Math.max(...offsets);
   if (offsetMs === -Infinity) return;
   for (const { waitingSinceMs } of tenants) {
-    for (const [id, sinceMs] of waitingSinceMs) waitingSinceMs.set(id, Math.max(sinceMs, dueMs.get(id)! - offsetMs));
+    for (const id of waitingSinceMs.keys()) {
+      const sinceMs = dueTimes.get(id)!.map(({ dueMs, atMs }) => Math.max(atMs, dueMs - offsetMs));
+      waitingSinceMs.set(id, Math.min(...sinceMs));
+    }
   }
 }
 
