@@ -233,7 +233,7 @@ describe('a hunt', () => {
     userScenario('fixed', 'if (value === 7) return;', FAILS_SOMETIMES);
     const [artifact] = readdirSync(join(folder, 'old'));
     const { code, stdout, stderr } = await orrery('replay', join('old', artifact ?? ''));
-    expect(stderr).toContain('warning: fixed.ts or a file that it imports has changed');
+    expect(stderr).toContain('warning: fixed.ts or a file that it uses has changed');
     expect(stdout).toMatch(/violation\tnoSeven at step n1:2\tno violation/);
     expect(code).toBe(0);
   });

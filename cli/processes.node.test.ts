@@ -37,7 +37,7 @@ test('replay prints console output as text, notices a change to an imported file
   appendFileSync(join(folder, 'util.mjs'), '// changed');
   const { code, text } = orrery(folder, 'replay', ARTIFACT, '--lines', '4', '--json', 'run.json');
   expect(code).toBe(1);
-  expect(text).toContain('scenario.ts or a file that it imports has changed');
+  expect(text).toContain('scenario.ts or a file that it uses has changed');
   expect(text).toMatch(/c1:\d+\tstep\tc1 receives from n1: 200 OK 190 \(for GET \/balance\); runs client.mjs:/);
   expect(text).toContain('Use --console to see all');
   expect(JSON.parse(readFileSync(join(folder, 'run.json'), 'utf8')).console[0]).toMatchObject({

@@ -206,7 +206,7 @@ function warnOfChanges(output: Output, artifact: Artifact, scenario: OpenedScena
   const changes = [...differencesOf(artifact.madeBy, madeByThis())];
   const { origin } = artifact.scenario;
   if (origin.kind === 'file' && scenario.origin.kind === 'file' && origin.hash !== scenario.origin.hash) {
-    changes.push(`${shortest(scenario.origin.sourceFile)} or a file that it imports has changed`);
+    changes.push(`${shortest(scenario.origin.sourceFile)} or a file that it uses has changed`);
   }
   for (const change of changes) output.note(`warning: ${change}, so the run may differ from the recorded one`);
 }
