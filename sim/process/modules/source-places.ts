@@ -22,8 +22,17 @@ export interface FilePlaces {
   readonly callGraph: CallGraph | undefined;
   /** Set if the module was compiled from TypeScript. The edits shift the columns in its stack traces. */
   readonly compiled: { readonly source: string; readonly sourceMap: string; readonly edits: Edit[] } | undefined;
-  /** Set if the module names a source map of its own. `offset` is the length of the code before its first line. */
-  readonly built?: { readonly source: string; readonly edits: Edit[]; readonly offset: number };
+  /** Set if the module names a source map of its own. */
+  readonly built?: EditedSource;
+  /** Set for any other JavaScript module. */
+  readonly plain?: EditedSource;
+}
+
+interface EditedSource {
+  readonly source: string;
+  readonly edits: Edit[];
+  /** The length of the code before the first line. */
+  readonly offset: number;
 }
 
 /** These tables grow with the compiled modules, which a thread keeps for all runs. */
@@ -69,8 +78,9 @@ export class SiteCollector {
       edits: { source, edits },
     } = this;
     if (sourceMap !== undefined) return { sites: this.sites, callGraph, compiled: { source, sourceMap, edits } };
-    const built = source.includes('# sourceMappingURL=') && { source, edits, offset: code.indexOf(this.edits.apply()) };
-    return { sites: this.sites, callGraph, compiled: undefined, ...(built && { built }) };
+    const kind = source.includes('# sourceMappingURL=') ? 'built' : 'plain';
+    const edited = { source, edits, offset: code.indexOf(this.edits.apply()) };
+    return { sites: this.sites, callGraph, compiled: undefined, [kind]: edited };
   }
 
   /** Returns the site's number within the module. Lines and columns start at 1. */
@@ -111,10 +121,14 @@ export function sourceOfSite(site: number): string {
   return sites[site]!.source;
 }
 
-/** Corrects the lines of TypeScript files in any stack traces that the text contains. */
+/** Corrects the lines of TypeScript files and the columns of JavaScript files in any stack traces that the text contains. */
 export function mapStack(text: string): string {
   return text.replace(POSITION, (position, file: string, line: string, column: string) => {
-    const compiled = userFiles.get(file)?.compiled;
+    const { compiled, plain } = userFiles.get(file) ?? {};
+    if (plain !== undefined) {
+      const moved = Math.max(1, Number(column) - (line === '1' ? plain.offset : 0));
+      return `${file}:${line}:${new Edits(plain.source, plain.edits).originalColumn(Number(line), moved)}`;
+    }
     if (compiled === undefined) return position;
     const originalColumn = new Edits(compiled.source, compiled.edits).originalColumn(Number(line), Number(column));
     return `${file}:${originalLine(compiled.sourceMap, Number(line), originalColumn)}:1`;
