@@ -70,7 +70,10 @@ describe.skipIf(!hasPrograms('alerts and the Grafana dashboard', 'prometheus', '
 
     it('query only metrics that a real cluster exports', async () => {
       const nodes = new NodeProcesses();
-      onTestFinished(() => nodes.remove());
+      onTestFinished(async ({ task }) => {
+        if (task.result?.state === 'fail') for (const node of NODES) console.error(nodes.logTail(node));
+        await nodes.remove();
+      });
       const address = await startPrometheus(nodes.folder, await startCluster(nodes));
       // Only gossip has registers. The tests of `orrery status` read those metrics.
       const rules = readFileSync(RULES, 'utf8').replaceAll('_registers', '_bytes');

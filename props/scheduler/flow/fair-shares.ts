@@ -48,24 +48,6 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
   const tasks = tasksOf(setup);
   const tenants = new Map<string, Tenant>();
   const seenMs = new Map<number, number>();
-  const tenantOf = (task: TaskDefinition | undefined): Tenant | undefined => {
-    const namespace = namespaceOf(task?.id ?? '');
-    const name = namespace || task?.fairnessKey;
-    if (name === undefined) return undefined;
-    const kind = namespace === '' ? 'fairness key' : 'namespace';
-    const weight = task?.fairnessWeight ?? 1;
-    const fresh: Tenant = {
-      name,
-      kind,
-      weight,
-      firstAt: Infinity,
-      waitingSinceMs: new Map(),
-      startedAt: new Map(),
-      starts: new Map(),
-      limits: new Map(),
-    };
-    return tenants.get(`${kind} ${name}`) ?? tenants.set(`${kind} ${name}`, fresh).get(`${kind} ${name}`);
-  };
   const limits = new Map<string, LimitUsage>();
   for (const { limit } of tasks.values()) if (limit !== undefined) limits.set(limit.key, new LimitUsage(limit.atOnce));
   const weights = new Map<string, number>();
@@ -78,7 +60,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
       } else {
         const { executionId, state, revision, version } = fact;
         const task = tasks.get(fact.taskId);
-        const tenant = tenantOf(task);
+        const tenant = tenantOf(tenants, task);
         const limit = task?.limit && limits.get(task.limit.key);
         limit?.record(fact, atUs / 1000);
         if (tenant === undefined) return undefined;
@@ -115,6 +97,26 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
       );
     },
   }));
+}
+
+/** Returns a task's tenant, and adds it to `tenants` if it is new. */
+function tenantOf(tenants: Map<string, Tenant>, task: TaskDefinition | undefined): Tenant | undefined {
+  const namespace = namespaceOf(task?.id ?? '');
+  const name = namespace || task?.fairnessKey;
+  if (name === undefined) return undefined;
+  const kind = namespace === '' ? 'fairness key' : 'namespace';
+  const weight = task?.fairnessWeight ?? 1;
+  const fresh: Tenant = {
+    name,
+    kind,
+    weight,
+    firstAt: Infinity,
+    waitingSinceMs: new Map(),
+    startedAt: new Map(),
+    starts: new Map(),
+    limits: new Map(),
+  };
+  return tenants.get(`${kind} ${name}`) ?? tenants.set(`${kind} ${name}`, fresh).get(`${kind} ${name}`);
 }
 
 /**
