@@ -2,6 +2,7 @@ import { webcrypto } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
 import type { Process } from './process.js';
 import { invalidType } from './host/host-modules.js';
+import { withIgnoredResources } from './resource-watch.js';
 
 type Fillable = ArrayBufferView | ArrayBuffer;
 
@@ -59,7 +60,8 @@ export class Randomness {
 
   readonly getRandomValues = <T extends ArrayBufferView>(target: T): T => {
     // Node validates the argument, because the errors differ between releases. The seeded bytes replace all of Node's.
-    webcrypto.getRandomValues(target as never);
+    // Node 20 creates a resource for this synchronous call.
+    withIgnoredResources(() => webcrypto.getRandomValues(target as never));
     return this.fill(target);
   };
 }
