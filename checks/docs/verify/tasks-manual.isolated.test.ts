@@ -4,10 +4,10 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { basename, join, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { freePort } from '../../../test-support/free-port.js';
 import * as application from './tasks-manual.fixture.js';
 
 const GUIDE = 'docs/getting-started/job-queue.md';
@@ -87,14 +87,6 @@ test('the first example of the manual runs and exits', () => {
   const options = { cwd: folderOf('README.md'), encoding: 'utf8' } as const;
   expect(execFileSync(process.execPath, [compile('README.md', 'main')], options)).toBe('Hello, Ada\n');
 });
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), 'close');
-  return port;
-}
 
 async function serve(file: string) {
   const port = await freePort();

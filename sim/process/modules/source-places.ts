@@ -125,14 +125,16 @@ export function sourceOfSite(site: number): string {
 export function mapStack(text: string): string {
   return text.replace(POSITION, (position, file: string, line: string, column: string) => {
     const { compiled, plain } = userFiles.get(file) ?? {};
-    if (plain !== undefined) {
-      const moved = Math.max(1, Number(column) - (line === '1' ? plain.offset : 0));
-      return `${file}:${line}:${new Edits(plain.source, plain.edits).originalColumn(Number(line), moved)}`;
-    }
+    if (plain !== undefined) return `${file}:${line}:${uneditedColumn(plain, Number(line), Number(column))}`;
     if (compiled === undefined) return position;
     const originalColumn = new Edits(compiled.source, compiled.edits).originalColumn(Number(line), Number(column));
     return `${file}:${originalLine(compiled.sourceMap, Number(line), originalColumn)}:1`;
   });
+}
+
+/** Translates a column in a compiled JavaScript module to the file on disk. */
+export function uneditedColumn({ source, edits, offset }: EditedSource, line: number, column: number): number {
+  return new Edits(source, edits).originalColumn(line, line === 1 ? Math.max(1, column - offset) : column);
 }
 
 /** Corrects the position in a frame of a module that was compiled without `await`. */

@@ -6,8 +6,14 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Stack } from '../../access/records.js';
 import { onHost } from '../globals.js';
-import { Edits } from '../modules/edits.js';
-import { isPackageFile, mapStack, placesOf, shortPath, withAwaitsRestored } from '../modules/source-places.js';
+import {
+  isPackageFile,
+  mapStack,
+  placesOf,
+  shortPath,
+  uneditedColumn,
+  withAwaitsRestored,
+} from '../modules/source-places.js';
 import type { Process } from '../process.js';
 
 type Frame = Stack['frames'][number];
@@ -57,11 +63,7 @@ function frameAt(file: string, position: string): Frame | undefined {
   if (built !== undefined && !mappings.has(file)) mappings.set(file, readMapping(file, built.source));
   const mapping = mappings.get(file);
   if (built === undefined || mapping === undefined) return frameOf(file, line);
-  const ownColumn = new Edits(built.source, built.edits).originalColumn(
-    line,
-    line === 1 ? column - built.offset : column,
-  );
-  const entry = mapping.map.findEntry(line - 1, ownColumn - 1);
+  const entry = mapping.map.findEntry(line - 1, uneditedColumn(built, line, column) - 1);
   // Code without an entry is a helper that the compiler has added.
   if (!('originalSource' in entry) || typeof entry.originalSource !== 'string') return undefined;
   const source = sourcePath(entry.originalSource, mapping.folder);
