@@ -3,7 +3,7 @@ import type { Monitor } from '../../sim/properties/property.js';
 import type { Transition } from './workloads/administrator.js';
 import { raftObservation } from './observed-log.js';
 
-type Parts = Pick<Extract<RaftObservation, { type: 'raft-configured' }>, 'voters' | 'outgoing' | 'learners'>;
+type Parts = Pick<Extract<RaftObservation, { type: 'raft-configured' }>, 'index' | 'voters' | 'outgoing' | 'learners'>;
 
 /** A configuration that a leader appended, and the previous configuration. */
 interface Appended {
@@ -55,11 +55,10 @@ export function changesDoWhatWasAsked(): Monitor {
     end() {
       for (const change of asked) {
         const found = appended.get(change.index);
-        const next = Math.min(...[...appended.keys()].filter((index) => index > change.index));
-        const problem =
-          found === undefined
-            ? undefined
-            : (validateChange(change, found) ?? findForgotten(change, found, appended.get(next)));
+        if (found === undefined) continue;
+        // The next known index may hold an overwritten entry, or a later one if a leader crashed before it reported.
+        const successors = [...appended.values()].filter(({ before }) => before.index === change.index);
+        const problem = validateChange(change, found) ?? findForgotten(change, found, successors);
         if (problem !== undefined) return `${change.id} (${described(change)}) succeeded, but ${problem}`;
       }
       return undefined;
@@ -96,11 +95,11 @@ function validateChange({ changes, transition }: Asked, { before, after }: Appen
 }
 
 /** A voter demoted in a joint configuration must be a learner in the next configuration. */
-function findForgotten({ changes }: Asked, { after }: Appended, next: Appended | undefined): string | undefined {
-  if (after.outgoing.length === 0 || next === undefined) return undefined;
+function findForgotten({ changes }: Asked, { after }: Appended, successors: readonly Appended[]): string | undefined {
+  if (after.outgoing.length === 0) return undefined;
   const last = new Map(changes.map(({ node, change }) => [node, change]));
   for (const [node, change] of last) {
-    if (change === 'add-learner' && !next.after.learners.includes(node))
+    if (change === 'add-learner' && successors.some((next) => !next.after.learners.includes(node)))
       return `${node} is not a learner after the joint configuration ended`;
   }
   return undefined;
