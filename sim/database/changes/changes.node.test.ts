@@ -16,7 +16,8 @@ const SCHEMA = `
   INSERT INTO twins VALUES (1, 'null'), (1, 'null'), (NULL, NULL); INSERT INTO parts VALUES (1), (2)`;
 
 const STATEMENTS = [
-  'UPDATE "Odd name" SET n = -n',
+  // Swapping two values would violate the unique constraint.
+  'UPDATE "Odd name" SET n = -n WHERE -n NOT IN (SELECT n FROM "Odd name")',
   `SET LOCAL timezone = 'Asia/Tokyo'; UPDATE "Odd name" SET at = at`,
   'DELETE FROM "Odd name" WHERE n = 1',
   `INSERT INTO "Odd name" (n) VALUES (1) ON CONFLICT (n) DO UPDATE SET t = ARRAY[repeat('x', 300000)]`,
