@@ -14,6 +14,8 @@ export interface Relation {
   readonly name: string;
   /** The ids of the tables that it is a partition of, or inherits from. */
   readonly parents: readonly string[];
+  /** The numbers of the columns that choose a row's partition. 0 stands for an expression. */
+  readonly partitionKey: readonly number[];
   /** The query of a view. */
   readonly query: string | null;
   /** Whether rules, or a foreign server, decide what a write does. */
@@ -70,6 +72,7 @@ export const CATALOG_QUERY = `set local lock_timeout = 1;
   to_json(array(select json_build_object(
     'id', c.oid, 'schema', nspname, 'name', relname,
     'parents', array(select inhparent from pg_inherits where inhrelid = c.oid),
+    'partitionKey', array(select unnest(partattrs::int2[]) from pg_partitioned_table where partrelid = c.oid),
     'query', case when relkind = 'v' then pg_get_viewdef(c.oid) end,
     'isOpaque', relhasrules or relkind = 'f',
     'columns', array(select json_build_object('name', attname, 'number', attnum, 'isGenerated', attgenerated <> '',

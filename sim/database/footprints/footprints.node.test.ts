@@ -178,6 +178,7 @@ const INDEPENDENT: Record<keyof typeof CLIENTS, readonly Pair[]> = {
     ['update a set m = m + 1 where id = 1', 'update a set m = m - 2 where id = 1'],
     ['update a set n = 0 where m = 9', 'update a set n = 1 where m = 9'],
     ['select flag from a join b on b.a = a.id where a.id = 1', 'insert into b values (3, 2)'],
+    ['update p set n = 0', 'select id from p1'],
     ['select give(1)', 'select peek(2)'],
     [`do 'begin perform give(1); end'`, 'insert into t values (2, 2)'],
     ['select * from v', 'insert into log (n) values (1)'],
@@ -201,6 +202,8 @@ const RARE: readonly Pair[] = [
   ['update a set n = n + 2 where id = 1', 'update a set n = n + 3 where id = 1'],
   ...['shifted', 'selected', 'shadowed'].map((name): Pair => [`select ${name}(1)`, 'select peek(2)']),
   ['insert into t values (1, 2)', 'select * from t where n = 3'],
+  ['select n from p1', 'update p set id = 2 where id = 1'],
+  ['select count(*) from p2', 'update p set id = id + 1'],
 ];
 
 describe.skipIf(!hasDatabases)('what a statement touches', () => {

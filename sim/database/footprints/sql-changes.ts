@@ -57,12 +57,23 @@ export function addChange(analysis: Analysis, asked: Change): void {
   for (const { name, isGenerated } of table.relation.columns) if (isGenerated) assigned.set(name, undefined);
   const hasTriggers = addTriggers(analysis, change, assigned);
   const after = new Map([...before, ...assigned]);
-  if (kind === 'update') {
+  const isMove = mayMove(change);
+  if (isMove) for (const rows of [before, after]) analysis.add(touchOf(table, 'write', rows));
+  else if (kind === 'update') {
     const mode = asked.isIncrement && !hasTriggers ? 'increment' : 'write';
     for (const rows of [before, after]) analysis.add(touchOf(table, mode, rows, assigned.keys()));
   } else analysis.add(kind === 'insert' ? touchOf(table, kind, after) : touchOf(table, 'write', before));
-  if (kind !== 'delete') for (const member of table.family) addConstraints(analysis, change, member, after);
+  // A row that moves must meet all constraints of its new partition.
+  const arrival: Change = isMove ? { ...change, kind: 'insert' } : change;
+  if (kind !== 'delete') for (const member of table.family) addConstraints(analysis, arrival, member, after);
   if (kind !== 'insert') addReferences(analysis, change);
+}
+
+/** Whether an update can move whole rows from one partition to another. */
+function mayMove({ table, kind, assigned }: Change): boolean {
+  const isKeyAssigned = (member: Relation): boolean =>
+    member.partitionKey.includes(0) || columnNames(member, member.partitionKey).some((name) => assigned.has(name));
+  return kind === 'update' && table.family.some(isKeyAssigned);
 }
 
 /** Also forgets the values of the columns that a trigger may assign. Returns whether there are any triggers. */
