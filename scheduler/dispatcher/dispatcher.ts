@@ -123,7 +123,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         checkSoon(context, state);
       },
       'watch-ended'(context, state, message) {
-        if (isQueueWatch(state, message.watchId)) queues.queuesUnwatched(context, state);
+        if (isQueueWatch(state, message.watchId)) queues.queuesUnwatched(context, state, message.error);
         else store['watch-ended'](context, state, message);
       },
     },

@@ -1,11 +1,12 @@
 import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
+import type { CoordinatorAnswer, CoordinatorError } from '../../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import { clock } from '../../clock/clock.js';
 import { CLOCK_ACTOR } from '../../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { execution, SingleNode } from '../../single-node.fixture.js';
+import { execution, SingleNode, withCoordinatorHandlers } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { DelayedReads } from '../../delayed-reads.fixture.js';
 import { cancelled, succeeded } from '../../model/execution/execution.js';
@@ -157,6 +158,38 @@ test('a queue continues immediately after all its in-memory entries are cancelle
   cluster.submit('b=again', 1_000, { limit, priority: 9 });
   cluster.openSlots(100);
   expect(cluster.given()).toHaveLength(71);
+});
+
+/** Submits a run to an idle cluster. The watch on the queues ends with `error` instead of reporting that run. */
+function submitAsWatchEnds(error: CoordinatorError): Cluster {
+  let hasEnded = false;
+  const coordinator = withCoordinatorHandlers(raftCoordinator, (handle, context) => {
+    const send = (to: typeof context.sender, message: CoordinatorAnswer): void => {
+      if (hasEnded || message.type !== 'watch-events' || !message.events[0]?.entry.key.startsWith(KEYS.queued))
+        return context.send(to, message);
+      hasEnded = true;
+      context.send<CoordinatorAnswer>(to, { type: 'watch-ended', watchId: message.watchId, error });
+    };
+    handle(Object.create(context, { send: { value: send } }) as typeof context);
+  });
+  const idle = new Cluster(DEFAULT_SCHEDULER_OPTIONS, coordinator);
+  idle.openSlots(1);
+  idle.submit('missed=1', 1, { priority: 9 });
+  return idle;
+}
+
+test('the queues are read again immediately when compaction ends their watch', () => {
+  const compacted = submitAsWatchEnds('compacted');
+  compacted.passMs(50);
+  expect(compacted.given()).toEqual(['missed=1']);
+});
+
+test('the queues are read again after a delay when another error ends their watch', () => {
+  const unavailable = submitAsWatchEnds('unavailable');
+  unavailable.passMs(50);
+  expect(unavailable.given()).toEqual([]);
+  unavailable.passMs(1_000, 20);
+  expect(unavailable.given()).toEqual(['missed=1']);
 });
 
 const happening = fc.oneof(

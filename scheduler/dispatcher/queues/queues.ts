@@ -1,4 +1,4 @@
-import type { KeyValue, WatchEvent } from '../../../protocols/coordinator/index.js';
+import type { CoordinatorError, KeyValue, WatchEvent } from '../../../protocols/coordinator/index.js';
 import {
   askCoordinator,
   readStore,
@@ -44,9 +44,14 @@ export function queuesWatched(context: DispatcherContext, state: LeaderState): v
   readQueues(context, state, { kind: 'read-queues', from: KEYS.queued, watchId: state.leadership.queues.watchId });
 }
 
-export function queuesUnwatched(context: DispatcherContext, { store, leadership }: LeaderState): void {
-  leadership.queues.watchId = '';
-  context.setTimer('queues', store.options.retryMs, { type: 'watch-queues' });
+/**
+ * Replaces a watch that has ended. Until then, the cached runs take the turns of all runs that arrive. Compaction needs
+ * no backoff, because the store is available and the new watch starts at the current revision.
+ */
+export function queuesUnwatched(context: DispatcherContext, state: LeaderState, error: CoordinatorError): void {
+  state.leadership.queues.watchId = '';
+  if (error === 'compacted') watchQueues(context, state);
+  else context.setTimer('queues', state.store.options.retryMs, { type: 'watch-queues' });
 }
 
 export function readQueue(context: DispatcherContext, state: LeaderState, prefix: string, from = prefix): void {
