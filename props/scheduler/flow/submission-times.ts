@@ -12,8 +12,12 @@ export interface Submitted {
   sentUs: number;
   /** When an API actor first accepted the submission. */
   acceptedUs: number;
-  /** Each arrival at an API actor before that. */
+  /** Each arrival at an API actor that was reported before that. */
   readonly arrivals: ObservedRecord[];
+  /** How often the client sent the submission before it was accepted. */
+  sends: number;
+  /** Whether it was first accepted for a run that already existed. */
+  isDuplicate?: boolean;
   /** The revision that stored the submission, if an auditor saw it. */
   storedAt?: number;
   /** The run that the submission was accepted for, or ''. */
@@ -35,7 +39,7 @@ export function submissionsWhere(setup: Setup, isWanted: (task: TaskDefinition) 
   return new Map(
     wanted.map(({ submissionId, task }) => [
       submissionId,
-      { submissionId, task, sentUs: Infinity, acceptedUs: Infinity, arrivals: [], executionId: '' },
+      { submissionId, task, sentUs: Infinity, acceptedUs: Infinity, arrivals: [], sends: 0, executionId: '' },
     ]),
   );
 }
@@ -50,8 +54,12 @@ export function noteSubmission(submissions: ReadonlyMap<string, Submitted>, reco
   if (sent) submission.sentUs = Math.min(submission.sentUs, record.atUs);
   if (stored) submission.storedAt = Math.min(submission.storedAt ?? Infinity, stored.revision);
   if (submission.acceptedUs < Infinity) return;
+  if (sent) submission.sends++;
   if (arrived) submission.arrivals.push(record);
-  if (accepted) [submission.executionId, submission.acceptedUs] = [accepted.executionId, record.atUs];
+  if (accepted === undefined) return;
+  submission.executionId = accepted.executionId;
+  submission.acceptedUs = record.atUs;
+  submission.isDuplicate = accepted.isDuplicate;
 }
 
 /**
@@ -60,6 +68,9 @@ export function noteSubmission(submissions: ReadonlyMap<string, Submitted>, reco
  */
 export function precedes(earlier: Submitted, later: Submitted): boolean {
   if (earlier.acceptedUs < later.sentUs || (earlier.storedAt ?? Infinity) < (later.storedAt ?? 0)) return true;
+  // Another member may have stored `later` without a reported arrival. A stalled disk delays a member's observations,
+  // and a crash then discards them, but a Raft leader still replicates its writes.
+  if (later.sends > 1 && later.isDuplicate === true) return false;
   const [first, second] = [earlier, later].map(onlyArrival);
   if (first === undefined || second === undefined) return false;
   return first.node === second.node && first.incarnation === second.incarnation && first.step < second.step;
