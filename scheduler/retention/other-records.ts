@@ -1,6 +1,5 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import type { SchedulerOptions } from '../options.js';
-import { expiringKeyIn } from '../store/expiring-key.js';
+import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
 import { KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged } from '../store/operations.js';
@@ -9,15 +8,25 @@ import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
 import { noteExpiry, type Round } from './round.js';
+import type { RetentionState } from './state.js';
+
+/** Matches the records that make a resent request harmless: `<task>=<submission>` and `<run>!=<signal>`. */
+const RECEIPT = /^[^~!=]+=[^!]+$|!=/;
+
+/** Call with the revision of each page and the monotonic time, before looking for expired records in the page. */
+export function noteRevision({ options, ages }: RetentionState, revision: number, nowMs: number): void {
+  const { recent } = ages;
+  // A sole node trusts the timestamps that it finds. Otherwise a short-lived process would never delete a receipt.
+  ages.oldRevision ??= options.isSole === true ? revision : 0;
+  if (revision !== recent.at(-1)?.revision) recent.push({ revision, seenMs: nowMs });
+  while (recent[0] && nowMs - recent[0].seenMs >= RETRY_WINDOW_MS) ages.oldRevision = recent.shift()!.revision;
+}
 
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
-export function removalOfOther(
-  { options }: { readonly options: SchedulerOptions },
-  round: Round,
-  entry: KeyValue,
-): Operation | undefined {
+export function removalOfOther(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+  const { options } = state;
   const { key } = entry;
-  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(round, entry, options.retentionLeastMs);
+  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(state, round, entry);
   // Keep the record of a removed schedule this long. It blocks late duplicates of the registration, and must outlive
   // the schedule's tick records.
   const keptMs = Math.max(options.dedupeKeyMs, options.retentionMs);
@@ -33,11 +42,15 @@ export function removalOfOther(
   return isOld ? { kind: 'delete', key } : undefined;
 }
 
-function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
+function removalOfExpired({ options, ages }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+  const keptMs = options.retentionLeastMs;
   const key = expiringKeyIn(entry);
   if (key === undefined) return undefined;
   noteExpiry(round, key.untilMs + keptMs);
   if (key.untilMs > round.nowMs - keptMs) return undefined;
+  // After a jump in cluster time, a receipt can look expired while its request is still being resent.
+  const mustStay = RECEIPT.test(entry.key) && entry.modRevision > (ages.oldRevision ?? 0);
+  if (mustStay) return void noteExpiry(round, round.nowMs);
   const owner = key.hasInbox === true ? key.executionId : key.preparedFor;
   const removals = [removalOf(entry), ...(owner === undefined ? [] : [putMarker(owner, RUN_ENDED)])];
   return ifUnchanged(entry, removals, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);

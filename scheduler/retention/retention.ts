@@ -31,6 +31,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     trim: newTrim(),
     lastScan: null,
     reminder: newReminder(),
+    ages: { oldRevision: null, recent: [] },
     pruned: { revision: 0, endedMs: 0 },
   }),
   on: {

@@ -17,7 +17,7 @@ import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
 import { noteExpiry, type Records, type Round } from './round.js';
 import { observed } from '../observations.js';
-import { ifUnchanged, removalOfOther } from './other-records.js';
+import { ifUnchanged, noteRevision, removalOfOther } from './other-records.js';
 import {
   ARCHIVE_TIMEOUT_MS,
   type Cleanup,
@@ -249,6 +249,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   }
   const { entries, rest } = consumePage(reading, settled.results);
   round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
+  if (of === 'others') noteRevision(state, settled.revision, context.nowMs());
   const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
   round.changes = round.changes.concat(entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
   round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);

@@ -92,6 +92,14 @@ export interface Trim {
   hasNewMarkers: boolean;
 }
 
+/** Measures the age of store revisions with the monotonic clock. */
+interface RevisionAges {
+  /** Writes up to this revision are older than `RETRY_WINDOW_MS`. Null before the first scan. */
+  oldRevision: number | null;
+  /** The later revisions that scans have seen, oldest first. */
+  readonly recent: { readonly revision: number; readonly seenMs: number }[];
+}
+
 export interface RetentionState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient<RetentionContinuation>;
@@ -102,6 +110,7 @@ export interface RetentionState extends KnowsTime {
   /** The last complete scan of the finished runs themselves: its planner, its time, and when the next one is due. */
   lastScan: { readonly guard: Compare; readonly atMs: number; readonly dueMs: number } | null;
   readonly reminder: Reminder;
+  readonly ages: RevisionAges;
   /** Covers the finished runs that this actor has deleted, or is about to. */
   pruned: PrunedRuns;
 }

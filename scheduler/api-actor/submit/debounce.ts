@@ -4,7 +4,7 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { Execution } from '../../model/execution/records.js';
 import { askToRetry, fail } from '../../requests/responses.js';
-import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
+import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
 import { findExecution, LOOKUPS_MAX, lookupOperations } from '../../store/find-execution.js';
 import { doneKey, openKey, scheduleKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
@@ -12,7 +12,7 @@ import { decodePlaced, rewriteWaiting, type StoredPlaced } from '../../store/pla
 import type { CreateContinuation, DebounceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { accept, createQueued, scheduleRemoval } from './create.js';
-import { keysOf, RETRY_WINDOW_MS } from './reusable-keys.js';
+import { keysOf } from './reusable-keys.js';
 
 /*
  * A debounced submission replaces the definition of the waiting run that holds its key, and postpones that run. If

@@ -2,7 +2,7 @@ import type { KeyValue, Operation } from '../../../protocols/coordinator/index.j
 import { readStore, type Completed, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
+import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
 import { dedupedExecutionId } from '../../model/execution/ids.js';
 import { expiringKey, openKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
@@ -11,12 +11,6 @@ import { accept, createQueued, scheduleRemoval, conflictReads } from './create.j
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation, KeyContinuation } from '../continuations.js';
 import { askToRetry } from '../../requests/responses.js';
-
-/**
- * A client may resend a submission that was a duplicate. Within this time it stays one, even if the dedupe key has
- * expired.
- */
-export const RETRY_WINDOW_MS = 120_000;
 
 /** Creates the run of a submission, unless another run still holds its dedupe key. */
 export function createUnlessKeyIsHeld(

@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { Message } from '../../runtime/schema/data.js';
+import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
+import { SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
+import { expiringKey, KEYS, lastPartOf, signalKey } from '../store/keys.js';
+import { isAbsent, put } from '../store/operations.js';
+import { WholeNode } from '../whole-node.fixture.js';
+import { RETENTION_ACTOR } from './requests.js';
+import { retention } from './retention.js';
+
+const HOUR_MS = 3_600_000;
+const EXPIRED = { executionId: 'a=1', untilMs: -HOUR_MS };
+
+const keysIn = (node: SingleNode): string[] => node.read(KEYS.expiringKeys).map(({ key }) => lastPartOf(key));
+
+test.each([{ debounceMs: 1_000 }, { dedupeForMs: 1_000 }])(
+  'with %o, a resent duplicate is recognised after the clocks jump forward',
+  (fields) => {
+    let aheadMs = 0;
+    const node = new WholeNode(undefined, { pruneEveryMs: 5_000 }, (actor) => withClockAhead(actor, () => aheadMs));
+    const submit = (submissionId: string): unknown =>
+      node.request({ type: 'submit', submissionId, task: { ...taskOf('a'), dedupeKey: 'k', ...fields } });
+    expect(['1', '2'].map(submit)).toMatchObject([{ executionId: 'a=1' }, { executionId: 'a=1' }]);
+    aheadMs = HOUR_MS;
+    node.skipMs(115_000);
+    expect(submit('2')).toMatchObject({ executionId: 'a=1', isDuplicate: true });
+    node.skipMs(25_000);
+    expect(keysIn(node)).toEqual([]);
+  },
+);
+
+test.each([false, true])('receipts from a slow clock last two minutes, unlike dedupe keys (isSole: %s)', (isSole) => {
+  const node = new WholeNode(undefined, { isSole, pruneEveryMs: 5_000 });
+  node.write([put(expiringKey('a~first'), EXPIRED)]);
+  node.skipMs(130_000);
+  const keys = [expiringKey('a=2'), expiringKey('a~k'), signalKey('a=1', '=s'), signalKey('a=1', '~k')];
+  node.write(keys.map((key) => put(key, EXPIRED)));
+  node.skipMs(115_000);
+  expect(keysIn(node)).toEqual(['a=1!=s', 'a=2']);
+  node.skipMs(25_000);
+  expect(keysIn(node)).toEqual([]);
+});
+
+test.each([false, true])('only a sole node deletes expired receipts in its first scan (isSole: %s)', (isSole) => {
+  const node = new SingleNode(raftCoordinator, {
+    name: RETENTION_ACTOR,
+    definition: retention,
+    params: { ...DEFAULT_SCHEDULER_OPTIONS, isSole },
+  });
+  node.write([put(expiringKey('a=2'), EXPIRED)]);
+  node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('nothing'), nowMs: 0 } as Message);
+  node.skipMs(1_000);
+  expect(keysIn(node)).toEqual(isSole ? [] : ['a=2']);
+});
