@@ -16,6 +16,8 @@ const init = `
   create table p (id int, n int) partition by list (id);
   create table p1 partition of p for values in (1);
   create table p2 partition of p default;
+  create unique index on p1 (n);
+  create table c (n int references p1 (n) on delete cascade on update cascade);
   create table t (id int, n int);
   create view v as select a.id, m, flag from a left join b on b.a = a.id;
   create function give(who int) returns void language plpgsql as 'begin update a set m = m * 2 where id = who; end';
@@ -29,7 +31,8 @@ const init = `
   create trigger moved before insert or update on t for each row execute function moved();
   create function reset() returns void language sql as $$
     delete from b; delete from a; delete from log; delete from p; delete from t; insert into t values (1, 1);
-    insert into a values (1, 1, 1, '1'), (2, 2, 2, '2'); insert into b values (1, 1, false), (2, 1, true); insert into p values (1, 1), (2, 2) $$;
+    insert into a values (1, 1, 1, '1'), (2, 2, 2, '2'); insert into b values (1, 1, false), (2, 1, true); insert into p values (1, 1), (2, 2);
+    insert into c values (1) $$;
   create view dump as select array(select a::text from a union all select 'b' || b from b union all select 'l' || n from log
     union all select 'p' || p from p union all select 't' || t from t order by 1)`;
 
@@ -203,6 +206,7 @@ const RARE: readonly Pair[] = [
   ...['shifted', 'selected', 'shadowed'].map((name): Pair => [`select ${name}(1)`, 'select peek(2)']),
   ['insert into t values (1, 2)', 'select * from t where n = 3'],
   ['select n from p1', 'update p set id = 2 where id = 1'],
+  ['select from c', 'update p set id = 2 where id = 1'],
   ['select count(*) from p2', 'update p set id = id + 1'],
 ];
 

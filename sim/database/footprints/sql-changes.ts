@@ -67,6 +67,8 @@ export function addChange(analysis: Analysis, asked: Change): void {
   const arrival: Change = isMove ? { ...change, kind: 'insert' } : change;
   if (kind !== 'delete') for (const member of table.family) addConstraints(analysis, arrival, member, after);
   if (kind !== 'insert') addReferences(analysis, change);
+  // A foreign key that points to a single partition treats a move as a deletion.
+  if (isMove) addReferences(analysis, { ...change, kind: 'delete' });
 }
 
 /** Whether an update can move whole rows from one partition to another. */
