@@ -3,6 +3,7 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
+import { expiringKeyIn } from '../store/expiring-key.js';
 import { expiringKey, KEYS, lastPartOf, signalKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { WholeNode } from '../whole-node.fixture.js';
@@ -29,6 +30,15 @@ test.each([{ debounceMs: 1_000 }, { dedupeForMs: 1_000 }])(
     expect(keysIn(node)).toEqual([]);
   },
 );
+
+// A sole node that has restarted, and a planner of an earlier release, rely on the stored time alone.
+test.each([{ debounceMs: 1_000 }, { dedupeForMs: 1_000 }])('with %o, a receipt is stored for two minutes', (fields) => {
+  const node = new WholeNode();
+  for (const submissionId of ['1', '2'])
+    node.request({ type: 'submit', submissionId, task: { ...taskOf('a'), dedupeKey: 'k', ...fields } });
+  const [receiptMs, keyMs] = ['a=2', 'a~'].map((key) => expiringKeyIn(node.read(expiringKey(key))[0])!.untilMs);
+  expect(receiptMs - keyMs).toBeGreaterThan(115_000);
+});
 
 test.each([false, true])('receipts from a slow clock last two minutes, unlike dedupe keys (isSole: %s)', (isSole) => {
   const node = new WholeNode(undefined, { isSole, pruneEveryMs: 5_000 });

@@ -11,7 +11,7 @@ import { noteExpiry, type Round } from './round.js';
 import type { RetentionState } from './state.js';
 
 /** Matches the records that make a resent request harmless: `<task>=<submission>` and `<run>!=<signal>`. */
-const RECEIPT = /^[^~!=]+=[^!]+$|!=/;
+const REQUEST_RECEIPT = /^[^~!=]+=[^!]+$|!=/;
 
 /** Call with the revision of each page and the monotonic time, before looking for expired records in the page. */
 export function noteRevision({ options, ages }: RetentionState, revision: number, nowMs: number): void {
@@ -49,7 +49,7 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   noteExpiry(round, key.untilMs + keptMs);
   if (key.untilMs > round.nowMs - keptMs) return undefined;
   // After a jump in cluster time, a receipt can look expired while its request is still being resent.
-  const mustStay = RECEIPT.test(entry.key) && entry.modRevision > (ages.oldRevision ?? 0);
+  const mustStay = REQUEST_RECEIPT.test(entry.key) && entry.modRevision > (ages.oldRevision ?? 0);
   if (mustStay) return void noteExpiry(round, round.nowMs);
   const owner = key.hasInbox === true ? key.executionId : key.preparedFor;
   const removals = [removalOf(entry), ...(owner === undefined ? [] : [putMarker(owner, RUN_ENDED)])];

@@ -94,7 +94,7 @@ export interface Trim {
 
 /** Measures the age of store revisions with the monotonic clock. */
 interface RevisionAges {
-  /** Writes up to this revision are older than `RETRY_WINDOW_MS`. Null before the first scan. */
+  /** Writes up to this revision count as older than `RETRY_WINDOW_MS`. Null before the first scan. */
   oldRevision: number | null;
   /** The later revisions that scans have seen, oldest first. */
   readonly recent: { readonly revision: number; readonly seenMs: number }[];

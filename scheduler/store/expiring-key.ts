@@ -3,10 +3,7 @@ import { t, type Infer } from '../../runtime/schema/schema.js';
 import { decode } from '../model/execution/records.js';
 import { successorKey } from './keys.js';
 
-/**
- * A client may resend a submission that was a duplicate. Within this time it stays one, even if the dedupe key has
- * expired.
- */
+/** A resent submission or signal is recognised for at least this long, even if its dedupe key has expired. */
 export const RETRY_WINDOW_MS = 120_000;
 
 /** Maps a dedupe key or a duplicate submission to its run. The record expires at `untilMs`. */

@@ -12,9 +12,9 @@ export interface Submitted {
   sentUs: number;
   /** When an API actor first accepted the submission. */
   acceptedUs: number;
-  /** Each arrival at an API actor that was reported before that. */
+  /** Each arrival at an API actor that was reported before acceptance. */
   readonly arrivals: ObservedRecord[];
-  /** How often the client sent the submission before it was accepted. */
+  /** How many times the client sent the submission before it was accepted. */
   sends: number;
   /** Whether it was first accepted for a run that already existed. */
   isDuplicate?: boolean;
@@ -69,8 +69,9 @@ export function noteSubmission(submissions: ReadonlyMap<string, Submitted>, reco
 export function precedes(earlier: Submitted, later: Submitted): boolean {
   if (earlier.acceptedUs < later.sentUs || (earlier.storedAt ?? Infinity) < (later.storedAt ?? 0)) return true;
   // Another member may have stored `later` without a reported arrival. A stalled disk delays a member's observations,
-  // and a crash then discards them, but a Raft leader still replicates its writes.
-  if (later.sends > 1 && later.isDuplicate === true) return false;
+  // and a crash then discards them, but a Raft leader still replicates its writes. Debounce reports duplicates for
+  // first sends too, so they are no sign of that.
+  if (later.sends > 1 && later.isDuplicate === true && later.task.debounceMs === undefined) return false;
   const [first, second] = [earlier, later].map(onlyArrival);
   if (first === undefined || second === undefined) return false;
   return first.node === second.node && first.incarnation === second.incarnation && first.step < second.step;

@@ -45,7 +45,7 @@ export function queuesWatched(context: DispatcherContext, state: LeaderState): v
 }
 
 /**
- * Replaces a watch that has ended. Until then, the cached runs take the turns of all runs that arrive. Compaction needs
+ * Replaces a watch that has ended. Until then, the dispatcher sees none of the runs that arrive. Compaction needs
  * no backoff, because the store is available and the new watch starts at the current revision.
  */
 export function queuesUnwatched(context: DispatcherContext, state: LeaderState, error: CoordinatorError): void {
