@@ -34,7 +34,7 @@ type AdminContext = Context<MessageOf<typeof adminMessages>>;
 
 /** Stands in for the process that hosts the scheduler. It reconfigures the worker, and drains and stops the node. */
 const admin = actor(adminMessages, {
-  init: (params: { readonly stopped: readonly string[] }) => ({ ...params, isDrained: false }),
+  init: (params: { readonly stopped: readonly string[] }) => ({ ...params, claimsLeft: 0, isDrained: false }),
   on: {
     'ask-runner': (context, _state, { request }) => ask(context, RUNNER_ACTOR, request as unknown as Message),
     'shut-down'(context, { stopped }, { poll }) {
@@ -46,11 +46,13 @@ const admin = actor(adminMessages, {
       context.observe({ type: 'node-shut-down' } satisfies AdminObservation);
     },
     'claims-left'(context, state, { count, hasRunner }) {
+      state.claimsLeft = count;
       if (hasRunner) ask(context, RUNNER_ACTOR, { type: 'drain' });
       else if (count === 0) noteDrained(context, state);
     },
     'attempts-left'(context, state, { count, isClosed }) {
-      if (isClosed && count === 0) noteDrained(context, state);
+      // Both workers count, as in `stopAcceptingWork`: a node claims runs itself until the dispatcher takes over.
+      if (isClosed && state.claimsLeft + count === 0) noteDrained(context, state);
     },
     'runner-figures': () => undefined,
     'runner-load': () => undefined,
