@@ -14,6 +14,8 @@ export interface Submitted {
   acceptedUs: number;
   /** Each arrival at an API actor that was reported before acceptance. */
   readonly arrivals: ObservedRecord[];
+  /** Each node that reported an arrival, even after acceptance. */
+  readonly receivers: Set<string>;
   /** How many times the client sent the submission before it was accepted. */
   sends: number;
   /** Whether it was first accepted for a run that already existed. */
@@ -39,7 +41,16 @@ export function submissionsWhere(setup: Setup, isWanted: (task: TaskDefinition) 
   return new Map(
     wanted.map(({ submissionId, task }) => [
       submissionId,
-      { submissionId, task, sentUs: Infinity, acceptedUs: Infinity, arrivals: [], sends: 0, executionId: '' },
+      {
+        submissionId,
+        task,
+        sentUs: Infinity,
+        acceptedUs: Infinity,
+        arrivals: [],
+        receivers: new Set(),
+        sends: 0,
+        executionId: '',
+      },
     ]),
   );
 }
@@ -53,6 +64,7 @@ export function noteSubmission(submissions: ReadonlyMap<string, Submitted>, reco
   if (submission === undefined) return;
   if (sent) submission.sentUs = Math.min(submission.sentUs, record.atUs);
   if (stored) submission.storedAt = Math.min(submission.storedAt ?? Infinity, stored.revision);
+  if (arrived) submission.receivers.add(record.node);
   if (submission.acceptedUs < Infinity) return;
   if (sent) submission.sends++;
   if (arrived) submission.arrivals.push(record);
@@ -67,11 +79,14 @@ export function noteSubmission(submissions: ReadonlyMap<string, Submitted>, reco
  * after the other, or if one API actor received both and neither was resent.
  */
 export function precedes(earlier: Submitted, later: Submitted): boolean {
-  if (earlier.acceptedUs < later.sentUs || (earlier.storedAt ?? Infinity) < (later.storedAt ?? 0)) return true;
-  // Another member may have stored `later` without a reported arrival. A stalled disk delays a member's observations,
-  // and a crash then discards them, but a Raft leader still replicates its writes. Debounce reports duplicates for
-  // first sends too, so they are no sign of that.
-  if (later.sends > 1 && later.isDuplicate === true && later.task.debounceMs === undefined) return false;
+  return isStoredBefore(earlier, later) || arrivesBefore(earlier, later);
+}
+
+export function isStoredBefore(earlier: Submitted, later: Submitted): boolean {
+  return earlier.acceptedUs < later.sentUs || (earlier.storedAt ?? Infinity) < (later.storedAt ?? 0);
+}
+
+export function arrivesBefore(earlier: Submitted, later: Submitted): boolean {
   const [first, second] = [earlier, later].map(onlyArrival);
   if (first === undefined || second === undefined) return false;
   return first.node === second.node && first.incarnation === second.incarnation && first.step < second.step;
