@@ -56,7 +56,8 @@ export function changesDoWhatWasAsked(): Monitor {
       for (const change of asked) {
         const found = appended.get(change.index);
         if (found === undefined) continue;
-        // The next known index may hold an overwritten entry, or a later one if a leader crashed before it reported.
+        // Find the entries that replaced this configuration. The entry at the next reported index may be unrelated,
+        // because a new leader can overwrite entries, and a leader can crash before it reports one.
         const successors = [...appended.values()].filter(({ before }) => before.index === change.index);
         const problem = validateChange(change, found) ?? findForgotten(change, found, successors);
         if (problem !== undefined) return `${change.id} (${described(change)}) succeeded, but ${problem}`;

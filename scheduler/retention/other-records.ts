@@ -1,7 +1,7 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
-import { KEYS, lastPartOf, openKey } from '../store/keys.js';
+import { isReceiptKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged } from '../store/operations.js';
 import { decode, decodeCursor, tickType } from '../model/execution/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
@@ -9,9 +9,6 @@ import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
 import { noteExpiry, type Round } from './round.js';
 import type { RetentionState } from './state.js';
-
-/** Matches the records that make a resent request harmless: `<task>=<submission>` and `<run>!=<signal>`. */
-const REQUEST_RECEIPT = /^[^~!=]+=[^!]+$|!=/;
 
 /** Call with the revision of each page and the monotonic time, before looking for expired records in the page. */
 export function noteRevision({ options, ages }: RetentionState, revision: number, nowMs: number): void {
@@ -49,7 +46,7 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   noteExpiry(round, key.untilMs + keptMs);
   if (key.untilMs > round.nowMs - keptMs) return undefined;
   // After a jump in cluster time, a receipt can look expired while its request is still being resent.
-  const mustStay = REQUEST_RECEIPT.test(entry.key) && entry.modRevision > (ages.oldRevision ?? 0);
+  const mustStay = isReceiptKey(entry.key) && entry.modRevision > (ages.oldRevision ?? 0);
   if (mustStay) return void noteExpiry(round, round.nowMs);
   const owner = key.hasInbox === true ? key.executionId : key.preparedFor;
   const removals = [removalOf(entry), ...(owner === undefined ? [] : [putMarker(owner, RUN_ENDED)])];
