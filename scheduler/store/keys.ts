@@ -129,7 +129,7 @@ export const rolledBackKey = (name: string): string => `${KEYS.rolledBack}${name
 export const expiringKey = (executionId: string): string => `${KEYS.expiringKeys}${executionId}`;
 /** The record of a signal that was stored. It expires like a dedupe key. */
 export const signalKey = (executionId: string, name: string): string => `${expiringKey(executionId)}!${name}`;
-/** Whether an expiring key makes a resent request harmless: `<task>=<submission>` or `<run>!=<signal>`. */
+/** Whether an expiring key is a receipt, which deduplicates a resend: `<task>=<submission>` or `<run>!=<signal>`. */
 export const isReceiptKey = (key: string): boolean => /^[^~!=]+=[^!]+$|!=/.test(key);
 export const durablePrefix = (executionId: string): string => `${KEYS.durable}${executionId}/`;
 export const journalPrefix = (executionId: string): string => `${durablePrefix(executionId)}j/`;

@@ -1,7 +1,14 @@
 import type { Monitor, Shared } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
-import { noteSubmission, precedes, SUBMISSION_EVENTS, submissionsWhere, type Submitted } from './submission-times.js';
+import {
+  arrivesBefore,
+  isStoredBefore,
+  noteSubmission,
+  SUBMISSION_EVENTS,
+  submissionsWhere,
+  type Submitted,
+} from './submission-times.js';
 import { CLOCK_SLACK_MS, firstViolation, RunLog } from '../run-log.js';
 import { submittedExecutionId } from '../../../scheduler/index.js';
 
@@ -31,7 +38,7 @@ export function lastInputRuns(setup: Setup): Monitor {
           (ran.task.dedupeKey !== submission.task.dedupeKey || ![executionId, ''].includes(ran.executionId))
         )
           return `${executionId} ran with the input of ${ran.submissionId}, which belongs to another run`;
-        if (ran !== undefined && precedes(ran, submission))
+        if (ran !== undefined && (isStoredBefore(ran, submission) || arrivesBefore(ran, submission)))
           return `${executionId} ran with the input of ${ran.submissionId}, but ${submissionId} was accepted for it later`;
       }
       return undefined;

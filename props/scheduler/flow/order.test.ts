@@ -22,8 +22,8 @@ function stored(submissionId: string, revision: number): Observed {
   return ['n3', 45, 'submission-stored', { ownId: `mail=${submissionId}`, revision }];
 }
 
-function crashed(atMs: number): Observed {
-  return ['n2', atMs, 'node-crashed'];
+function crashed(atMs: number, node = 'n2'): Observed {
+  return [node, atMs, 'node-crashed'];
 }
 
 function ran(submissionId: string, revision: number): Observed[] {
@@ -65,6 +65,7 @@ test.each([
   ['was sent once, and its member repeated the write', true, [crashed(60)]],
   ['was resent, and only that request created its run', false, [sent('b', 20), crashed(60)]],
   ['was resent, and its first send was lost', true, [sent('b', 20)]],
+  ['was resent, and only a client crashed', true, [sent('b', 20), crashed(60, 'c2')]],
   ['was resent after the last crash', true, [crashed(15), sent('b', 20)]],
   ['was resent, and only one member received it', true, [sent('b', 20), arrived('b', 90)]],
   ['was resent only after it was accepted', true, [sent('b', 60), arrived('b', 61, 'n2')]],

@@ -29,10 +29,12 @@ export function orderPerKey(setup: Setup): Monitor {
   const spans = new Map<string, Span>(
     [...submissions.values()].map((one) => [idOf(one), { startedAt: Infinity, lastAt: 0 }]),
   );
+  const members = new Set(setup.nodes.filter(({ role }) => role === 'server').map(({ id }) => id));
   let lastCrashUs = -Infinity;
   return withExemptions((excuses) => ({
     ...watching(['execution-changed', 'node-crashed', 'node-halted', ...SUBMISSION_EVENTS], (fact, record) => {
-      if (fact.type === 'node-crashed' || fact.type === 'node-halted') lastCrashUs = record.atUs;
+      const isCrash = fact.type === 'node-crashed' || fact.type === 'node-halted';
+      if (isCrash && members.has(record.node)) lastCrashUs = record.atUs;
       if (fact.type !== 'execution-changed') return noteSubmission(submissions, record);
       const span = spans.get(fact.executionId);
       if (span === undefined) return undefined;
@@ -61,8 +63,8 @@ export function orderPerKey(setup: Setup): Monitor {
 }
 
 /**
- * Whether another API actor may have stored an earlier send. A Raft leader with a stalled disk still replicates its
- * writes, but it reports the arrival only when the disk recovers, and never if it crashes first.
+ * Whether another API actor may have stored an earlier copy of the request. A Raft leader with a stalled disk still
+ * replicates its writes, but it reports the arrival only when the disk recovers, and never if it crashes first.
  */
 function mayBeStoredElsewhere({ sends, isDuplicate, receivers, sentUs }: Submitted, lastCrashUs: number): boolean {
   return sends > 1 && isDuplicate === true && (receivers.size > 1 || lastCrashUs > sentUs);

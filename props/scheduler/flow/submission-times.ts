@@ -74,18 +74,11 @@ export function noteSubmission(submissions: ReadonlyMap<string, Submitted>, reco
   submission.isDuplicate = accepted.isDuplicate;
 }
 
-/**
- * Whether `earlier` must take effect before `later`. Calls that overlap have an order too, if they were stored one
- * after the other, or if one API actor received both and neither was resent.
- */
-export function precedes(earlier: Submitted, later: Submitted): boolean {
-  return isStoredBefore(earlier, later) || arrivesBefore(earlier, later);
-}
-
 export function isStoredBefore(earlier: Submitted, later: Submitted): boolean {
   return earlier.acceptedUs < later.sentUs || (earlier.storedAt ?? Infinity) < (later.storedAt ?? 0);
 }
 
+/** Whether one API actor received both in this order, and neither has another reported arrival. */
 export function arrivesBefore(earlier: Submitted, later: Submitted): boolean {
   const [first, second] = [earlier, later].map(onlyArrival);
   if (first === undefined || second === undefined) return false;

@@ -5,6 +5,7 @@ import { withRealWorkProperties } from './real-work.js';
 
 const CRASH: Observed = ['n1', 20, 'node-crashed'];
 const SUCCESS: Observed = ['n1', 10, 'work-finished', { workId: 2, nodeMs: 10, result: { ok: true } }];
+const SNOOZE: Observed = ['n2', 35, 'work-finished', { workId: 4, nodeMs: 35, result: { ok: false, snoozeMs: 1 } }];
 
 function started(node: string, atMs: number, token: number, snoozes: number): Observed[] {
   const input = { executionId: 'e', taskId: 'every-second', attempt: 1, fencingToken: token };
@@ -28,6 +29,7 @@ test('an attempt may start again if its snooze was stored but a crash discarded 
 
 test.each([
   ['no snooze was stored', [CRASH, ...started('n2', 30, 4, 0)]],
+  ['only its second start snoozed', [CRASH, ...started('n2', 30, 4, 0), SNOOZE, ...started('n3', 40, 6, 1)]],
   ['it has the same token', [CRASH, ...started('n2', 30, 2, 0)]],
   ['it is still running', started('n2', 30, 4, 1)],
   ['it succeeded before the crash', [SUCCESS, CRASH, ...started('n2', 30, 4, 1)]],
