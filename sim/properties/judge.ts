@@ -110,12 +110,18 @@ export class Judge {
   }
 
   private countExemptions({ property, kind, monitor }: Watched): void {
-    for (const [name, counts] of Object.entries(monitor.exemptionCounts?.() ?? {})) {
+    if (monitor.exemptionCounts === undefined) return;
+    const invalid = (returned: string): TypeError =>
+      new TypeError(
+        `exemptionCounts() returned ${returned}; return two whole numbers under the name of each exemption, ` +
+          'as in { crash: { checked: 9, excused: 1 } }',
+      );
+    const byName = monitor.exemptionCounts();
+    if (typeof byName !== 'object' || byName === null) throw invalid(JSON.stringify(byName));
+    for (const [name, counts] of Object.entries(byName)) {
+      if (![counts?.checked, counts?.excused].every((count) => Number.isSafeInteger(count) && count >= 0))
+        throw invalid(`${JSON.stringify(counts)} for "${name}"`);
       const { checked, excused } = counts;
-      if (![checked, excused].every((count) => Number.isSafeInteger(count) && count >= 0))
-        throw new TypeError(
-          `exemptionCounts() returned ${JSON.stringify(counts)} for "${name}"; return whole numbers, as in { crash: { checked: 9, excused: 1 } }`,
-        );
       (this.exemptions ??= {})[`${property}: ${name}`] = { checked, excused };
       if (checked > 0) this.usage?.addFact(`${kind}.${property}`, 'checked', name);
       if (excused > 0) this.usage?.addFact(`${kind}.${property}`, 'excused', name);

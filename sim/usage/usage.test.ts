@@ -61,9 +61,15 @@ describe('exemptions', () => {
     ]);
   });
 
-  it('must be whole numbers', async () => {
-    const { failure } = await run(counting(() => ({ crash: 3 })));
-    expect(failure?.result.violations[0]?.message).toContain('returned 3 for "crash"');
+  it.each([
+    [{ crash: 3 }, 'returned 3 for "crash"'],
+    [{ crash: null }, 'returned null for "crash"'],
+    [{ checked: 0, excused: 1 }, 'under the name of each exemption'],
+    [undefined, 'returned undefined;'],
+    [7, 'returned 7;'],
+  ])('must not be %j', async (counts, message) => {
+    const { failure } = await run(counting(() => counts));
+    expect(failure?.result.violations[0]?.message).toContain(message);
   });
 });
 
