@@ -45,6 +45,8 @@ function namesIn(folder: string): readonly string[] {
     return readdirSync(folder);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOTDIR')
+      throw new BadInputError(`${folder}: not a folder. Name the folder that contains the artifacts.`);
     throw new BadInputError(`${folder}: ${code === 'ENOENT' ? 'no such folder' : message}`);
   }
 }

@@ -8,7 +8,7 @@ Examples:
   orrery regressions                      run Orrery's own regressions against this build
   orrery regressions ./my-regressions     run your own folder of artifacts
   orrery regressions --list               list the regressions without running them
-  orrery regressions --keep orrery-out/raft-417-small.json --name lost-vote --broke "a vote was sent before it was durable"
+  orrery regressions ./my-regressions --keep orrery-out/raft-417-small.json --name lost-vote --broke "a vote was sent before it was durable"
 
 Each result is "no longer fails", "reproduces", "reproduces at another step" or "diverged" (inconclusive).
 A warning names each regression whose faults no longer hit what they hit when it was kept.

@@ -69,6 +69,20 @@ describe.each([
     expect((await orrery('regressions', copy)).stdout).toMatch(/1 of 1 pass on this build\n$/);
   });
 
+  it.runIf(fault === 'partition')('is kept with a warning if the fix made its fault miss', async () => {
+    const keepIn = (target: string) => orrery('regressions', target, '--keep', join(kept, 'unpaid.json'));
+    writeScenario(fault, node, 210, Infinity);
+    expect((await keepIn('hit')).stderr).toBe('');
+    writeScenario(fault, node, 50);
+    expect((await keepIn('missed')).stderr).toContain('these faults hit nothing on this build: outage.');
+  });
+
+  it.runIf(fault === 'partition')('cannot be passed in place of its folder', async () => {
+    const { code, stderr } = await orrery('regressions', join(kept, 'unpaid.json'));
+    expect(stderr).toContain('not a folder. Name the folder that contains');
+    expect(code).toBe(2);
+  });
+
   it.runIf(fault === 'crash')('is kept without a folder in an installed package, with a warning', () => {
     const [root, installed] = [
       fileURLToPath(new URL('../../..', import.meta.url)),

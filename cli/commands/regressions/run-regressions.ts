@@ -134,7 +134,7 @@ function selected(all: readonly KeptRegression[], only: readonly string[] | unde
   if (only === undefined) return all;
   const unknown = only.find((name) => !all.some((kept) => kept.name === name));
   if (unknown !== undefined) {
-    throw new UsageError(`unknown regression ${unknown}. Run "orrery regressions --list" to see all names.`);
+    throw new UsageError(`unknown regression ${unknown}. Replace --only with --list to see all names.`);
   }
   return all.filter(({ name }) => only.includes(name));
 }
@@ -177,10 +177,21 @@ async function hitsOf(
   if (hasDied(artifact)) return skip('the saved run did not finish');
   try {
     const result = await replay(artifact, file, timeoutMs);
-    return 'hang' in result ? skip(result.hang) : faultHitsOf(result);
+    if ('hang' in result) return skip(result.hang);
+    const hits = faultHitsOf(result);
+    if (result.verdict !== 'failed') warnAboutMisses(output, artifact, hits);
+    return hits;
   } catch (error) {
     return skip((error as Error).message);
   }
+}
+
+/** The fix itself can shift the timing. Later replays cannot notice that, because they compare with this one. */
+function warnAboutMisses(output: Output, { plan }: Artifact, hits: FaultHits): void {
+  const missed = plan.faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
+  if (missed.length === 0) return;
+  output.note(`warning: these faults hit nothing on this build: ${missed.join(', ')}.`);
+  output.note('Put the bug back and replay the regression. If it passes, hunt for a new run.');
 }
 
 /**
