@@ -19,13 +19,16 @@ const SHORT = '--tasks one.yaml --coordinators gossip --seeds 1..1 --thread-ms 1
 const compare = (...args: readonly string[]) => compareWith({}, ...args);
 
 function compareWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<EndedCommand> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const options = { cwd: folder, encoding: 'utf8' as const, maxBuffer: 1 << 26, timeout: 100_000 };
-    execFile(
+    const child = execFile(
       process.execPath,
       [MAIN, 'compare', ...args],
       { ...options, env: { ...process.env, ...env } },
-      (error, stdout, stderr) => resolve({ code: Number(error?.code ?? 0), stdout, stderr }),
+      (error, stdout, stderr) => {
+        if (child.killed || error?.signal) reject(new Error(`orrery compare timed out or was killed:\n${stderr}`));
+        else resolve({ code: Number(error?.code ?? 0), stdout, stderr });
+      },
     );
   });
 }
