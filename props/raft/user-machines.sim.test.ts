@@ -199,9 +199,9 @@ it('members whose commands are not deterministic end with one state that has eve
   }
 });
 
-describe('members that differ only at the end of a large Map are repaired, under faults', () => {
+it('members that differ only at the end of a large Map are repaired, under faults', () => {
   const commands = Array.from({ length: 36 }, (_, id) => ({ name: 'add', value: id }));
-  it.each(Array.from({ length: sized(1, 10) }, (_, index) => index + 1))('seed %i', (seed) => {
+  for (let seed = 1; seed <= sized(1, 10); seed++) {
     let calls = 0;
     const add = (state, id) => {
       while (state.size < 250_000) state.set(state.size, 0);
@@ -219,8 +219,8 @@ describe('members that differ only at the end of a large Map are repaired, under
     });
     const ends = replicas.map(({ data }) => [...data].slice(250_000));
     expect(ends[0]).toHaveLength(commands.length);
-    for (const end of ends) expect(end).toEqual(ends[0]);
-  });
+    for (const end of ends) expect(end, `seed ${seed}`).toEqual(ends[0]);
+  }
 });
 
 describe('a new version of a stateMachine', () => {
