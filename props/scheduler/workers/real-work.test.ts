@@ -23,10 +23,6 @@ function check(facts: readonly Observed[]) {
   return property(setup, { the: () => log as never }).end!(endAt(1_000));
 }
 
-test('an attempt may start again if its snooze was stored but a crash discarded the observation', () => {
-  expect(check([CRASH, ...started('n2', 30, 4, 1)])).toBeUndefined();
-});
-
 test.each([
   ['no snooze was stored', [CRASH, ...started('n2', 30, 4, 0)]],
   ['only its second start snoozed', [CRASH, ...started('n2', 30, 4, 0), SNOOZE, ...started('n3', 40, 6, 1)]],

@@ -140,34 +140,12 @@ const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { 
 });
 
 /**
- * Whether the attempt stored a snooze, and its node crashed without reporting that. A Raft leader with a stalled disk
- * still replicates its writes, but a crash discards the observations that wait for the disk.
+ * The stored outcome of an attempt matches its actual result. No attempt starts twice, or starts after the run's final
+ * outcome was reported.
  */
-function hasUnobservedSnooze(work: Work, { states, works, snoozes }: LoggedRun): boolean {
-  const endedByCrash = work.endedMs < Infinity && work.tookNodeMs === undefined;
-  if (!endedByCrash) return false;
-  const stateOf = ({ input }: Work) => states.find(({ token }) => token === input.fencingToken);
-  const before = stateOf(work);
-  const after = restartsOf(work, [...works, ...snoozes]).map((next) => stateOf(next)?.snoozes ?? 0);
-  return before !== undefined && after.length > 0 && Math.min(...after) > (before.snoozes ?? 0);
-}
-
-function restartsOf(work: Work, works: readonly Work[]): readonly Work[] {
-  const { attempt, fencingToken } = work.input;
-  return works.filter(
-    (other) => other !== work && other.input.attempt === attempt && other.input.fencingToken >= fencingToken,
-  );
-}
-
-/**
- * The stored outcome of an attempt matches its actual result. No attempt starts twice unless it snoozed, and none
- * starts after the run's final outcome was reported.
- */
-const outcomesMatchWork = ofEachWork((work, run, { excuses }) => {
-  const { works } = run;
+const outcomesMatchWork = ofEachWork((work, { works }) => {
   const { input, result, report, tookNodeMs = 0 } = work;
-  const mayRestart = excuses('unobserved snooze', hasUnobservedSnooze(work, run));
-  if (!mayRestart && restartsOf(work, works).length > 0) return 'was started twice';
+  if (works.some((other) => other !== work && other.input.attempt === input.attempt)) return 'was started twice';
   if (report === undefined) return undefined;
   const { outcome, state } = report;
   if (isTerminal(state) && works.some((other) => other.input.attempt > input.attempt))
