@@ -38,19 +38,21 @@ export default scenario({
   );
 }
 
+async function huntAndKeep(fault: string, node: string, found: string, kept: string) {
+  writeScenario(fault, node, 200);
+  const { code, stderr } = await orrery('hunt', 'pay.ts', '--seeds', '1..1', '--out', found);
+  expect(code, stderr).toBe(1);
+  const artifact = readdirSync(join(folder, found)).find((name) => name.endsWith('.json'))!;
+  await orrery('regressions', kept, '--keep', join(found, artifact), '--name', 'unpaid', '--broke', 'no retry');
+}
+
 describe.each([
   ['partition', 'a', 'pay from a to b'],
   ['pause', 'b', 'pay from a to b'],
   ['crash', 'a', 'a after payer: start'],
 ])('a regression with a %s of %s', (fault, node, hit) => {
   const [found, kept] = [`${fault}-found`, `${fault}-kept`];
-  beforeAll(async () => {
-    writeScenario(fault, node, 200);
-    const { code, stderr } = await orrery('hunt', 'pay.ts', '--seeds', '1..1', '--out', found);
-    expect(code, stderr).toBe(1);
-    const artifact = readdirSync(join(folder, found)).find((name) => name.endsWith('.json'))!;
-    await orrery('regressions', kept, '--keep', join(found, artifact), '--name', 'unpaid', '--broke', 'no retry');
-  });
+  beforeAll(() => huntAndKeep(fault, node, found, kept));
 
   it('has no warning while the fault hits the same work', async () => {
     writeScenario(fault, node, 210, Infinity);
@@ -69,21 +71,31 @@ describe.each([
     expect((await orrery('regressions', copy)).stdout).toMatch(/1 of 1 pass on this build\n$/);
   });
 
-  it.runIf(fault === 'partition')('is kept with a warning if the fix made its fault miss', async () => {
-    const keepIn = (target: string) => orrery('regressions', target, '--keep', join(kept, 'unpaid.json'));
-    writeScenario(fault, node, 210, Infinity);
-    expect((await keepIn('hit')).stderr).toBe('');
+  it('also warns about an artifact that records no hits', async () => {
     writeScenario(fault, node, 50);
+    expect((await orrery('regressions', found)).stdout).toContain('its faults may no longer hit');
+  });
+});
+
+describe('a regression', () => {
+  const kept = 'kept';
+  beforeAll(() => huntAndKeep('partition', 'a', 'found', kept));
+
+  it('is kept with a warning if the fix made its fault miss', async () => {
+    const keepIn = (target: string) => orrery('regressions', target, '--keep', join(kept, 'unpaid.json'));
+    writeScenario('partition', 'a', 210, Infinity);
+    expect((await keepIn('hit')).stderr).toBe('');
+    writeScenario('partition', 'a', 50);
     expect((await keepIn('missed')).stderr).toContain('these faults hit nothing on this build: outage.');
   });
 
-  it.runIf(fault === 'partition')('cannot be passed in place of its folder', async () => {
+  it('cannot be passed in place of its folder', async () => {
     const { code, stderr } = await orrery('regressions', join(kept, 'unpaid.json'));
     expect(stderr).toContain('not a folder. Name the folder that contains');
     expect(code).toBe(2);
   });
 
-  it.runIf(fault === 'crash')('is kept without a folder in an installed package, with a warning', () => {
+  it('is kept without a folder in an installed package, with a warning', () => {
     const [root, installed] = [
       fileURLToPath(new URL('../../..', import.meta.url)),
       join(folder, 'my app/node_modules/orrery'),
@@ -99,10 +111,5 @@ describe.each([
     });
     expect(stderr).toContain('the default folder is in node_modules');
     expect(readdirSync(join(installed, 'props/regressions'))).toEqual(['unpaid.json']);
-  });
-
-  it('also warns about an artifact that records no hits', async () => {
-    writeScenario(fault, node, 50);
-    expect((await orrery('regressions', found)).stdout).toContain('its faults may no longer hit');
   });
 });
