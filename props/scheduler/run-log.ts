@@ -80,6 +80,8 @@ export class RunLog implements Observer {
   readonly #runs = new Map<string, LoggedRun>();
   readonly #pauses: { readonly node: string; readonly fromMs: number; toMs: number }[] = [];
   readonly #running = new Map<string, Work>();
+  /** The attempts that were aborted while their start was waiting for a disk sync. */
+  readonly #abortedEarly = new Set<string>();
 
   observe(record: ObservedRecord): void {
     const fact = read(record, ...TYPES);
@@ -101,11 +103,13 @@ export class RunLog implements Observer {
     } else if (fact?.type === 'work-started') {
       const { input, nodeMs: startedNodeMs } = fact;
       const work: Work = { input, node, incarnation, startedMs: atMs, startedNodeMs, endedMs: Infinity };
+      if (this.#abortedEarly.delete(`${node} ${incarnation} ${fact.workId}`)) work.abortedMs = atMs;
       this.#runOf(input.executionId).works.push(work);
       this.#running.set(`${node} ${fact.workId}`, work);
     } else if (fact?.type === 'work-aborted') {
       const work = this.#running.get(`${node} ${fact.workId}`);
-      if (work !== undefined) work.abortedMs = atMs;
+      if (work === undefined) this.#abortedEarly.add(`${node} ${incarnation} ${fact.workId}`);
+      else work.abortedMs = atMs;
     } else if (fact?.type === 'work-cancelled' || fact?.type === 'work-finished') {
       const work = this.#end(`${node} ${fact.workId}`, atMs);
       if (work !== undefined) work.tookNodeMs = fact.nodeMs - work.startedNodeMs;

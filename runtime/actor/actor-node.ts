@@ -369,7 +369,7 @@ export class ActorNode implements TurnHost {
       case 'prepare-snapshot':
         return this.storage.prepareSnapshot?.(cell.path, effect.value);
       case 'observe':
-        return this.outputs.observe(cell, effect.observation);
+        return this.outputs.observe(cell, effect.observation, effect.beforeDurable);
       case 'narrate':
         return this.outputs.narrate(cell, effect.narration);
       case 'start-work':

@@ -29,7 +29,7 @@ export type Effect =
   | { readonly kind: 'stash' }
   | { readonly kind: 'unstash' }
   | { readonly kind: 'prepare-snapshot'; readonly value: Plain }
-  | { readonly kind: 'observe'; readonly observation: Observation }
+  | { readonly kind: 'observe'; readonly observation: Observation; readonly beforeDurable: boolean }
   | { readonly kind: 'narrate'; readonly narration: Observation }
   | {
       readonly kind: 'start-work';

@@ -74,10 +74,10 @@ export class Outputs {
     });
   }
 
-  observe(cell: ActorCell, observation: Observation): void {
+  observe(cell: ActorCell, observation: Observation, beforeDurable = false): void {
     const { step } = this.source;
     const { path: actor, restsOnLsn: stamp } = cell;
-    if (this.gate.isOpenTo(stamp)) return this.record(actor, step, observation);
+    if (beforeDurable || this.gate.isOpenTo(stamp)) return this.record(actor, step, observation);
     this.gate.hold({ kind: 'observe', actor, step, stamp, observation });
   }
 

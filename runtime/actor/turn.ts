@@ -39,6 +39,8 @@ export type Making = (actor: AnyAddress, timer?: string) => void;
 
 /** The method of the runtime's own context that reports a warning. It is not part of the public `Context`. */
 const WARN = Symbol('warn');
+/** The method behind `observeBeforeDurable`. It is not part of the public `Context`. */
+const OBSERVE = Symbol('observe');
 
 /** The node's interface to `Turn`, the context object that handlers receive. */
 export interface TurnHost {
@@ -321,9 +323,12 @@ export class Turn implements Context<Message>, ActorStorage {
     this.host.ports.warn?.({ actor, warning });
   }
   observe(observation: Observation): void {
+    this[OBSERVE](observation, false);
+  }
+  [OBSERVE](observation: Observation, beforeDurable: boolean): void {
     this.current();
     this.narrator?.observes(observation);
-    this.effects.push({ kind: 'observe', observation: this.ownObservation(observation) });
+    this.effects.push({ kind: 'observe', observation: this.ownObservation(observation), beforeDurable });
   }
   get isNarrated(): boolean {
     return this.host.ports.narrate !== undefined;
@@ -441,4 +446,13 @@ function assertDelay(what: string, delayMs: number): void {
  */
 export function warn(context: object, kind: string, warning: string): void {
   (context as { [WARN]?(kind: string, warning: string): void })[WARN]?.(kind, warning);
+}
+
+/**
+ * Emits an observation without waiting for the disk, so it can overtake the actor's earlier observations. Scenarios use
+ * it for events that a crash cannot undo. For example, a Raft leader can replicate an attempt's result while its own
+ * disk is stalled. The result survives the leader's crash, so the observation of the result must survive too.
+ */
+export function observeBeforeDurable(context: object, observation: Observation): void {
+  (context as Turn)[OBSERVE](observation, true);
 }

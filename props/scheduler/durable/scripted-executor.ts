@@ -1,6 +1,7 @@
 import { actor, type ActorSpec, type AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import { addressOf } from '../../../runtime/actor/address.js';
 import type { Context } from '../../../runtime/actor/context.js';
+import { observeBeforeDurable } from '../../../runtime/actor/turn.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
 import {
@@ -205,8 +206,9 @@ function finish(
 
 type Own<Observation> = Observation extends unknown ? Omit<Observation, 'executionId' | 'scope' | 'token'> : never;
 
+/** Assumes that the store's replies are durable. That is not true of a lease store on the worker's own node. */
 function emit(context: ScriptContext, { work, scope }: Attempt, fields: Own<ScriptObservation>): void {
-  context.observe({ ...fields, executionId: work.executionId, scope, token: work.fencingToken });
+  observeBeforeDurable(context, { ...fields, executionId: work.executionId, scope, token: work.fencingToken });
 }
 
 const scriptEnded = messages('script-ended', { 'script-ended': { workId: t.int, tag: t.plain, result: t.plain } });

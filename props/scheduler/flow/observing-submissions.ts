@@ -1,6 +1,7 @@
 import type { CoordinatorAnswer } from '../../../protocols/coordinator/index.js';
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import type { Context } from '../../../runtime/actor/context.js';
+import { observeBeforeDurable } from '../../../runtime/actor/turn.js';
 import { SCHEDULER_ACTOR } from '../../../scheduler/index.js';
 import { KEYS, lastPartOf } from '../../../scheduler/store/index.js';
 
@@ -13,31 +14,27 @@ export type SubmissionObservation =
 /** Makes a member report the order in which submissions arrive, and in which they are stored. */
 export function observingSubmissions(specs: readonly ActorSpec[]): readonly ActorSpec[] {
   return specs.map((spec) => {
-    if (spec.name === SCHEDULER_ACTOR) return observing(spec, 'submit', arrivalOf);
-    return spec.name === 'auditor' ? observing(spec, 'watch-events', writesIn) : spec;
+    if (spec.name === SCHEDULER_ACTOR) return observing(spec, 'submit', observeArrival);
+    return spec.name === 'auditor' ? observing(spec, 'watch-events', observeWrites) : spec;
   });
 }
 
-function arrivalOf({ submissionId }: { readonly submissionId: string }): readonly SubmissionObservation[] {
-  return [{ type: 'submission-arrived', submissionId }];
+function observeArrival(context: Context, { submissionId }: { readonly submissionId: string }): void {
+  observeBeforeDurable(context, { type: 'submission-arrived', submissionId } satisfies SubmissionObservation);
 }
 
-function writesIn({ events }: Extract<CoordinatorAnswer, { type: 'watch-events' }>): readonly SubmissionObservation[] {
-  return events.flatMap(({ kind, entry: { key, version, modRevision } }) =>
-    kind === 'put' && version === 1 && (key.startsWith(KEYS.openExecutions) || key.startsWith(KEYS.expiringKeys))
-      ? { type: 'submission-stored', ownId: lastPartOf(key), revision: modRevision }
-      : [],
-  );
+function observeWrites(context: Context, { events }: Extract<CoordinatorAnswer, { type: 'watch-events' }>): void {
+  for (const { kind, entry } of events) {
+    const { key, version, modRevision: revision } = entry;
+    if (kind === 'put' && version === 1 && (key.startsWith(KEYS.openExecutions) || key.startsWith(KEYS.expiringKeys)))
+      context.observe({ type: 'submission-stored', ownId: lastPartOf(key), revision } satisfies SubmissionObservation);
+  }
 }
 
-function observing(
-  spec: ActorSpec,
-  type: string,
-  read: (message: never) => readonly SubmissionObservation[],
-): ActorSpec {
+function observing(spec: ActorSpec, type: string, observe: (context: Context, message: never) => void): ActorSpec {
   const { definition } = spec;
   const handler = (context: Context, state: unknown, message: never): void => {
-    for (const observation of read(message)) context.observe(observation);
+    observe(context, message);
     definition.on[type]!(context, state, message);
   };
   return { ...spec, definition: { ...definition, on: { ...definition.on, [type]: handler } } } as ActorSpec;

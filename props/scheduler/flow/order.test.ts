@@ -22,8 +22,8 @@ function stored(submissionId: string, revision: number): Observed {
   return ['n3', 45, 'submission-stored', { ownId: `mail=${submissionId}`, revision }];
 }
 
-function crashed(atMs: number, node = 'n2'): Observed {
-  return [node, atMs, 'node-crashed'];
+function crashed(atMs: number): Observed {
+  return ['n2', atMs, 'node-crashed'];
 }
 
 function ran(submissionId: string, revision: number): Observed[] {
@@ -35,7 +35,7 @@ function ran(submissionId: string, revision: number): Observed[] {
 }
 
 /** n1 receives `a` before `b`, and accepts both at 50 ms. But `b` runs first. */
-function check(isDuplicate: boolean, more: readonly Observed[]) {
+function check(more: readonly Observed[]) {
   const definition = { ...task('mail', { schedule: { kind: 'now' } }), orderKey: 'k' };
   const workload = ['a', 'b'].map((submissionId) => ({
     atMs: 0,
@@ -43,40 +43,30 @@ function check(isDuplicate: boolean, more: readonly Observed[]) {
     message: { type: 'submit-task', submissionId, task: definition },
   }));
   const first = [sent('a', 10), arrived('a', 11), accepted('a', 50, false), ...ran('a', 20)];
-  const second = [sent('b', 40), arrived('b', 41), accepted('b', 50, isDuplicate), ...ran('b', 10)];
+  const second = [sent('b', 40), arrived('b', 41), accepted('b', 50, true), ...ran('b', 10)];
   const facts = [...first, ...second, ...more].sort((left, right) => left[1] - right[1]);
   const monitor = orderPerKey({ ...setup, workload });
   facts.forEach((fact, step) => monitor.observe!({ ...recordOf(fact), step }));
-  return { violation: monitor.end!(endAt(1_000)), counts: monitor.exemptionCounts?.()['resent submission'] };
+  return monitor.end!(endAt(1_000));
 }
 
-test.each([
-  ['late', [arrived('b', 90, 'n2')]],
-  ['never', [crashed(60)]],
-])('a resent submission may run first if another member stored it, and its arrival is reported %s', (_when, more) => {
-  expect(check(true, [sent('b', 20), stored('b', 1), stored('a', 2), ...more])).toEqual({
-    violation: undefined,
-    counts: { checked: 0, excused: 1 },
-  });
+const RESENT = [sent('b', 20), arrived('b', 21, 'n2')];
+
+test('a resent submission may run first if another member received and stored it', () => {
+  expect(check([...RESENT, stored('b', 1), stored('a', 2)])).toBeUndefined();
 });
 
 test.each([
-  ['was sent once', false, []],
-  ['was sent once, and its member repeated the write', true, [crashed(60)]],
-  ['was resent, and only that request created its run', false, [sent('b', 20), crashed(60)]],
-  ['was resent, and its first send was lost', true, [sent('b', 20)]],
-  ['was resent, and only a client crashed', true, [sent('b', 20), crashed(60, 'c2')]],
-  ['was resent after the last crash', true, [crashed(15), sent('b', 20)]],
-  ['was resent, and only one member received it', true, [sent('b', 20), arrived('b', 90)]],
-  ['was resent only after it was accepted', true, [sent('b', 60), arrived('b', 61, 'n2')]],
-  ['arrived after one that was resent', true, [sent('a', 20), crashed(60)]],
-])('a submission must keep its order of arrival if it %s', (_how, isDuplicate, more) => {
-  expect(check(isDuplicate, [stored('b', 1), stored('a', 2), ...more])).toEqual({
-    violation: expect.stringContaining(VIOLATION),
-    counts: { checked: 1, excused: 0 },
-  });
+  ['was sent once', []],
+  ['was resent, and its first send was lost', [sent('b', 20)]],
+  ['was resent, and a member that never received it crashed', [sent('b', 20), crashed(60)]],
+  ['was resent, and only one member received it', [sent('b', 20), arrived('b', 90)]],
+  ['was resent only after it was accepted', [sent('b', 60), arrived('b', 61, 'n2')]],
+  ['arrived after one that was resent', [sent('a', 20)]],
+])('a submission must keep its order of arrival if it %s', (_how, more) => {
+  expect(check([stored('b', 1), stored('a', 2), ...more])).toContain(VIOLATION);
 });
 
 test('a resent submission must not overtake one that was stored before it', () => {
-  expect(check(true, [sent('b', 20), stored('a', 1), stored('b', 2), crashed(60)]).violation).toContain(VIOLATION);
+  expect(check([...RESENT, stored('a', 1), stored('b', 2)])).toContain(VIOLATION);
 });

@@ -12,14 +12,8 @@ export interface Submitted {
   sentUs: number;
   /** When an API actor first accepted the submission. */
   acceptedUs: number;
-  /** Each arrival at an API actor that was reported before acceptance. */
+  /** Each arrival at an API actor before acceptance. */
   readonly arrivals: ObservedRecord[];
-  /** Each node that reported an arrival, even after acceptance. */
-  readonly receivers: Set<string>;
-  /** How many times the client sent the submission before it was accepted. */
-  sends: number;
-  /** Whether it was first accepted for a run that already existed. */
-  isDuplicate?: boolean;
   /** The revision that stored the submission, if an auditor saw it. */
   storedAt?: number;
   /** The run that the submission was accepted for, or ''. */
@@ -41,16 +35,7 @@ export function submissionsWhere(setup: Setup, isWanted: (task: TaskDefinition) 
   return new Map(
     wanted.map(({ submissionId, task }) => [
       submissionId,
-      {
-        submissionId,
-        task,
-        sentUs: Infinity,
-        acceptedUs: Infinity,
-        arrivals: [],
-        receivers: new Set(),
-        sends: 0,
-        executionId: '',
-      },
+      { submissionId, task, sentUs: Infinity, acceptedUs: Infinity, arrivals: [], executionId: '' },
     ]),
   );
 }
@@ -64,21 +49,18 @@ export function noteSubmission(submissions: ReadonlyMap<string, Submitted>, reco
   if (submission === undefined) return;
   if (sent) submission.sentUs = Math.min(submission.sentUs, record.atUs);
   if (stored) submission.storedAt = Math.min(submission.storedAt ?? Infinity, stored.revision);
-  if (arrived) submission.receivers.add(record.node);
   if (submission.acceptedUs < Infinity) return;
-  if (sent) submission.sends++;
   if (arrived) submission.arrivals.push(record);
   if (accepted === undefined) return;
   submission.executionId = accepted.executionId;
   submission.acceptedUs = record.atUs;
-  submission.isDuplicate = accepted.isDuplicate;
 }
 
 export function isStoredBefore(earlier: Submitted, later: Submitted): boolean {
   return earlier.acceptedUs < later.sentUs || (earlier.storedAt ?? Infinity) < (later.storedAt ?? 0);
 }
 
-/** Whether one API actor received both in this order, and neither has another reported arrival. */
+/** Whether one API actor received both in this order, and neither has another arrival. */
 export function arrivesBefore(earlier: Submitted, later: Submitted): boolean {
   const [first, second] = [earlier, later].map(onlyArrival);
   if (first === undefined || second === undefined) return false;

@@ -1,5 +1,7 @@
 import type { ActorSpec, AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import type { Context } from '../../../runtime/actor/context.js';
+import type { Observation } from '../../../runtime/actor/observation.js';
+import { observeBeforeDurable } from '../../../runtime/actor/turn.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { WorkInput } from '../../../scheduler/index.js';
 import { RUNNER_ACTOR, type AttemptResult } from '../../../scheduler/model/index.js';
@@ -46,19 +48,29 @@ export function observingWork(specs: readonly ActorSpec[]): readonly ActorSpec[]
   );
 }
 
+/**
+ * Simulated work waits for pending writes before it starts, and its cancellation must be observed after its start.
+ * Scripted work, which has a negative id, starts immediately.
+ */
+function observeCall(context: Context, call: Observation & { readonly workId: number }): void {
+  if (call.workId < 0) observeBeforeDurable(context, call);
+  else context.observe(call);
+}
+
 function observingCalls(context: Context): Partial<Context> {
   return {
     startWork(kind, input, tag) {
       const workId = context.startWork(kind, input, tag);
-      context.observe({ type: 'work-started', workId, nodeMs: context.nowMs(), input: input as Plain });
+      observeCall(context, { type: 'work-started', workId, nodeMs: context.nowMs(), input: input as Plain });
       return workId;
     },
     abortWork(workId) {
-      context.observe({ type: 'work-aborted', workId, nodeMs: context.nowMs() });
+      // The abort must be observed before the result, which does not wait for the disk.
+      observeBeforeDurable(context, { type: 'work-aborted', workId, nodeMs: context.nowMs() });
       context.abortWork(workId);
     },
     cancelWork(workId) {
-      context.observe({ type: 'work-cancelled', workId, nodeMs: context.nowMs() });
+      observeCall(context, { type: 'work-cancelled', workId, nodeMs: context.nowMs() });
       context.cancelWork(workId);
     },
   };
@@ -69,7 +81,7 @@ function observingResults(spec: ActorSpec): ActorSpec {
   const signals: AnyActorDefinition['signals'] = {
     ...definition.signals,
     workDone(context, state, work, result) {
-      context.observe({ type: 'work-finished', workId: work.workId, nodeMs: context.nowMs(), result });
+      observeBeforeDurable(context, { type: 'work-finished', workId: work.workId, nodeMs: context.nowMs(), result });
       definition.signals?.workDone?.(context, state, work, result);
     },
   };
