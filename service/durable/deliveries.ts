@@ -45,8 +45,9 @@ export class Deliveries {
     return this.#ordered.has(this.#expected?.turn) ? undefined : this.#expected;
   }
 
+  /** The operations that are waiting for their turn. */
   get awaited(): Iterable<Operation> {
-    return this.#ordered.values();
+    return [...this.#ordered.values(), ...this.#others];
   }
 
   /** Gives the operation what the earlier runs know about it. */

@@ -203,8 +203,8 @@ class Execution {
   /** Gives the function each outcome whose turn has come. */
   async #deliver(): Promise<void> {
     for (let count = 1; this.#isResumable() && !this.#function.isInTurn; count++) {
-      const { missing, awaited, guard } = this.#deliveries;
-      const others = missing && new Set([...awaited, ...this.#open.values()]);
+      const { missing, guard } = this.#deliveries;
+      const others = missing && new Set([...this.#deliveries.awaited, ...this.#open.values()]);
       if (missing && others!.size > 0) {
         guard?.skipped(missing);
         if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), others);

@@ -243,6 +243,27 @@ test.each([
   expect(calls).toEqual([]);
 });
 
+test.each([
+  ['has ended', 0],
+  ['is still running', 500],
+])('a retry stops at a call that is no longer made while a concurrent step %s', async (_state, shipMs) => {
+  const { scheduler, calls, down, call, step, retry } = await open();
+  const order = scheduler.durable('order', (_input: null, run) => {
+    const reserve = () => delay(100).then(() => ({ isShort: down.size > 0 }));
+    return Promise.all([
+      run
+        .step('reserve', reserve, { undo: (_result, context) => call('undo reserve', context) })
+        .then(({ isShort }) => isShort && step(run, 'restock')),
+      run.step('ship', (context) => delay(down.size > 0 ? 500 : shipMs).then(() => call('ship', context))),
+    ]);
+  });
+  down.add('ship');
+  const second = await retry(await order.submit(null));
+  await scheduler.advance(60_000);
+  expect(calls).toContain('undo reserve 2');
+  await expect(second.result()).rejects.toThrow('stopped before step "restock": step "reserve" has a new result');
+});
+
 test('a retry stops before the alert of another item, and the next retry continues', async () => {
   const { scheduler, calls, down, step, retry } = await open();
   const payout = scheduler.durable('payout', async (_input: null, run) => {
