@@ -204,10 +204,10 @@ class Execution {
   async #deliver(): Promise<void> {
     for (let count = 1; this.#isResumable() && !this.#function.isInTurn; count++) {
       const { missing, guard } = this.#deliveries;
-      const others = missing && new Set([...this.#deliveries.awaited, ...this.#open.values()]);
-      if (missing && others!.size > 0) {
+      const pending = missing && new Set([...this.#deliveries.awaited, ...this.#open.values()]);
+      if (missing && pending!.size > 0) {
         guard?.skipped(missing);
-        if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), others);
+        if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), pending);
       }
       const operation = this.#deliveries.take();
       if (operation === undefined) return;
@@ -243,8 +243,9 @@ class Execution {
     } else if (record.type === 'stopped') this.#applyStop(record);
     else if (record.type === 'child-cancelled') this.#cancelled.add(record.child);
     else if (record.type === 'undo-resumed') this.#compensations.resume();
-    else if (this.#lacksPatch(record)) this.#pause(missingPatchReason(record.name));
-    else this.#decisions.delete(record);
+    else if (!this.#lacksPatch(record)) this.#decisions.delete(record);
+    else if (this.#deliveries.guard?.stopAtSkippedPatch(record.name) !== true)
+      this.#pause(missingPatchReason(record.name));
     return undefined;
   }
 

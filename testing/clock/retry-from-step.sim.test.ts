@@ -246,7 +246,7 @@ test.each([
 test.each([
   ['has ended', 0],
   ['is still running', 500],
-])('a retry stops at a call that is no longer made while a concurrent step %s', async (_state, shipMs) => {
+])('a retry stops at a call that is no longer made when a concurrent step %s', async (_state, shipMs) => {
   const { scheduler, calls, down, call, step, retry } = await open();
   const order = scheduler.durable('order', (_input: null, run) => {
     const reserve = () => delay(100).then(() => ({ isShort: down.size > 0 }));
@@ -322,6 +322,26 @@ test.each([
   );
   down.add('book');
   expect(await (await retry(await order.submit(null))).result().catch(String)).toMatch(end);
+});
+
+test.each([
+  ['step "label reserve 1"', (held: string) => `label ${held}`],
+  ['patch "p"', () => 'label'],
+])('a patched child stops before %s if its new input takes another path', async (place, nameOf) => {
+  const { scheduler, calls, down, step, undoable, retry } = await open();
+  const ship = scheduler.durable('ship', async (held: string, run) => {
+    await step(run, nameOf(held));
+    if (held === 'reserve 1') run.patched('p');
+    await step(run, 'book');
+  });
+  const order = scheduler.durable('order', async (_input: null, run) =>
+    run.call('ship', ship, await undoable(run, 'reserve')),
+  );
+  down.add('book');
+  const second = await retry(await order.submit(null));
+  await scheduler.advance(60_000);
+  expect(calls).toEqual(['reserve 2', 'undo reserve 2']);
+  await expect(second.result()).rejects.toThrow(`stopped before ${place}: the input has changed`);
 });
 
 test('a child keeps its steps through a retry in which it never started', async () => {

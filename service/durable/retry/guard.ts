@@ -6,6 +6,8 @@ import { restoreError } from '../recorded-values.js';
 import { RetryPaths } from './paths.js';
 
 const NEW_RUN = 'Finish the remaining work in a new run';
+const NOT_CALLED = `the function no longer makes that call. ${NEW_RUN}`;
+const NEW_INPUT = 'the input has changed';
 const OTHER_WORK = `the failed run may have used that name for other work; put the item's id in the name. ${NEW_RUN}`;
 
 /**
@@ -28,11 +30,13 @@ export class RetryGuard {
   #hasLaterDraws = false;
   /** A step that runs again moves `run.now()`, so it can change the path even if its result is the same. */
   #repeat: string | undefined;
+  /** The patches of the failed run come before the first new outcome, and those of the retry come after it. */
+  #hasNewOutcome = false;
 
   constructor(
     steps: ReadonlyMap<string, Earlier>,
     private readonly drawTurns: readonly number[],
-    hasNewInput: boolean,
+    private readonly hasNewInput: boolean,
   ) {
     for (const step of steps.values()) {
       if (step.late !== undefined) this.#lateByName.set(nameOfStep(step.id), step);
@@ -40,7 +44,7 @@ export class RetryGuard {
     }
     this.#paths = new RetryPaths(steps);
     this.#sharedNames = sharedNames(steps.values());
-    if (hasNewInput) this.#changed('', 'the input has changed', 0);
+    if (hasNewInput) this.#changed('', NEW_INPUT, 0);
   }
 
   /** If the retry has stopped, the turns of the failures that the next retry must keep. */
@@ -51,7 +55,7 @@ export class RetryGuard {
   requested(operation: Operation): void {
     this.#uncalled.delete(operation.step);
     const doubt = this.#doubtAfterFailure(operation) ?? this.#doubtAfterChange(operation);
-    if (doubt !== undefined) this.#stop(operation, doubt);
+    if (doubt !== undefined) this.#stop(labelOf(operation), doubt);
     else this.#paths.requested(operation);
   }
 
@@ -60,6 +64,7 @@ export class RetryGuard {
     const { earlier, step, turn, isKept } = operation;
     const ended = operation.ended!;
     this.#paths.delivered(operation);
+    this.#hasNewOutcome ||= !isKept;
     if (earlier?.resultHash === undefined || isKept) return;
     // The recorded steps continue from this step's success, so the function must not take the path of its failure.
     if (isFailure(ended)) this.stopReason ??= failureReason(restoreError(ended.error!, step));
@@ -74,8 +79,14 @@ export class RetryGuard {
   /** The function has not called the step that the failed run had next. With no other cause, its code has changed. */
   skipped({ id, kind }: Earlier): void {
     const [cause = this.#repeat] = this.#changes.values();
-    if (cause !== undefined)
-      this.#stop({ kind, step: id }, `${cause}, and the function no longer makes that call. ${NEW_RUN}`);
+    if (cause !== undefined) this.#stop(labelOf({ kind, step: id }), `${cause}, and ${NOT_CALLED}`);
+  }
+
+  /** Stops the retry and returns true if a new input explains why the function has not reached a recorded patch. */
+  stopAtSkippedPatch(name: string): boolean {
+    if (!this.hasNewInput || this.#hasNewOutcome) return false;
+    this.#stop(`patch ${JSON.stringify(name)}`, `${NEW_INPUT}, and ${NOT_CALLED}`);
+    return true;
   }
 
   #changed(name: string, change: string, turn: number): void {
@@ -121,7 +132,7 @@ export class RetryGuard {
     return `${change}, so the key or the recorded outcome may belong to other work; put the item's id in the name. ${NEW_RUN}`;
   }
 
-  #stop(at: Pick<Operation, 'kind' | 'step'>, reason: string): void {
-    this.stopReason ??= `the retry stopped before ${labelOf(at)}: ${reason}`;
+  #stop(label: string, reason: string): void {
+    this.stopReason ??= `the retry stopped before ${label}: ${reason}`;
   }
 }
