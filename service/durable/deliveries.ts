@@ -21,7 +21,7 @@ export class Deliveries {
   /** The undelivered operations that have a turn from an earlier run. */
   readonly #ordered = new Map<number | undefined, Operation>();
   readonly #order = newDueTimes();
-  /** The undelivered operations that have ended and have no such turn. */
+  /** The undelivered operations that have ended and have no turn from an earlier run. */
   readonly #others: Operation[] = [];
   /** The step that must come next. There is none after the position of the failed step. */
   #expected: Earlier | undefined;

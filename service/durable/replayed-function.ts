@@ -50,6 +50,7 @@ export class ReplayedFunction implements ContextHost {
   readonly #failures: Operation[] = [];
   /** The number of calls for each value of `Operation.failuresBefore`. */
   readonly #callCounts: number[] = [0];
+  #failuresBeforeLastCall = 0;
   readonly #failedCode = new Set<string>();
   /** The origin of the calls in this turn. */
   #origin: Origin = { after: '' };
@@ -110,12 +111,10 @@ export class ReplayedFunction implements ContextHost {
   get handledTurns(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
-    const passed = this.#failures.slice(
-      0,
-      Math.max(
-        0,
-        this.#callCounts.findLastIndex((count) => count > 0),
-      ),
+    const beforeLastStart = this.#callCounts.findLastIndex((count) => count > 0);
+    // An earlier run has already started work after a kept failure, so this run only needs to make the call.
+    const passed = this.#failures.filter(
+      ({ isKept }, index) => index < (isKept ? this.#failuresBeforeLastCall : beforeLastStart),
     );
     return passed.flatMap(({ error, turn }) => (error !== undefined && thrown.has(error) ? [] : turn));
   }
@@ -166,7 +165,7 @@ export class ReplayedFunction implements ContextHost {
     const operation = new Operation(stepIdOf(name, count), request);
     operation.origin = this.#origin;
     if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
-    operation.failuresBefore = this.#failures.length;
+    operation.failuresBefore = this.#failuresBeforeLastCall = this.#failures.length;
     this.#callCounts[operation.failuresBefore]!++;
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());

@@ -243,10 +243,16 @@ class Execution {
     } else if (record.type === 'stopped') this.#applyStop(record);
     else if (record.type === 'child-cancelled') this.#cancelled.add(record.child);
     else if (record.type === 'undo-resumed') this.#compensations.resume();
-    else if (!this.#lacksPatch(record)) this.#decisions.delete(record);
-    else if (this.#deliveries.guard?.stopAtSkippedPatch(record.name) !== true)
-      this.#pause(missingPatchReason(record.name));
+    else if (this.#lacksPatch(record)) this.#skippedPatch(record);
+    else this.#decisions.delete(record);
     return undefined;
+  }
+
+  #skippedPatch({ name }: Patch): void {
+    // A step record before the stop proves that this input has passed the old patches, so the code must have changed.
+    const first = this.#port.records.find((one) => 'step' in one || one.type === 'stopped');
+    const hasRunSteps = first !== undefined && first.type !== 'stopped';
+    if (hasRunSteps || this.#deliveries.guard?.stopAtSkippedPatch(name) !== true) this.#pause(missingPatchReason(name));
   }
 
   #lacksPatch(record: JournalRecord): record is Patch {

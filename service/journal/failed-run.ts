@@ -81,14 +81,16 @@ function handledIn(records: readonly JournalRecord[], stop: Stopped | undefined)
   return ({ outcome }) => kept.has(outcome!);
 }
 
-/** Marks the steps that the function called after it got the failure. */
+/** Marks the steps that the function called after it got the failure, and drops those that no run has started. */
 function withLateMarks(records: readonly JournalRecord[], steps: readonly Earlier[], failure: Earlier): Earlier[] {
   const turns = new Map(steps.map(({ id, turn }) => [id, turn]));
   const estimated = lateByTime(records, failure);
-  return steps.map((step) => {
+  const calledEarlier = new Set(records.flatMap((one) => (one.type === 'earlier' ? one.id : [])));
+  return steps.flatMap((step) => {
     if (step.late !== undefined || step.turn! <= failure.turn!) return step;
     const { after, follows } = step.outcome?.after === undefined ? (estimated.get(step.id) ?? {}) : step.outcome;
     if (after === undefined || (turns.get(after) ?? 0) < failure.turn!) return step;
+    if (step.outcome?.attempts === 0 && step.outcome.mayHaveHappened !== true && !calledEarlier.has(step.id)) return [];
     return { ...step, after, late: { since: failure.turn!, ...(follows !== undefined && { follows }) } };
   });
 }

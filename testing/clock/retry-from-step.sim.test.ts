@@ -344,6 +344,53 @@ test.each([
   await expect(second.result()).rejects.toThrow(`stopped before ${place}: the input has changed`);
 });
 
+test('a retried child that has passed its patch with the new input pauses during a rollback', async () => {
+  const { scheduler, calls, down, step, undoable, retry } = await open();
+  const version = (isPatched: boolean) => (one: typeof scheduler) => {
+    const ship = one.durable('ship', async (_held: string, run) => {
+      if (isPatched) run.patched('p');
+      await Promise.all([step(run, 'book'), run.sleep('pack', { ms: DAY_MS })]);
+    });
+    return one.durable('order', async (_input: null, run) => run.call('ship', ship, await undoable(run, 'reserve')));
+  };
+  down.add('book');
+  const { id } = await retry(await version(true)(scheduler).submit(null));
+  await scheduler.advance('1s');
+  const rolledBack = await deployed(scheduler, version(false));
+  await rolledBack.advance(DAY_MS);
+  const restored = await deployed(rolledBack, version(true));
+  await restored.advance(DAY_MS);
+  await restored.run(id).result();
+  expect(calls).toEqual(['reserve 2', 'book 1']);
+});
+
+test('a caught failure stays caught if a retry fails before the next step can start again', async () => {
+  const { scheduler, calls, down, call, step, retry } = await open();
+  const order = scheduler.durable('order', (_input: null, run) =>
+    Promise.all([
+      step(run, 'card').catch(() =>
+        run.step('invoice', (context) => delay(500, context.signal).then(() => call('invoice', context))),
+      ),
+      run.step('check', () => delay(100)).then(() => down.has('stock') && fail('out of stock')),
+    ]),
+  );
+  down.add('card').add('stock');
+  await (await retry(await retry(await order.submit(null), 'stock'))).result();
+  expect(calls).toEqual(['invoice 1']);
+});
+
+test('a step with an undo that never started does not prevent a retry', async () => {
+  const { scheduler, calls, down, step, undoable, retry } = await open();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await undoable(run, 'book');
+    const paid = step(run, 'pay');
+    await Promise.all([paid.finally(() => undoable(run, 'book')), paid]);
+  });
+  down.add('pay');
+  await (await retry(await order.submit(null))).result();
+  expect(calls).toEqual(['book 2', 'pay 1', 'book 3']);
+});
+
 test('a child keeps its steps through a retry in which it never started', async () => {
   const { scheduler, calls, down, step, retry } = await open();
   const inner = scheduler.durable('inner', (_input: null, run) => step(run, 'charge').then(() => step(run, 'ship')));

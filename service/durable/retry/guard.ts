@@ -30,8 +30,6 @@ export class RetryGuard {
   #hasLaterDraws = false;
   /** A step that runs again moves `run.now()`, so it can change the path even if its result is the same. */
   #repeat: string | undefined;
-  /** The patches of the failed run come before the first new outcome, and those of the retry come after it. */
-  #hasNewOutcome = false;
 
   constructor(
     steps: ReadonlyMap<string, Earlier>,
@@ -64,7 +62,6 @@ export class RetryGuard {
     const { earlier, step, turn, isKept } = operation;
     const ended = operation.ended!;
     this.#paths.delivered(operation);
-    this.#hasNewOutcome ||= !isKept;
     if (earlier?.resultHash === undefined || isKept) return;
     // The recorded steps continue from this step's success, so the function must not take the path of its failure.
     if (isFailure(ended)) this.stopReason ??= failureReason(restoreError(ended.error!, step));
@@ -84,7 +81,7 @@ export class RetryGuard {
 
   /** Stops the retry and returns true if a new input explains why the function has not reached a recorded patch. */
   stopAtSkippedPatch(name: string): boolean {
-    if (!this.hasNewInput || this.#hasNewOutcome) return false;
+    if (!this.hasNewInput) return false;
     this.#stop(`patch ${JSON.stringify(name)}`, `${NEW_INPUT}, and ${NOT_CALLED}`);
     return true;
   }
