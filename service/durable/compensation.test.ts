@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Effect } from '../../testing/durable/options.js';
 import { DAY_MS, delay, fail, ONCE, trialOf } from '../../testing/durable/trial.fixture.js';
 import { runTrial } from '../../testing/durable/trial.js';
+import { retriedJournal } from '../journal/retried-journal.js';
 import type { DurableContext, DurableStepOptions, StepContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
 
@@ -137,4 +138,19 @@ test('a child that has timed out is compensated', async () => {
     );
   }, {});
   expect(outcome).toMatchObject({ state: 'FAILED', effects: ['undo slow'] });
+});
+
+test.each([
+  ['failed', false],
+  ['paused', true],
+])('a retry whose new input skips a patch is %s (a step may have started: %s)', async (type, isResumed) => {
+  const first = new TestJournal();
+  await first.execute((run) => run.patched('p') && run.step('book', () => fail('down'), ONCE));
+  const records = retriedJournal(first.records, 'run') as typeof first.records;
+  const retry = new TestJournal().execute(
+    (run) => run.step('old', () => 1),
+    { records, isResumed },
+    { hasNewInput: true },
+  );
+  expect(await retry).toMatchObject({ type, reason: expect.stringContaining('patch "p"') });
 });

@@ -1,6 +1,6 @@
 import { AttemptLogger } from '../executors/run-logger.js';
 import type { DurableContext } from './context.js';
-import type { Append, DurablePort, Outcome } from './port.js';
+import type { Append, DurablePort, ExecutionOptions, Outcome } from './port.js';
 import type { JournalRecord } from '../journal/records.js';
 import { runDurable } from './run-durable.js';
 
@@ -10,7 +10,11 @@ export class TestJournal {
   readonly appends: Append[] = [];
   #fencingToken = 0;
 
-  execute(body: (run: DurableContext) => unknown, changes: Partial<DurablePort> = {}): Promise<Outcome> {
+  execute(
+    body: (run: DurableContext) => unknown,
+    changes: Partial<DurablePort> = {},
+    options: Partial<ExecutionOptions> = {},
+  ): Promise<Outcome> {
     const fencingToken = ++this.#fencingToken;
     const port: DurablePort = {
       runId: 'run',
@@ -36,6 +40,6 @@ export class TestJournal {
       warn: () => undefined,
     };
     Object.defineProperties(port, Object.getOwnPropertyDescriptors(changes));
-    return runDurable((_input, run) => body(run), null, port, { abortGraceMs: 1_000 });
+    return runDurable((_input, run) => body(run), null, port, { abortGraceMs: 1_000, ...options });
   }
 }

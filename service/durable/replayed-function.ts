@@ -112,14 +112,14 @@ export class ReplayedFunction implements ContextHost {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
     const beforeLastStart = this.#callCounts.findLastIndex((count) => count > 0);
-    // An earlier run has already started work after a kept failure, so this run only needs to make the call.
+    // An earlier run has already started work after a kept failure, so any later call counts, started or not.
     const passed = this.#failures.filter(
       ({ isKept }, index) => index < (isKept ? this.#failuresBeforeLastCall : beforeLastStart),
     );
     return passed.flatMap(({ error, turn }) => (error !== undefined && thrown.has(error) ? [] : turn));
   }
 
-  /** A call that never starts leaves no trace for a retry, so it has not dealt with any failure. */
+  /** A call that never starts leaves no trace for a retry, so it has not dealt with a new failure. */
   dropUnstarted(runnable: Iterable<Operation>): void {
     for (const { attempts, started, mayHaveHappened, failuresBefore } of runnable)
       if (attempts === 0 && started === undefined && !mayHaveHappened) this.#callCounts[failuresBefore]!--;

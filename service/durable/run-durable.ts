@@ -249,10 +249,11 @@ class Execution {
   }
 
   #skippedPatch({ name }: Patch): void {
-    // A step record before the stop proves that this input has passed the old patches, so the code must have changed.
+    // If an earlier execution with this input may have run steps, only its code can compensate them.
     const first = this.#port.records.find((one) => 'step' in one || one.type === 'stopped');
-    const hasRunSteps = first !== undefined && first.type !== 'stopped';
-    if (hasRunSteps || this.#deliveries.guard?.stopAtSkippedPatch(name) !== true) this.#pause(missingPatchReason(name));
+    const mayHaveRunSteps = first === undefined ? this.#port.isResumed : first.type !== 'stopped';
+    if (mayHaveRunSteps || this.#deliveries.guard?.stopAtSkippedPatch(name) !== true)
+      this.#pause(missingPatchReason(name));
   }
 
   #lacksPatch(record: JournalRecord): record is Patch {

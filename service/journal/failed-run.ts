@@ -81,7 +81,7 @@ function handledIn(records: readonly JournalRecord[], stop: Stopped | undefined)
   return ({ outcome }) => kept.has(outcome!);
 }
 
-/** Marks the steps that the function called after it got the failure, and drops those that no run has started. */
+/** Marks the steps that the function called after it got the failure. Drops a late step that no run has started. */
 function withLateMarks(records: readonly JournalRecord[], steps: readonly Earlier[], failure: Earlier): Earlier[] {
   const turns = new Map(steps.map(({ id, turn }) => [id, turn]));
   const estimated = lateByTime(records, failure);

@@ -1,41 +1,10 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import {
-  defineTask,
-  PermanentFailure,
-  type DurableContext,
-  type Run,
-  type StepContext,
-} from '../../service/tasks/index.js';
+import { defineTask, type DurableContext, type StepContext } from '../../service/tasks/index.js';
 import { DAY_MS, delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
-import { elapsedMs, startedScheduler } from './test-scheduler.fixture.js';
-
-const FROM_STEP = { fromFailedStep: true };
-
-/** A scheduler whose fake service logs each call. The number after a name tells its idempotency keys apart. */
-async function open(options = {}) {
-  const { scheduler } = await startedScheduler(options);
-  const [calls, down, keys] = [[] as string[], new Set<string>(), new Map<string, string[]>()];
-  const call = (name: string, { idempotencyKey }: StepContext): string => {
-    keys.set(name, [...new Set([...(keys.get(name) ?? []), idempotencyKey])]);
-    calls.push(`${name} ${keys.get(name)!.indexOf(idempotencyKey) + 1}`);
-    if (down.has(name)) throw new PermanentFailure(`${name} is down`);
-    return calls.at(-1)!;
-  };
-  const step = (run: DurableContext, name: string) => run.step(name, (context) => call(name, context));
-  const undoable = (run: DurableContext, name: string) =>
-    run.step(name, (context) => call(name, context), { undo: (_result, context) => call(`undo ${name}`, context) });
-  /** Waits for the run to fail, and retries it while only `stillDown` fails. */
-  const retry = async <Result>(run: Run<Result>, ...stillDown: string[]): Promise<Run<Result>> => {
-    await expect(run.result()).rejects.toMatchObject({ state: 'FAILED' });
-    calls.length = 0;
-    down.clear();
-    for (const name of stillDown) down.add(name);
-    return run.retry(FROM_STEP);
-  };
-  return { scheduler, calls, down, call, step, undoable, retry };
-}
+import { FROM_STEP, open } from './retry-from-step.fixture.js';
+import { elapsedMs } from './test-scheduler.fixture.js';
 
 test('a retry keeps results, values and keys, and repeats compensated steps under new keys', async () => {
   const { scheduler, calls, down, step, undoable, retry } = await open();
@@ -301,67 +270,6 @@ test('a retry that fails early loses no value, result or caught failure', async 
   down.add('card').add('ship');
   await (await retry(await retry(await order.submit(null), 'reserve'))).result();
   expect([calls, ids.size]).toEqual([['reserve 2', 'ship 1'], 1]);
-});
-
-test.each([
-  [() => 1, /^reserve 2$/],
-  [Math.random, /the schema now adds another value for input.id/],
-])('a retried child gets its new input, unless a default would change (%#)', async (id, end) => {
-  const { scheduler, down, step, undoable, retry } = await open();
-  const schema = z.object({ held: z.string(), id: z.number().default(id) });
-  const ship = scheduler.durable(
-    'ship',
-    ({ held }, run) =>
-      step(run, 'book')
-        .then(() => run.sleep('s', { ms: DAY_MS }))
-        .then(() => held),
-    { schema },
-  );
-  const order = scheduler.durable('order', async (_input: null, run) =>
-    run.call('ship', ship, { held: await undoable(run, 'reserve') }),
-  );
-  down.add('book');
-  expect(await (await retry(await order.submit(null))).result().catch(String)).toMatch(end);
-});
-
-test.each([
-  ['step "label reserve 1"', (held: string) => `label ${held}`],
-  ['patch "p"', () => 'label'],
-])('a patched child stops before %s if its new input takes another path', async (place, nameOf) => {
-  const { scheduler, calls, down, step, undoable, retry } = await open();
-  const ship = scheduler.durable('ship', async (held: string, run) => {
-    await step(run, nameOf(held));
-    if (held === 'reserve 1') run.patched('p');
-    await step(run, 'book');
-  });
-  const order = scheduler.durable('order', async (_input: null, run) =>
-    run.call('ship', ship, await undoable(run, 'reserve')),
-  );
-  down.add('book');
-  const second = await retry(await order.submit(null));
-  await scheduler.advance(60_000);
-  expect(calls).toEqual(['reserve 2', 'undo reserve 2']);
-  await expect(second.result()).rejects.toThrow(`stopped before ${place}: the input has changed`);
-});
-
-test('a retried child that has passed its patch with the new input pauses during a rollback', async () => {
-  const { scheduler, calls, down, step, undoable, retry } = await open();
-  const version = (isPatched: boolean) => (one: typeof scheduler) => {
-    const ship = one.durable('ship', async (_held: string, run) => {
-      if (isPatched) run.patched('p');
-      await Promise.all([step(run, 'book'), run.sleep('pack', { ms: DAY_MS })]);
-    });
-    return one.durable('order', async (_input: null, run) => run.call('ship', ship, await undoable(run, 'reserve')));
-  };
-  down.add('book');
-  const { id } = await retry(await version(true)(scheduler).submit(null));
-  await scheduler.advance('1s');
-  const rolledBack = await deployed(scheduler, version(false));
-  await rolledBack.advance(DAY_MS);
-  const restored = await deployed(rolledBack, version(true));
-  await restored.advance(DAY_MS);
-  await restored.run(id).result();
-  expect(calls).toEqual(['reserve 2', 'book 1']);
 });
 
 test('a caught failure stays caught if a retry fails before the next step can start again', async () => {
