@@ -1,5 +1,7 @@
 import { lastIndex, RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
-import type { Monitor } from '../../sim/properties/property.js';
+import { addressOf, type NodeId } from '../../runtime/actor/address.js';
+import { describeAsk } from '../../runtime/actor/pending-table.js';
+import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import { withExemptions } from '../exemptions.js';
 
 /**
@@ -26,7 +28,7 @@ export function nothingIsLeftOver(): Monitor {
       if (excuses('clients still active', end.simulatedMs - lastMs < QUIET_MS)) return undefined;
       for (const node of end.core) {
         const state = end.state(node, RAFT_ACTOR) as RaftState | undefined;
-        const left = state === undefined ? undefined : findLeftOver(state);
+        const left = state === undefined ? undefined : findLeftOver(state, replayedInFlight(end, node));
         if (left !== undefined) return `${node} ${left}, although clients have been idle for ${QUIET_MS} ms`;
       }
       return undefined;
@@ -34,10 +36,17 @@ export function nothingIsLeftOver(): Monitor {
   }));
 }
 
-function findLeftOver(state: RaftState): string | undefined {
+/** A `replay` fault can deliver copies of old requests until the run ends. The member rightly counts those in flight. */
+function replayedInFlight(end: EndOfRun, node: NodeId): number {
+  if (!end.faults['replay']) return 0;
+  const forwards = new Set(end.nodes.map((leader) => describeAsk(RAFT_ACTOR, addressOf(leader, RAFT_ACTOR))));
+  return (end.waits?.(node) ?? []).filter((wait) => forwards.has(wait)).length;
+}
+
+function findLeftOver(state: RaftState, inFlight: number): string | undefined {
   const { forwardedCount, forwardedBytes, role, commit, log, uncommittedBytes, proposals } = state;
-  if (forwardedCount !== 0) return `still counts ${forwardedCount} forwarded requests`;
-  if (forwardedBytes !== 0) return `still counts ${forwardedBytes} forwarded bytes`;
+  if (forwardedCount !== inFlight) return `still counts ${forwardedCount} forwarded requests instead of ${inFlight}`;
+  if (inFlight === 0 && forwardedBytes !== 0) return `still counts ${forwardedBytes} forwarded bytes`;
   if (role !== 'leader' || commit < lastIndex(log)) return undefined;
   if (uncommittedBytes !== 0) return `still counts ${uncommittedBytes} uncommitted bytes`;
   return proposals.size === 0 ? undefined : `still has ${proposals.size} pending proposals`;

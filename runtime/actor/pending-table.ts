@@ -148,7 +148,7 @@ export class PendingTable {
   /** Returns one sentence for each pending `ask`, external operation and timer, except for the timers of one actor. */
   describe(exceptTimersOf?: string): readonly string[] {
     return [
-      ...this.questions.values().map(({ cell, to }) => `${cell.path} waits for a reply from ${to}`),
+      ...this.questions.values().map(({ cell, to }) => describeAsk(cell.path, to)),
       ...this.works.values().map(({ cell }) => `${cell.path} waits for work to end`),
       ...this.timers
         .values()
@@ -180,4 +180,8 @@ export class PendingTable {
     this.ports.timers.set(token, delayMs > 0 ? Math.max(1, delayUs) : 0);
     return token;
   }
+}
+
+export function describeAsk(actorPath: string, to: string): string {
+  return `${actorPath} waits for a reply from ${to}`;
 }

@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { describeAsk } from '../../runtime/actor/pending-table.js';
+import type { EndOfRun } from '../../sim/properties/property.js';
+import { nothingIsLeftOver } from './leaks.js';
+
+test.each([
+  ['a replayed request that is in flight', { replay: 1 }, 1, false],
+  ['a leak beside a replayed request', { replay: 1 }, 2, true],
+  ['a request in flight that nobody has sent', {}, 1, true],
+])('nothing-is-left-over judges %s', (_name, faults, forwardedCount, isViolated) => {
+  const end = {
+    simulatedMs: 25_000,
+    nodes: ['n1', 'n2'],
+    core: ['n1'],
+    faults,
+    state: () => ({ role: 'follower', forwardedCount, forwardedBytes: 10 }),
+    waits: () => [describeAsk('raft', 'n2/raft'), describeAsk('client', 'n2/raft')],
+  };
+  expect(nothingIsLeftOver().end!(end as unknown as EndOfRun) !== undefined).toBe(isViolated);
+});
