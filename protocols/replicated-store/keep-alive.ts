@@ -79,6 +79,8 @@ export function afterKeepAlive(
 ): void {
   const { leaseId, term, sinceMs } = continuation;
   if (lessor.office !== 'primary' || lessor.term !== term) return holder.elsewhere(context, lessor, continuation);
+  // After a pause, Raft's response can be handled before the overdue expiry timer.
+  if (timeLeftMs(context, lessor, leaseId) === 0) processDueLeases(context, lessor);
   // The lease is about to expire, but the expiry has not been applied yet. Send no reply; the lease holder will retry.
   if (lessor.ending.has(leaseId)) return;
   const lease = lessor.store.leases.get(leaseId);

@@ -36,6 +36,16 @@ describe('a keep-alive of a replicated lease', () => {
     expect(server.proposals).toEqual([END]);
   });
 
+  it.each([1000, 400])('does not renew a lease that ran out during a pause (checkpoint: %i ms)', (notedMs) => {
+    const server = new Keeper(notedMs).promoted();
+    server.keepAlive();
+    // After the pause, Raft's response is handled before the expiry timer.
+    server.node.nowUs += 1_000_000;
+    server.commit();
+    server.confirm();
+    expect([server.answers(), server.proposals]).toEqual([[], [END]]);
+  });
+
   it('cannot cancel a proposed expiry, even if the proposal fails', () => {
     const server = new Keeper().promoted();
     server.keepAlive();
