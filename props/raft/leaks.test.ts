@@ -5,9 +5,10 @@ import { nothingIsLeftOver } from './leaks.js';
 
 test.each([
   ['a replayed request that is in flight', { replay: 1 }, 1, false],
-  ['a leak beside a replayed request', { replay: 1 }, 2, true],
-  ['a request in flight that nobody has sent', {}, 1, true],
-])('nothing-is-left-over judges %s', (_name, faults, forwardedCount, isViolated) => {
+  ['a leak while a replayed request is in flight', { replay: 1 }, 2, true],
+  ['a request in flight without a replay fault', {}, 1, true],
+  ['a leak of bytes alone', {}, 0, true],
+])('nothing-is-left-over checks %s', (_name, faults, forwardedCount, isViolated) => {
   const end = {
     simulatedMs: 25_000,
     nodes: ['n1', 'n2'],

@@ -6,14 +6,14 @@ import { withExemptions } from '../exemptions.js';
 
 /**
  * The check runs only if clients have been idle for this long at the end of the run. By then, every request forwarded
- * to the leader has been answered or has timed out.
+ * to the leader has been answered or has timed out, unless the network has replayed it.
  */
 const QUIET_MS = 3_500;
 
 /**
  * Members enforce request limits with counters. This property checks that the counters return to zero once clients have
- * been idle for a while. No forwarded requests may remain counted. If the leader's log is fully committed, no
- * uncommitted bytes or pending proposals may remain counted either. A leaking counter would eventually make the member
+ * been idle for a while. Only replayed requests in flight may be counted. If the leader's log is fully committed, no
+ * uncommitted bytes or pending proposals may remain counted. A leaking counter would eventually make the member
  * reject all requests.
  */
 export function nothingIsLeftOver(): Monitor {
@@ -36,7 +36,7 @@ export function nothingIsLeftOver(): Monitor {
   }));
 }
 
-/** A `replay` fault can deliver copies of old requests until the run ends. The member rightly counts those in flight. */
+/** Counts the node's forwarded requests in flight after a `replay` fault, which can deliver old requests until the run ends. */
 function replayedInFlight(end: EndOfRun, node: NodeId): number {
   if (!end.faults['replay']) return 0;
   const forwards = new Set(end.nodes.map((leader) => describeAsk(RAFT_ACTOR, addressOf(leader, RAFT_ACTOR))));
