@@ -22,14 +22,18 @@ interface Start {
 function stoppingWorkIsAwaited(): Monitor {
   const starts = new Map<number, Start>();
   const kept = new Set<number>();
+  // A worker also releases the hold of an attempt that had lost its lease before the run was cancelled.
+  const lost = new Set<number>();
   return withExemptions((excuses) => ({
-    ...watching(['attempt-started', 'attempt-reported', 'hold-released'], (fact, { atUs }) => {
+    ...watching(['attempt-started', 'attempt-preempted', 'attempt-reported', 'hold-released'], (fact, { atUs }) => {
       const { executionId, token } = fact;
       const isSaga = executionId.startsWith(SAGA_TASK);
       if (!isSaga && taskIdOf(executionId) !== QUERY_TASK) return undefined;
       if (fact.type === 'attempt-started')
         starts.set(token, { executionId, atUs, group: isSaga ? runIdOf(executionId) : QUERY_TASK });
-      else if (fact.type === 'hold-released' || fact.outcome !== 'lost') kept.add(token);
+      else if (fact.type === 'attempt-preempted') {
+        if (fact.isLeaseLost === true) lost.add(token);
+      } else if (fact.type === 'hold-released' ? !lost.has(token) : fact.outcome !== 'lost') kept.add(token);
       return undefined;
     }),
     end() {
