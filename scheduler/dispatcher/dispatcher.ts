@@ -13,7 +13,7 @@ import { followPausedTasks } from '../store/paused-tasks.js';
 import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import { assignmentSettled, dispatch, forgetShown, retryOutdated } from './assign/dispatch.js';
 import { pausesChanged } from './assign/gates.js';
-import { reclaimSettled, SHORT_LEASES_MIRROR } from './assign/reclaim.js';
+import { noteWorkerChanges, reclaimSettled, SHORT_LEASES_MIRROR } from './assign/reclaim.js';
 import { hasDueWork } from './assign/fair-order.js';
 import { isReady, MIRRORS } from './base-state.js';
 import { outcomeRead, readOutcomes } from './breakers/outcomes.js';
@@ -221,6 +221,7 @@ function onChanged(context: DispatcherContext, state: LeaderState, mirror: strin
   const { leadership } = state;
   if ((mirror === MIRRORS.workers || mirror === VERSION_MIRROR) && changes.length > 0) updateRoster(state);
   if (mirror === MIRRORS.workers) retryOutdated(context, state);
+  if (mirror === MIRRORS.workers) noteWorkerChanges(leadership.reclaims, changes);
   if (mirror === MIRRORS.pausedTasks) pausesChanged(leadership.queues, changes);
   if (mirror === QUOTAS_MIRROR) quotasChanged(leadership.queues, changes);
   if (mirror === LOANS_MIRROR) loansChanged(context, state, changes);

@@ -14,3 +14,17 @@ test("when a worker's short lease expires, its other attempts keep the rest of t
   expect(node.assigned(DEFAULT_LEASE_MS - 600)).toEqual(['w/usual']);
   expect(node.assigned(DEFAULT_LEASE_MS)).toEqual([]);
 });
+
+test('the wait starts again if a worker returns and leaves between two checks', () => {
+  const node = new Dispatching();
+  const leave = () => node.write([{ kind: 'delete', key: workerKey('w') }]);
+  node.announce('w', 1);
+  node.submit('long', { leaseMs: 9_000 });
+  expect(node.assigned()).toEqual(['w/long']);
+  leave();
+  node.passMs(6_000, 20);
+  node.announce('w', 1);
+  leave();
+  expect(node.assigned(8_500)).toEqual(['w/long']);
+  expect(node.assigned(4_000)).toEqual([]);
+});

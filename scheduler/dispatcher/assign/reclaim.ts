@@ -1,6 +1,6 @@
 import type { Outcome, Transaction } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
-import { closeMirror, entriesOf, isFilled, openMirror } from '../../../protocols/recipes/client/mirror.js';
+import { closeMirror, entriesOf, isFilled, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
 import { workerLost } from '../../model/execution/execution.js';
@@ -20,6 +20,8 @@ import type { DispatcherContext, ReclaimContinuation } from '../messages.js';
 export interface Reclaims {
   /** When the dispatcher first noticed that each run's worker was gone (monotonic time), by store key. */
   readonly abandoned: Map<string, number>;
+  /** The store keys of the workers that have registered or left since the last check. */
+  readonly changedWorkers: Set<string>;
   /** The store keys of the runs whose reclaim transaction is in flight. */
   readonly inFlight: Set<string>;
 }
@@ -29,12 +31,17 @@ type State = LeaderWith<{ readonly reclaims: Reclaims }>;
 export const SHORT_LEASES_MIRROR = 'short-leases';
 
 export function newReclaims(): Reclaims {
-  return { abandoned: new Map(), inFlight: new Set() };
+  return { abandoned: new Map(), changedWorkers: new Set(), inFlight: new Set() };
+}
+
+/** A worker can renew its lease and lose it again between two checks. The wait for its attempts then starts again. */
+export function noteWorkerChanges({ abandoned, changedWorkers }: Reclaims, changes: readonly Change[]): void {
+  if (abandoned.size > 0) for (const { key } of changes) changedWorkers.add(key);
 }
 
 /** Reclaims the runs of workers that are gone. Each run is retried, or fails if it has no attempts left. */
 export function reclaimAbandoned(context: DispatcherContext, state: State): void {
-  const { abandoned, inFlight } = state.leadership.reclaims;
+  const { abandoned, changedWorkers, inFlight } = state.leadership.reclaims;
   const work = entriesOf(state.store, MIRRORS.work);
   const workers = entriesOf(state.store, MIRRORS.workers);
   for (const key of abandoned.keys()) if (!work.has(key)) abandoned.delete(key);
@@ -52,6 +59,7 @@ export function reclaimAbandoned(context: DispatcherContext, state: State): void
       abandoned.delete(key);
       continue;
     }
+    if (changedWorkers.has(workerKey(claim.worker))) abandoned.delete(key);
     const sinceMs = abandoned.get(key) ?? context.nowMs();
     abandoned.set(key, sinceMs);
     const graceMs = hold === undefined ? Infinity : (state.options.abortGraceMs ?? 0);
@@ -62,6 +70,7 @@ export function reclaimAbandoned(context: DispatcherContext, state: State): void
     if (placed !== undefined) reclaim(context, state, placed, workerEntry?.modRevision ?? 0);
     else if (hold !== undefined) send(context, state, releaseHold(hold, false), { kind: 'reclaim', key: hold.key });
   }
+  changedWorkers.clear();
 }
 
 /** How long an attempt may keep running after its worker's lease has expired. */
