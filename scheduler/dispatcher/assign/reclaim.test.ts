@@ -15,7 +15,10 @@ test("when a worker's short lease expires, its other attempts keep the rest of t
   expect(node.assigned(DEFAULT_LEASE_MS)).toEqual([]);
 });
 
-test('the wait starts again if a worker returns and leaves between two checks', () => {
+test.each([
+  ['restarts for the same session', 's', ['w/long']],
+  ['continues for another session', 'restarted', []],
+])('if a worker returns and leaves between two checks, the grace period %s', (_name, session, kept) => {
   const node = new Dispatching();
   const leave = () => node.write([{ kind: 'delete', key: workerKey('w') }]);
   node.announce('w', 1);
@@ -23,8 +26,8 @@ test('the wait starts again if a worker returns and leaves between two checks', 
   expect(node.assigned()).toEqual(['w/long']);
   leave();
   node.passMs(6_000, 20);
-  node.announce('w', 1);
+  node.announce('w', 1, {}, session);
   leave();
-  expect(node.assigned(8_500)).toEqual(['w/long']);
+  expect(node.assigned(8_500)).toEqual(kept);
   expect(node.assigned(4_000)).toEqual([]);
 });

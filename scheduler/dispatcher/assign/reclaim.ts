@@ -20,8 +20,8 @@ import type { DispatcherContext, ReclaimContinuation } from '../messages.js';
 export interface Reclaims {
   /** When the dispatcher first noticed that each run's worker was gone (monotonic time), by store key. */
   readonly abandoned: Map<string, number>;
-  /** The store keys of the workers that have registered or left since the last check. */
-  readonly changedWorkers: Set<string>;
+  /** The registrations that have ended since the last check, as the worker's store key and session. */
+  readonly departures: Set<string>;
   /** The store keys of the runs whose reclaim transaction is in flight. */
   readonly inFlight: Set<string>;
 }
@@ -31,17 +31,19 @@ type State = LeaderWith<{ readonly reclaims: Reclaims }>;
 export const SHORT_LEASES_MIRROR = 'short-leases';
 
 export function newReclaims(): Reclaims {
-  return { abandoned: new Map(), changedWorkers: new Set(), inFlight: new Set() };
+  return { abandoned: new Map(), departures: new Set(), inFlight: new Set() };
 }
 
-/** A worker can renew its lease and lose it again between two checks. The wait for its attempts then starts again. */
-export function noteWorkerChanges({ abandoned, changedWorkers }: Reclaims, changes: readonly Change[]): void {
-  if (abandoned.size > 0) for (const { key } of changes) changedWorkers.add(key);
+/** Records ended registrations. If a worker returns and leaves between two checks, its grace period must restart. */
+export function noteWorkerChanges({ abandoned, departures }: Reclaims, changes: readonly Change[]): void {
+  if (abandoned.size === 0) return;
+  for (const { key, before } of changes)
+    if (before !== undefined) departures.add(`${key} ${decode(announcementType, before)?.value.session}`);
 }
 
 /** Reclaims the runs of workers that are gone. Each run is retried, or fails if it has no attempts left. */
 export function reclaimAbandoned(context: DispatcherContext, state: State): void {
-  const { abandoned, changedWorkers, inFlight } = state.leadership.reclaims;
+  const { abandoned, departures, inFlight } = state.leadership.reclaims;
   const work = entriesOf(state.store, MIRRORS.work);
   const workers = entriesOf(state.store, MIRRORS.workers);
   for (const key of abandoned.keys()) if (!work.has(key)) abandoned.delete(key);
@@ -59,7 +61,7 @@ export function reclaimAbandoned(context: DispatcherContext, state: State): void
       abandoned.delete(key);
       continue;
     }
-    if (changedWorkers.has(workerKey(claim.worker))) abandoned.delete(key);
+    if (departures.has(`${workerKey(claim.worker)} ${claim.session}`)) abandoned.delete(key);
     const sinceMs = abandoned.get(key) ?? context.nowMs();
     abandoned.set(key, sinceMs);
     const graceMs = hold === undefined ? Infinity : (state.options.abortGraceMs ?? 0);
@@ -70,7 +72,7 @@ export function reclaimAbandoned(context: DispatcherContext, state: State): void
     if (placed !== undefined) reclaim(context, state, placed, workerEntry?.modRevision ?? 0);
     else if (hold !== undefined) send(context, state, releaseHold(hold, false), { kind: 'reclaim', key: hold.key });
   }
-  changedWorkers.clear();
+  departures.clear();
 }
 
 /** How long an attempt may keep running after its worker's lease has expired. */
