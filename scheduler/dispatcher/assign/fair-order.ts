@@ -10,6 +10,7 @@ import {
   firstQueue,
   holdBack,
   queueInTurn,
+  releaseOlder,
   setTime,
   setUnqueued,
   type QueueHead,
@@ -107,8 +108,8 @@ function firstUnblocked(
     const head = queueInTurn(queues, priority);
     if (head === undefined) return undefined;
     const gate = findGate(context, state, head.prefix, round.workers);
-    if (gate === undefined) return head;
-    holdBack(queues, head.prefix, gate);
+    if (gate !== undefined) holdBack(queues, head.prefix, gate);
+    else if (!releaseOlder(queues, head)) return head;
   }
 }
 

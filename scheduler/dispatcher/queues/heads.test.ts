@@ -5,7 +5,18 @@ import type { TaskDefinition } from '../../model/task.js';
 import { execution } from '../../single-node.fixture.js';
 import { limitKeyOfQueue, queueOf } from '../../store/keys.js';
 import { putInPlace } from '../../store/places.js';
-import { countTurn, holdBack, moveHead, newQueues, queueInTurn, releaseQueues, setTime, type Queue } from './heads.js';
+import {
+  countTurn,
+  holdBack,
+  moveHead,
+  newQueues,
+  queueInTurn,
+  releaseOlder,
+  releaseQueues,
+  releaseWorkerGates,
+  setTime,
+  type Queue,
+} from './heads.js';
 
 /** Queues that hold all their runs in memory. */
 class Backlog {
@@ -34,13 +45,15 @@ class Backlog {
 
   /** Starts the next run that has no gate, and returns its task id. */
   start(gateOf: (queue: Queue) => string = () => ''): string | undefined {
-    const prefix = queueInTurn(this.queues, 5)?.prefix;
-    if (prefix === undefined) return undefined;
+    const head = queueInTurn(this.queues, 5);
+    if (head === undefined) return undefined;
+    const { prefix } = head;
     const queue = this.queues.byPrefix.get(prefix)!;
     if (gateOf(queue) !== '') {
       holdBack(this.queues, prefix, gateOf(queue));
       return this.start(gateOf);
     }
+    if (releaseOlder(this.queues, head)) return this.start(gateOf);
     countTurn(this.queues, prefix);
     const { key } = queue.entries.shift()!;
     moveHead(this.queues, prefix, queue);
@@ -236,4 +249,16 @@ test('keys that wait for workers and for their limit in turn get starts by weigh
     starts += backlog.startMany(2);
   }
   expect(starts).toMatch(/^(c{4,6}b)+c{0,6}$/);
+});
+
+test("a tenant's run that has waited for a worker starts before its newer runs", () => {
+  const backlog = new Backlog();
+  for (const fairnessKey of 'abc') backlog.add(fairnessKey, { fairnessKey }, 1);
+  backlog.start(() => 'workers');
+  backlog.add('C', { fairnessKey: 'c', fairnessWeight: 9, limit: { key: 'other' } }, 2);
+  backlog.add('A', { fairnessKey: 'a', limit: { key: 'other' } }, 1);
+  expect(backlog.startMany(2)).toBe('CA');
+  releaseWorkerGates(backlog.queues, ['workers']);
+  expect(backlog.startMany(4)).toMatch(/c.*C/);
+  expect(backlog.queues.cleared.size).toBe(0);
 });

@@ -17,6 +17,7 @@ import {
   join,
   leave,
   offer,
+  oldestHead,
   skipMissedTurns,
   withdraw,
   withNamespaceWeight,
@@ -79,6 +80,8 @@ export interface Queues {
   unqueued: string;
   /** The queues of each gate. Only the blocked ones wait for a turn there. */
   readonly held: Map<string, Shares>;
+  /** The worker gates that have cleared and might still have blocked queues. */
+  readonly cleared: Set<string>;
   /** The weights that quotas give to namespaces. */
   readonly weights: Map<string, number>;
 }
@@ -94,10 +97,13 @@ export function newQueues(): Queues {
     timeMs: 0,
     unqueued: '',
     held: new Map(),
+    cleared: new Set(),
     weights: new Map(),
   };
 }
 
+/** Every start checks the cleared gates. The queues at any further gates wait for their turn at the gate. */
+const CLEARED_MAX = 64;
 const TIME_START = '5/'.length;
 const PREFIX_START = TIME_START + TIME_DIGITS + 1;
 const PRIORITIES = Object.freeze(Array.from({ length: LIMITS.priority }, (_, index) => String(index + 1)));
@@ -280,6 +286,25 @@ export function queueInTurn({ byPrefix, due, held }: Queues, priority: number): 
   }
 }
 
+/**
+ * Call before a queue starts a run. Unblocks one older queue of the same flow that still waits at a cleared worker
+ * gate, and returns whether there was one.
+ */
+export function releaseOlder(queues: Queues, { prefix, dueMs }: QueueHead): boolean {
+  const flow = queues.byPrefix.get(prefix)?.flow ?? UNQUEUED_FLOW;
+  for (const gate of queues.cleared) {
+    if (!isAwaited(queues, gate)) {
+      queues.cleared.delete(gate);
+      continue;
+    }
+    const oldest = parseHead(oldestHead(queues.held.get(gate)!, flow));
+    if (oldest === undefined || oldest.dueMs >= dueMs) continue;
+    reposition(queues, oldest.prefix, queues.byPrefix.get(oldest.prefix)!, '');
+    return true;
+  }
+  return false;
+}
+
 function parseHead(head: string | undefined): QueueHead | undefined {
   return head === undefined ? undefined : { prefix: head.slice(PREFIX_START), dueMs: dueMsIn(head) };
 }
@@ -305,6 +330,7 @@ export function countDueInQueues({ heads, byPrefix }: Queues, timeMs: number, mo
 export function holdBack(queues: Queues, prefix: string, gate: string): void {
   const queue = queues.byPrefix.get(prefix);
   assert(queue !== undefined, 'a queue that is held back has an entry');
+  queues.cleared.delete(gate);
   reposition(queues, prefix, queue, gate);
 }
 
@@ -319,4 +345,10 @@ export function releaseQueues(queues: Queues, gates: readonly string[]): void {
   for (const gate of gates) {
     if (queues.held.has(gate)) for (const priority of PRIORITIES) releaseFirst(queues, gate, priority);
   }
+}
+
+/** Like `releaseQueues`, but `releaseOlder` then keeps a flow's newer runs from overtaking these queues. */
+export function releaseWorkerGates(queues: Queues, gates: readonly string[]): void {
+  releaseQueues(queues, gates);
+  for (const gate of gates) if (queues.cleared.size < CLEARED_MAX && isAwaited(queues, gate)) queues.cleared.add(gate);
 }

@@ -179,3 +179,8 @@ export function headInTurn(shares: Shares, priority: string): string | undefined
   }
   return first;
 }
+
+/** The head of the oldest queue that waits for this flow's turn. */
+export function oldestHead(shares: Shares, { path }: Flow): string | undefined {
+  return shares.get(path[KEY_LEVEL])?.waiting.blocks[0]?.[0];
+}

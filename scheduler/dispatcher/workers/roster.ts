@@ -14,7 +14,7 @@ import { lastPartOf, workerOfKey } from '../../store/keys.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import { addTo, MIRRORS, type LeaderWith } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
-import { releaseQueues, type Queues } from '../queues/heads.js';
+import { releaseQueues, releaseWorkerGates, type Queues } from '../queues/heads.js';
 
 /*
  * The roster lists the workers that accept runs. It is built from their registrations, and matches tasks to workers.
@@ -109,7 +109,7 @@ export function updateRoster({ store, leadership: { roster, queues } }: LeaderWi
   if (before.length === roster.workers.length && before.every((one, at) => offersSame(one, roster.workers[at]!)))
     return;
   roster.generation++;
-  releaseQueues(queues, [...roster.awaited.keys()]);
+  releaseWorkerGates(queues, [...roster.awaited.keys()]);
   roster.awaited.clear();
 }
 
@@ -187,7 +187,7 @@ export function releaseAwaiting({ roster: { awaited }, queues }: Parts, free: re
   for (const [gate, names] of awaited) {
     if (!free.some(({ name }) => names.includes(name))) continue;
     awaited.delete(gate);
-    releaseQueues(queues, [gate]);
+    releaseWorkerGates(queues, [gate]);
   }
 }
 
