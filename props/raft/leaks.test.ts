@@ -17,5 +17,7 @@ test.each([
     state: () => ({ role: 'follower', forwardedCount, forwardedBytes: 10 }),
     waits: () => [describeAsk('raft', 'n2/raft'), describeAsk('client', 'n2/raft')],
   };
-  expect(nothingIsLeftOver().end!(end as unknown as EndOfRun) !== undefined).toBe(isViolated);
+  const monitor = nothingIsLeftOver();
+  expect(monitor.end!(end as unknown as EndOfRun) !== undefined).toBe(isViolated);
+  if (!isViolated) expect(monitor.exemptionCounts!()['replayed request in flight']).toEqual({ checked: 0, excused: 1 });
 });

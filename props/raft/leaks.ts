@@ -2,7 +2,7 @@ import { lastIndex, RAFT_ACTOR, type RaftState } from '../../protocols/raft/inde
 import { addressOf, type NodeId } from '../../runtime/actor/address.js';
 import { describeAsk } from '../../runtime/actor/pending-table.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
-import { withExemptions } from '../exemptions.js';
+import { withExemptions, type Excuses } from '../exemptions.js';
 
 /**
  * The check runs only if clients have been idle for this long at the end of the run. By then, every request forwarded
@@ -28,7 +28,7 @@ export function nothingIsLeftOver(): Monitor {
       if (excuses('clients still active', end.simulatedMs - lastMs < QUIET_MS)) return undefined;
       for (const node of end.core) {
         const state = end.state(node, RAFT_ACTOR) as RaftState | undefined;
-        const left = state === undefined ? undefined : findLeftOver(state, replayedInFlight(end, node));
+        const left = state === undefined ? undefined : findLeftOver(state, replayedInFlight(end, node), excuses);
         if (left !== undefined) return `${node} ${left}, although clients have been idle for ${QUIET_MS} ms`;
       }
       return undefined;
@@ -43,10 +43,11 @@ function replayedInFlight(end: EndOfRun, node: NodeId): number {
   return (end.waits?.(node) ?? []).filter((wait) => forwards.has(wait)).length;
 }
 
-function findLeftOver(state: RaftState, inFlight: number): string | undefined {
+function findLeftOver(state: RaftState, inFlight: number, excuses: Excuses): string | undefined {
   const { forwardedCount, forwardedBytes, role, commit, log, uncommittedBytes, proposals } = state;
   if (forwardedCount !== inFlight) return `still counts ${forwardedCount} forwarded requests instead of ${inFlight}`;
-  if (inFlight === 0 && forwardedBytes !== 0) return `still counts ${forwardedBytes} forwarded bytes`;
+  if (!excuses('replayed request in flight', inFlight > 0) && forwardedBytes !== 0)
+    return `still counts ${forwardedBytes} forwarded bytes`;
   if (role !== 'leader' || commit < lastIndex(log)) return undefined;
   if (uncommittedBytes !== 0) return `still counts ${uncommittedBytes} uncommitted bytes`;
   return proposals.size === 0 ? undefined : `still has ${proposals.size} pending proposals`;
