@@ -12,6 +12,7 @@ import {
   tokensDiffer,
   transitionsLegal,
 } from './executions.js';
+import { onceFormed } from './formation.js';
 import { backlogOutgrewMemory, historyKeepsToItsBounds } from './retention/bounds.js';
 import { deadWorkersGetNoWork } from './workers/dead-workers.js';
 import { limitsKept, limitsRefused } from './limits/limits.js';
@@ -108,8 +109,8 @@ const alwaysLinearizable: Properties['always'] = Object.freeze({
 const eventually: Properties['eventually'] = Object.freeze({
   'accepted-tasks-end': acceptedTasksEnd,
   'executions-end': executionsEnd,
-  'submissions-end': submissionsEnd,
-  'one-planner-at-last': onePlannerAtLast,
+  'submissions-end': () => onceFormed(submissionsEnd()),
+  'one-planner-at-last': () => onceFormed(onePlannerAtLast()),
   'ticks-go-on': ticksGoOn,
   'schedules-keep-up': schedulesKeepUp,
 });
