@@ -29,6 +29,12 @@ test('progress is not required if a member dies before the Raft group has formed
   expect(violated([lastingCrash(0)])).toEqual([]);
 });
 
+test('progress is not required if only one of the surviving members can vote', () => {
+  const target = { kind: 'links', from: ['n1'], to: ['n3'] } as const;
+  const hold = { name: 'hold', fault: 'hold', at: { ms: 0 }, forMs: 16_000, target, params: { order: 'drawn' } };
+  expect(violated([hold, lastingCrash(15_000)])).toEqual([]);
+});
+
 test('progress is required if the group does not form although all members are up', () => {
   expect(violated([], (node, actor) => node === 'n3' && actor === RAFT_ACTOR)).toEqual(
     expect.arrayContaining(['one-planner-at-last', 'submissions-end']),
