@@ -35,8 +35,10 @@ export type SignalContinuation = Caller & {
   readonly submission?: CreateContinuation;
   /** Set while the submission is being detached from a run that has ended. */
   readonly isDetaching?: true;
-  /** Set while an empty transaction finds out whether the store is still full. */
+  /** Set while a transaction without writes finds out whether the store is still full. */
   readonly isMeasuring?: true;
+  /** Set if the signal is large and the store is full. Only these runs may then get the signal. */
+  readonly reserveHolders?: readonly string[];
 };
 
 /** The signals that one transaction adds to a run. */

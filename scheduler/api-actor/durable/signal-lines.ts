@@ -11,7 +11,7 @@ import { LIMITS } from '../../model/limits.js';
 import { hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
-import { askToRetry, fail, respond } from '../../requests/responses.js';
+import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { messageIdOf, putMessage } from '../../store/inbox.js';
 import { inboxKey, openKey, signalKey, submissionsPrefix } from '../../store/keys.js';
@@ -37,6 +37,9 @@ const SUBMISSION_BYTES = 512 * 1024;
 /** A run may have this many unread messages however full the store is, because a signal may let it finish. */
 const ALWAYS_BUFFERED = 4;
 const TINY_BYTES = 512;
+
+const NO_ROOM =
+  "the cluster's store is full and accepts no large signals: retry when some runs have finished, or send a reference to the data";
 
 type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'signal' | 'submission'>;
 
@@ -137,16 +140,28 @@ function whyNoRoom({ store }: ApiState, { count, longCount }: SignalLine, signal
   return `${longCount} unread signals of more than ${LIMITS.shortValueLength} characters, which is the limit`;
 }
 
+/** Responds and returns true if the signal cannot be added to the inbox now. */
+function isRefused(context: ApiContext, state: ApiState, line: SignalLine, request: SignalContinuation): boolean {
+  const { executionId, signal, reserveHolders } = request;
+  // Other runs wait until a holder of the reserve ends. If it waits for this signal, the store could never drain.
+  const mayUseReserve = reserveHolders?.includes(executionId) === true && line.count < ALWAYS_BUFFERED;
+  const why = whyNoRoom(state, line, signal);
+  if (reserveHolders !== undefined && !mayUseReserve) reject(context, request, NO_ROOM);
+  else if (why !== undefined) {
+    const reason = `the run has ${why}; retry when it has received some`;
+    respond(context, request, { type: 'not-signalled', executionId, code: 'inbox-full', reason });
+  }
+  // Signals to many runs can arrive together, before any response shows that the store is full.
+  else if (!mayUseReserve && bytesOfValue(signal) >= LARGE_BYTES && wouldOverfill(state.store))
+    askToRetry(context, request);
+  else return false;
+  return true;
+}
+
 function writeGroup(context: ApiContext, state: ApiState, executionId: string): void {
   const line = state.signalLines.get(executionId)!;
   const { waiting, count, revision, isDurable } = line;
-  for (let why; waiting[0] !== undefined && (why = whyNoRoom(state, line, waiting[0].signal)) !== undefined;) {
-    const reason = `the run has ${why}; retry when it has received some`;
-    respond(context, waiting.shift()!, { type: 'not-signalled', executionId, code: 'inbox-full', reason });
-  }
-  // Signals to many runs can arrive together, before any response shows that the store is full.
-  while (waiting[0] !== undefined && bytesOfValue(waiting[0].signal) >= LARGE_BYTES && wouldOverfill(state.store))
-    askToRetry(context, waiting.shift()!);
+  while (waiting[0] !== undefined && isRefused(context, state, line, waiting[0])) waiting.shift();
   if (waiting.length === 0) return void state.signalLines.delete(executionId);
   const room = DURABLE_LIMITS.bufferedMessages - count;
   const atMs = clusterMs(context, state);
@@ -163,7 +178,7 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
     ];
     for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
     if (own.some((key) => receipts.includes(key))) break;
-    if (index > 0 && (bytes > BATCH_BYTES || isLongSignal(request.signal))) break;
+    if (index > 0 && (bytes > BATCH_BYTES || isLongSignal(request.signal) || request.reserveHolders)) break;
     size++;
     receipts.push(...own);
     then.push(...writes);

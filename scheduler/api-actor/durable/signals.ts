@@ -30,7 +30,7 @@ import {
 import { expiringKeyIn } from '../../store/expiring-key.js';
 import { findExecution, LOOKUPS_MAX, lookupOperations } from '../../store/find-execution.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
-import { expiringKey, successorKey } from '../../store/keys.js';
+import { expiringKey, KEYS, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import { confirm, countInbox, countsIn, isLongSignal, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
@@ -42,9 +42,6 @@ export const NO_RUN_TO_SIGNAL = Object.freeze({
   code: 'unknown-run',
   reason: 'there is no such run; start it first, or submit it together with the signal',
 } as const);
-
-const NO_ROOM =
-  "the cluster's store is full and accepts no large signals: retry when some runs have finished, or send a reference to the data";
 
 export function signalRun(context: ApiContext, state: ApiState, { executionId, signal }: RequestOf<'signal'>): void {
   const caller = callerOf(context);
@@ -59,7 +56,8 @@ export function signalRun(context: ApiContext, state: ApiState, { executionId, s
   } as const;
   // A small signal may let its run finish, so `signal-lines.ts` refuses it only if the run has a backlog.
   if (!state.store.isFull || bytesOfValue(signal) < LARGE_BYTES) return lookUp(context, state, request);
-  transact(context, state.store, { compare: [], then: [], else: [] }, { ...request, isMeasuring: true });
+  const then: Operation[] = [{ kind: 'get', key: KEYS.reserveHolders }];
+  transact(context, state.store, { compare: [], then, else: [] }, { ...request, isMeasuring: true });
 }
 
 /** Signals the existing run that a submission has turned out to duplicate. */
@@ -136,7 +134,11 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     continuation: { isMeasuring, ...request },
     revision,
   } = settled;
-  if (isMeasuring) return state.store.isFull ? reject(context, request, NO_ROOM) : lookUp(context, state, request);
+  if (isMeasuring) {
+    const holders = foundIn(settled.results[0]!)?.value;
+    const reserveHolders = Array.isArray(holders) ? (holders as readonly string[]) : [];
+    return lookUp(context, state, state.store.isFull ? { ...request, reserveHolders } : request);
+  }
   const { executionId, submission } = request;
   const receipts = settled.results.slice(0, receiptsOf(request).length);
   const results = settled.results.slice(receipts.length);

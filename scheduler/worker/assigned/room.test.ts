@@ -122,6 +122,36 @@ it('a borrower that waits for a second signal blocks other signalled runs only a
   expect(member.read(KEYS.reserveHolders)[0]?.value).toContain('order=c');
 });
 
+it('a full store accepts a few large signals for the run that holds the reserve, and none for other runs', () => {
+  const { member, a, b } = fullMember();
+  member.end(a, { kind: 'suspended', seen: 0, untilMs: 0 });
+  member.end(member.attemptOf('order=a')!, { kind: 'suspended', seen: 0, untilMs: 0 });
+  member.passMs(1_000, 20);
+  member.call(member.attemptOf('order=a')!, { ...STEP, canYield: true });
+  member.end(member.attemptOf('order=a')!, { kind: 'suspended', seen: 0 });
+  member.end(b, { kind: 'suspended', seen: 0, untilMs: 0 });
+  member.passMs(2_000, 20);
+  expect(member.running).toEqual(['order=c']);
+  // The first write shows the API actor that the store is full.
+  member.signal('order=c', 'small');
+  expect(member.signal('order=b', 'page', LARGE).type).toBe('rejected');
+  const types = ['1', '2', '3', '4', '5'].map((id) => member.signal('order=a', id, LARGE).type);
+  expect(types).toEqual(['signalled', 'signalled', 'signalled', 'signalled', 'rejected']);
+  member.passMs(2_000, 20);
+  member.finish(member.attemptOf('order=a')!, { ok: true, value: null });
+  member.passMs(2_000, 20);
+  expect(member.running).toContain('order=b');
+});
+
+it('a resent large signal is confirmed although the store has filled up since', () => {
+  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  member.start('a');
+  member.write([put('ballast', 'x'.repeat(88_000))]);
+  expect(member.signal('order=a', 'page', LARGE)).toMatchObject({ type: 'signalled', isDuplicate: false });
+  expect(member.signal('order=a', 'next', LARGE).type).toBe('rejected');
+  expect(member.signal('order=a', 'page', LARGE)).toMatchObject({ type: 'signalled', isDuplicate: true });
+});
+
 it("an older worker's results are stored, and its runs continue one at a time", () => {
   const { member, a, b } = fullMember();
   const replies = [a, b].map((work) => member.call(work, STEP));
