@@ -37,7 +37,7 @@ export type SignalContinuation = Caller & {
   readonly isDetaching?: true;
   /** Set while a transaction without writes finds out whether the store is still full. */
   readonly isMeasuring?: true;
-  /** Set if the signal is large and the store is full. Only these runs may then get the signal. */
+  /** Set if the signal is large and the store is full. Only these runs and their descendants may then get it. */
   readonly reserveHolders?: readonly string[];
 };
 

@@ -71,6 +71,8 @@ interface Intake {
 export interface SignalLine {
   readonly waiting: SignalContinuation[];
   readonly isDurable: boolean;
+  /** The ids of the run's parent and top-level run. A top-level run has its own id here. */
+  readonly ancestors: readonly string[];
   /** The number of messages that the inbox had at `revision`, and how many of them were long signals. */
   count: number;
   longCount: number;

@@ -19,7 +19,7 @@ import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import type { ApiContext, ApiState, SignalLine } from '../state.js';
-import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
+import { freeBytesOf, hasRoom, wouldOverfill } from '../../capacity/gate.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 
@@ -140,19 +140,27 @@ function whyNoRoom({ store }: ApiState, { count, longCount }: SignalLine, signal
   return `${longCount} unread signals of more than ${LIMITS.shortValueLength} characters, which is the limit`;
 }
 
+/** Other runs wait until a holder of the reserve ends. If it needs a large signal, a refusal would keep the store full. */
+function mayUseReserve({ store }: ApiState, line: SignalLine, request: SignalContinuation): boolean {
+  const { executionId, reserveHolders = [] } = request;
+  if (line.count >= ALWAYS_BUFFERED) return false;
+  if (reserveHolders.includes(executionId)) return true;
+  // A holder can have any number of descendants.
+  return line.ancestors.some((id) => reserveHolders.includes(id)) && freeBytesOf(store, 'signal') > 0;
+}
+
 /** Responds and returns true if the signal cannot be added to the inbox now. */
 function isRefused(context: ApiContext, state: ApiState, line: SignalLine, request: SignalContinuation): boolean {
   const { executionId, signal, reserveHolders } = request;
-  // Other runs wait until a holder of the reserve ends. If it waits for this signal, the store could never drain.
-  const mayUseReserve = reserveHolders?.includes(executionId) === true && line.count < ALWAYS_BUFFERED;
+  const usesReserve = mayUseReserve(state, line, request);
   const why = whyNoRoom(state, line, signal);
-  if (reserveHolders !== undefined && !mayUseReserve) reject(context, request, NO_ROOM);
+  if (reserveHolders !== undefined && !usesReserve) reject(context, request, NO_ROOM);
   else if (why !== undefined) {
     const reason = `the run has ${why}; retry when it has received some`;
     respond(context, request, { type: 'not-signalled', executionId, code: 'inbox-full', reason });
   }
   // Signals to many runs can arrive together, before any response shows that the store is full.
-  else if (!mayUseReserve && bytesOfValue(signal) >= LARGE_BYTES && wouldOverfill(state.store))
+  else if (!usesReserve && bytesOfValue(signal) >= LARGE_BYTES && wouldOverfill(state.store))
     askToRetry(context, request);
   else return false;
   return true;
@@ -178,11 +186,13 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
     ];
     for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
     if (own.some((key) => receipts.includes(key))) break;
-    if (index > 0 && (bytes > BATCH_BYTES || isLongSignal(request.signal) || request.reserveHolders)) break;
+    // Only the first signal was checked against the limits for long signals and for a full store.
+    const isAlone = isLongSignal(request.signal) || request.reserveHolders !== undefined;
+    if (index > 0 && (bytes > BATCH_BYTES || isAlone)) break;
     size++;
     receipts.push(...own);
     then.push(...writes);
-    if (isLongSignal(request.signal)) break;
+    if (isAlone) break;
   }
   const open = openKey(executionId);
   const isCounted: Compare = { key: signalKey(executionId, ''), target: 'mod', operator: '<', operand: revision + 1 };

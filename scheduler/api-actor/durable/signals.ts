@@ -8,6 +8,7 @@ import {
 } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { isPlain } from '../../../runtime/schema/data.js';
+import { ancestryOf, ownerOf } from '../../capacity/runs.js';
 import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedExecutionId, taskIdOf } from '../../model/execution/ids.js';
@@ -149,7 +150,8 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
   if (done === undefined && execution !== undefined) {
     const isDurable = execution.task.durable === true;
-    return storeSignal(context, state, request, { isDurable, ...countsIn(results.slice(2, 4)), revision });
+    const ancestors = [ownerOf(execution) ?? executionId, ancestryOf(execution).root];
+    return storeSignal(context, state, request, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
   }
   const own = submission?.execution;
   if (open === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)

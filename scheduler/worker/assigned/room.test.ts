@@ -143,6 +143,29 @@ it('a full store accepts a few large signals for the run that holds the reserve,
   expect(member.running).toContain('order=b');
 });
 
+it("a full store accepts a large signal for the holder's child, up to the level of signals", () => {
+  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const [a, b] = [member.start('a'), member.start('b')];
+  member.call(a, { kind: 'append', at: 0, records: ['call'], children: [{ step: 'ship', task: ORDER }] });
+  member.passMs(1_000, 20);
+  const child = member.attemptOf(member.running.at(-1)!)!;
+  member.end(child, { kind: 'suspended', seen: 0 });
+  member.write([put('ballast', 'x'.repeat(100_000))]);
+  for (let turn = 0; turn < 2; turn++)
+    member.end(member.attemptOf('order=a')!, { kind: 'suspended', seen: 0, untilMs: 0 });
+  member.passMs(1_000, 20);
+  member.call(member.attemptOf('order=a')!, { ...STEP, canYield: true, records: ['x'.repeat(3_000)], at: 1 });
+  member.end(member.attemptOf('order=a')!, { kind: 'suspended', seen: 0 });
+  member.end(b, { kind: 'suspended', seen: 0, untilMs: 0 });
+  member.passMs(2_000, 20);
+  expect(member.read(KEYS.reserveHolders)[0]?.value).toEqual(['order=a']);
+  member.signal('order=b', 'small');
+  const types = ['1', '2'].map((id) => member.signal(child.executionId, id, LARGE).type);
+  expect(types).toEqual(['signalled', 'rejected']);
+  member.passMs(2_000, 20);
+  expect(member.running).toContain(child.executionId);
+});
+
 it('a resent large signal is confirmed although the store has filled up since', () => {
   const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
   member.start('a');
