@@ -7,8 +7,8 @@ import { withExemptions } from '../exemptions.js';
 const raftFactOf = observationReader<RaftObservation>();
 
 /**
- * Excuses a liveness property if a new Raft group cannot form. A member votes only after most of its peers have stored
- * its disk id, so the loss of one member at the start can leave the others without a majority.
+ * Excuses a liveness property if a new Raft group cannot form. A member votes only after a majority of its peers has
+ * stored its disk id, so the loss of one member at the start can leave the others without a quorum.
  */
 export function onceFormed(monitor: Monitor): Monitor {
   const voters = new Set<NodeId>();
@@ -18,7 +18,8 @@ export function onceFormed(monitor: Monitor): Monitor {
     const members = setup.nodes.filter(({ role }) => role === 'server');
     const healed = members.filter(({ id }) => core.includes(id));
     const voterCount = healed.filter(({ id }) => voters.has(id)).length;
-    return !hadLeader && healed.length < members.length && 2 * voterCount <= members.length;
+    const needsLostMember = healed.length < members.length && 2 * (healed.length - 1) <= members.length - 1;
+    return !hadLeader && needsLostMember && 2 * voterCount <= members.length;
   };
   return withExemptions((excuses) => ({
     observe(record) {

@@ -9,20 +9,18 @@ import { BACKOFF_MS, CAPACITY_BYTES, DEADLINE_MS } from './plan.js';
  * the time, and runs are still ending.
  */
 export function allWorkEnds(): Monitor {
-  let [endedMs, checkpointEndedMs] = [-Infinity, -Infinity];
-  let [measuredMs, pacedMs] = [0, 0];
+  let [endedMs, pacedMs] = [0, 0];
+  let tasksWait = false;
   return withExemptions((excuses) => ({
     watches: ['run-ended', 'store-measured', 'user-finished'],
     observe({ atUs, observation: { type, writer, bytes, unfinished } }) {
-      const atMs = atUs / 1000;
-      const isRecent = (ms: number): boolean => atMs - ms < 2 * BACKOFF_MS;
-      if (type === 'run-ended') {
-        endedMs = atMs;
-        if (writer === 'checkpoints') checkpointEndedMs = atMs;
-      } else if (type === 'store-measured') {
-        if (Number(bytes) >= LEVELS.task * CAPACITY_BYTES && isRecent(checkpointEndedMs)) pacedMs += atMs - measuredMs;
-        measuredMs = atMs;
-      } else if (!excuses('draining at the pace of backoffs', pacedMs > DEADLINE_MS / 2 && isRecent(endedMs)))
+      const quietMs = atUs / 1000 - endedMs;
+      if (type === 'store-measured') tasksWait = Number(bytes) >= LEVELS.task * CAPACITY_BYTES;
+      else if (type === 'run-ended') {
+        // A run explains a pause of at most its own backoff.
+        if (tasksWait && writer === 'checkpoints') pacedMs += Math.min(quietMs, BACKOFF_MS);
+        endedMs = atUs / 1000;
+      } else if (!excuses('draining at the pace of backoffs', pacedMs > DEADLINE_MS / 2 && quietMs < 2 * BACKOFF_MS))
         return (unfinished as string[]).map((one) => `${one} is open`).join(', ') || undefined;
       return undefined;
     },
