@@ -27,8 +27,6 @@ export const CAPACITY_BYTES = 600_000;
 export const VALUE_BYTES = 20_000;
 /** Each writer tries to store this many values, which is three times the capacity. */
 export const VALUES = 90;
-export const BACKOFF_MS = 20_000;
-export const DEADLINE_MS = 900_000;
 export const TOKEN = '0123456789abcdef'.repeat(4);
 export const CONNECTION = { url: 'http://n1:7200', token: TOKEN, allowPlaintext: true };
 

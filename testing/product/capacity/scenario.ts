@@ -5,7 +5,6 @@ import { nodeProcess } from '../../../sim/process/node-process.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { NodePlan, Scenario, Setup } from '../../../sim/scenario.js';
 import { Dice } from '../application/dice.js';
-import { allWorkEnds } from './all-work-ends.js';
 import { CAPACITY_BYTES, VALUE_BYTES, WRITERS, type Plan } from './plan.js';
 
 /** The size of the largest run, and the most results that one attempt has in flight. */
@@ -81,7 +80,8 @@ export const productCapacityScenario: Scenario = {
     always: {
       'store-is-bounded': storeIsBounded,
       'results-are-stored': resultsAreStored,
-      'all-work-ends': allWorkEnds,
+      'all-work-ends': () =>
+        each('user-finished', ({ unfinished }) => (unfinished as string[]).map((one) => `${one} is open`).join(', ')),
       'only-oversized-runs-fail': () =>
         each('run-ended', (seen) => {
           const { writer, outcome } = seen as unknown as { writer: string; outcome: string };

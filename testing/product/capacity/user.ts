@@ -5,10 +5,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Scheduler, type Run } from '../../../service/tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { insist } from './insist.js';
-import { BACKOFF_MS, CONNECTION, DEADLINE_MS, readPlan, TOKEN, value, VALUES, type Writer } from './plan.js';
+import { CONNECTION, readPlan, TOKEN, value, VALUES, type Writer } from './plan.js';
 import { registerSaga, registerWorkflow } from './tasks.js';
 
 const PILE_UP_MS = 20_000;
+const DEADLINE_MS = 900_000;
 const SCHEDULES = 6;
 const RUNS: Partial<Record<Writer, number>> = {
   checkpoints: 4 * VALUES,
@@ -78,7 +79,7 @@ async function submit(writer: Writer, key: string, index: number): Promise<void>
     if (writer === 'inputs') return sink.submit(value(), { key });
     if (writer === 'workflows') return workflow.submit(null, { key });
     if (writer === 'sagas') return saga.submit(null, { key });
-    const task = scheduler.task(writer, { retry: { maxAttempts: 50, initialMs: BACKOFF_MS } });
+    const task = scheduler.task(writer, { retry: { maxAttempts: 50, initialMs: 20_000 } });
     return writer === 'order-keys' ? task.submit(index, { key, orderKey: `k${index}` }) : task.submit(null, { key });
   });
   const ended = insist(() => run.result()).then(() => 'succeeded', String);
