@@ -145,7 +145,7 @@ function mayUseReserve({ store }: ApiState, line: SignalLine, request: SignalCon
   const { executionId, reserveHolders = [] } = request;
   if (line.count >= ALWAYS_BUFFERED) return false;
   if (reserveHolders.includes(executionId)) return true;
-  // A holder can have any number of descendants.
+  // A holder can have any number of descendants, so their signals need a limit on the total size.
   return line.ancestors.some((id) => reserveHolders.includes(id)) && freeBytesOf(store, 'signal') > 0;
 }
 
