@@ -154,3 +154,20 @@ test.each([
   );
   expect(await retry).toMatchObject({ type, reason: expect.stringContaining('patch "p"') });
 });
+
+test.each([
+  ['failed', 'skips the patch', (run: DurableContext) => run.step('old', () => 1)],
+  [
+    'paused',
+    'passes the patch, and throws while a step runs',
+    (run: DurableContext) => run.patched('p') && Promise.all([run.step('book', () => delay(5)), fail('invalid')]),
+  ],
+])('a retry that lacks a patch is %s if a lost execution %s', async (type, _, body) => {
+  const first = new TestJournal();
+  await first.execute((run) => run.patched('p') && run.step('book', () => fail('down'), ONCE));
+  const retry = new TestJournal();
+  retry.records.push(...(retriedJournal(first.records, 'run') as typeof first.records));
+  await retry.execute(body, {}, { hasNewInput: true });
+  retry.records.length = retry.records.findIndex((record) => record.type === 'stopped') + 1;
+  expect(await retry.execute((run) => run.step('old', () => 1), {}, { hasNewInput: true })).toMatchObject({ type });
+});

@@ -77,6 +77,7 @@ class Execution {
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
+  #skipsPatch = false;
   #isWoundDown = false;
   #isReadingInbox = false;
   #outcome: Outcome | undefined;
@@ -251,9 +252,9 @@ class Execution {
   #skippedPatch({ name }: Patch): void {
     // If an earlier execution with this input may have run steps, only its code can compensate them.
     const first = this.#port.records.find((one) => 'step' in one || one.type === 'stopped');
-    const mayHaveRunSteps = first === undefined ? this.#port.isResumed : first.type !== 'stopped';
-    if (mayHaveRunSteps || this.#deliveries.guard?.stopAtSkippedPatch(name) !== true)
-      this.#pause(missingPatchReason(name));
+    const mayHaveRunSteps = first === undefined ? this.#port.isResumed : !('skipsPatch' in first);
+    this.#skipsPatch = !mayHaveRunSteps && this.#deliveries.guard?.stopAtSkippedPatch(name) === true;
+    if (!this.#skipsPatch) this.#pause(missingPatchReason(name));
   }
 
   #lacksPatch(record: JournalRecord): record is Patch {
@@ -355,8 +356,11 @@ class Execution {
     this.#function.dropUnstarted(this.#runnable);
     const handled =
       cause === 'finished' ? [] : (this.#deliveries.guard?.handledAtStop ?? this.#function.handledTurns ?? []);
-    const order = this.#deliveries.retried && { order: [...this.#deliveries.delivered] };
-    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...order });
+    const ofRetry = this.#deliveries.retried && {
+      order: [...this.#deliveries.delivered],
+      ...(this.#skipsPatch && { skipsPatch: true }),
+    };
+    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...ofRetry });
   }
 
   /** Cancels the children, and gives up the waits and the steps that are not running. */

@@ -73,6 +73,8 @@ export type Stopped = {
   readonly handled?: readonly number[];
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
+  /** A retry's new input has skipped a recorded patch, so the retry has not started any step. */
+  readonly skipsPatch?: boolean;
 };
 
 /** The run retries another one from its failed step. `Earlier` records follow. */
