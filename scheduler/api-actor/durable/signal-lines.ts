@@ -150,7 +150,7 @@ function mayUseReserve({ store }: ApiState, line: SignalLine, request: SignalCon
 }
 
 /** Responds and returns true if the signal cannot be added to the inbox now. */
-function isRefused(context: ApiContext, state: ApiState, line: SignalLine, request: SignalContinuation): boolean {
+function refuseIfNoRoom(context: ApiContext, state: ApiState, line: SignalLine, request: SignalContinuation): boolean {
   const { executionId, signal, reserveHolders } = request;
   const usesReserve = mayUseReserve(state, line, request);
   const why = whyNoRoom(state, line, signal);
@@ -169,7 +169,7 @@ function isRefused(context: ApiContext, state: ApiState, line: SignalLine, reque
 function writeGroup(context: ApiContext, state: ApiState, executionId: string): void {
   const line = state.signalLines.get(executionId)!;
   const { waiting, count, revision, isDurable } = line;
-  while (waiting[0] !== undefined && isRefused(context, state, line, waiting[0])) waiting.shift();
+  while (waiting[0] !== undefined && refuseIfNoRoom(context, state, line, waiting[0])) waiting.shift();
   if (waiting.length === 0) return void state.signalLines.delete(executionId);
   const room = DURABLE_LIMITS.bufferedMessages - count;
   const atMs = clusterMs(context, state);
