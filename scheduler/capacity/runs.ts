@@ -50,8 +50,14 @@ export function withRoom(run: Execution, changes?: Room): Execution {
   return Object.keys(room).length === 0 ? rest : { ...rest, room };
 }
 
-/** Moves a durable run that waits for room to the account that its messages entitle it to. */
+/** A run that was submitted by name counts as a plain task until it starts, or until a signal shows that it is durable. */
+export function mayBeDurable(run: Execution): boolean {
+  return run.task.durable === true || accountOf(run) === 'task';
+}
+
+/** Moves a run that waits for room to the account that its messages entitle it to. */
 export function afterMessages(run: Execution, isCancelled: boolean, isSignalled: boolean): Execution {
+  if (run.task.durable !== true) return isSignalled ? withRoom(run, { awaits: 'new' }) : run;
   if (isCancelled) return withRoom(run, { isStopping: true });
   const heldBytes = (run.room?.bytes ?? 0) + detachedBytesOf(run) + estimatedBytes(run.task.executor);
   const awaits = heldBytes < LARGE_BYTES ? 'signalled' : 'signalled-large';

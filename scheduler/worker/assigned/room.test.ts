@@ -166,6 +166,27 @@ it("a full store accepts a large signal for the holder's child, up to the level 
   expect(member.running).toContain(child.executionId);
 });
 
+it.each([true, false])('a signalled run does not wait behind a plain task in backoff (signal first: %s)', (isEarly) => {
+  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
+  const retry = { ...MAIL.retry, maxAttempts: 2, initialMs: 60_000, maxMs: 60_000 };
+  const first = member.start('first');
+  for (const id of ['a', 'b', 'c', 'd', 'next']) member.start(id, { ...MAIL, retry });
+  // A client that has only the task's name does not know that it is durable.
+  member.start('named', { ...MAIL, id: 'order', timeoutMs: 60_000 });
+  member.write([put('ballast', LARGE.repeat(6))]);
+  if (isEarly) member.signal('order=named', 'approved');
+  member.finish(first, { ok: true, value: null });
+  for (let count = 0; count < 5; count++) {
+    member.passMs(1_000, 20);
+    for (const id of member.running.filter((one) => one.startsWith('mail=')))
+      member.finish(member.attemptOf(id)!, { ok: false, error: 'x'.repeat(2_000), mayHaveHappened: false });
+  }
+  expect(member.show('mail=next').attempt).toBe(0);
+  if (!isEarly) member.signal('order=named', 'approved');
+  member.passMs(1_000, 20);
+  expect(member.running).toEqual(['order=named']);
+});
+
 it('a resent large signal is confirmed although the store has filled up since', () => {
   const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
   member.start('a');
