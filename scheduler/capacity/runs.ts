@@ -39,7 +39,7 @@ export function levelOf(run: Execution): Level | undefined {
   if (run.room?.isStopping === true || run.resumes !== undefined || isUndoId(run.executionId)) return undefined;
   const account = accountOf(run);
   if (account === 'new' || run.task.executor.kind === 'workflow') return 'start';
-  return account === 'task' || account === 'retry' ? 'task' : 'step';
+  return account === 'task' || account === 'retry' || account === 'signalled-task' ? 'task' : 'step';
 }
 
 /** Adds `changes` to the run's `room`, and removes the fields that belonged to its last wait or attempt. */
@@ -50,14 +50,12 @@ export function withRoom(run: Execution, changes?: Room): Execution {
   return Object.keys(room).length === 0 ? rest : { ...rest, room };
 }
 
-/** A run that was submitted by name counts as a plain task until it starts, or until a signal shows that it is durable. */
-export function mayBeDurable(run: Execution): boolean {
-  return run.task.durable === true || accountOf(run) === 'task';
-}
-
 /** Moves a run that waits for room to the account that its messages entitle it to. */
 export function afterMessages(run: Execution, isCancelled: boolean, isSignalled: boolean): Execution {
-  if (run.task.durable !== true) return isSignalled ? withRoom(run, { awaits: 'new' }) : run;
+  if (run.task.durable !== true)
+    return isSignalled && ['task', 'retry'].includes(accountOf(run))
+      ? withRoom(run, { awaits: 'signalled-task' })
+      : run;
   if (isCancelled) return withRoom(run, { isStopping: true });
   const heldBytes = (run.room?.bytes ?? 0) + detachedBytesOf(run) + estimatedBytes(run.task.executor);
   const awaits = heldBytes < LARGE_BYTES ? 'signalled' : 'signalled-large';

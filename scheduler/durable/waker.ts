@@ -30,7 +30,7 @@ import { cancelPlaced, hasReached } from '../upgrade/cluster-version.js';
 import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import { announcementType, decode, type Announcement, type Execution } from '../model/execution/records.js';
 import { entriesIn, nextAction, readUnread } from './unread-signals.js';
-import { afterMessages, mayBeDurable } from '../capacity/runs.js';
+import { afterMessages } from '../capacity/runs.js';
 
 /*
  * The conductor's part in durable runs: it processes the wake markers (see `store/inbox.ts`). For each marked run it
@@ -291,7 +291,7 @@ function withMessagesNoted(
   wake: WakeContinuation,
   [cancel, newest]: readonly OperationResult[],
 ): Execution {
-  if (run.room?.awaits === undefined || !mayBeDurable(run)) return run;
+  if (run.room?.awaits === undefined) return run;
   if (wake.readsInbox !== true) return afterMessages(run, isFor(wake, CANCEL_MESSAGE), false);
   const isSignalled = entriesIn(newest).some((entry) => messageIn(entry)?.body.kind === 'signal');
   return afterMessages(run, foundIn(cancel!) !== undefined, isSignalled);

@@ -358,7 +358,7 @@ class Execution {
       cause === 'finished' ? [] : (this.#deliveries.guard?.handledAtStop ?? this.#function.handledTurns ?? []);
     const ofRetry = this.#deliveries.retried && {
       order: [...this.#deliveries.delivered],
-      ...(this.#skipsPatch && { skipsPatch: true }),
+      ...(this.#skipsPatch && { skipsPatch: true as const }),
     };
     this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...ofRetry });
   }

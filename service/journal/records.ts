@@ -74,7 +74,7 @@ export type Stopped = {
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
   /** A retry's new input has skipped a recorded patch, so the retry has not started any step. */
-  readonly skipsPatch?: boolean;
+  readonly skipsPatch?: true;
 };
 
 /** The run retries another one from its failed step. `Earlier` records follow. */

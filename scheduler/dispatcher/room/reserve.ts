@@ -3,7 +3,7 @@ import type { StoreClient, Transaction } from '../../../protocols/recipes/client
 import { isFilled } from '../../../protocols/recipes/client/mirror.js';
 import { capacityOf, hasRoom } from '../../capacity/gate.js';
 import { ADVANCE_BYTES, putLoan, type Loan } from '../../capacity/loans.js';
-import { accountOf, ancestryOf, levelOf, mayBeDurable, ownerOf, withRoom } from '../../capacity/runs.js';
+import { accountOf, ancestryOf, levelOf, ownerOf, withRoom } from '../../capacity/runs.js';
 import type { Execution } from '../../model/execution/records.js';
 import { ACCOUNTS, type Account, type Room } from '../../model/execution/room.js';
 import { wakeIfUnread } from '../../store/inbox.js';
@@ -84,7 +84,7 @@ export function findRoomGate(state: LeaderState, prefix: string, run: Execution)
 export function awaitRoom(before: StoredPlaced, guard: Compare): Transaction {
   const run = before.value.execution;
   const move = rewriteWaiting(before, withRoom(run, { awaits: accountOf(run) }), guard);
-  return mayBeDurable(run) ? { ...move, then: [...move.then, wakeIfUnread(run.executionId, 0, 'room')] } : move;
+  return { ...move, then: [...move.then, wakeIfUnread(run.executionId, 0, 'room')] };
 }
 
 /** Adds the loan of `run`, if it has one, to the transaction that assigns it. */

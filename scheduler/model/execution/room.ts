@@ -9,6 +9,7 @@ import { t, type Infer } from '../../../runtime/schema/schema.js';
  * - `timer`: a durable run whose sleep, backoff or timeout has ended.
  * - `signalled`, `signalled-large`: a durable run with an unread signal. A large run frees more when it finishes.
  * - `task`, `retry`: the first and the later attempts of any other run.
+ * - `signalled-task`: such a run with an unread signal. If it was submitted by name, it is not yet marked as durable.
  */
 export const ACCOUNTS = [
   'new',
@@ -19,6 +20,7 @@ export const ACCOUNTS = [
   'signalled-large',
   'task',
   'retry',
+  'signalled-task',
 ] as const;
 export const accountType = t.oneOf(...ACCOUNTS);
 export type Account = Infer<typeof accountType>;

@@ -166,25 +166,47 @@ it("a full store accepts a large signal for the holder's child, up to the level 
   expect(member.running).toContain(child.executionId);
 });
 
-it.each([true, false])('a signalled run does not wait behind a plain task in backoff (signal first: %s)', (isEarly) => {
+/** Starts a member with one slot, queues five plain tasks and the run `order=named`, and overfills the store. */
+function memberWithBacklog() {
   const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
   const retry = { ...MAIL.retry, maxAttempts: 2, initialMs: 60_000, maxMs: 60_000 };
-  const first = member.start('first');
-  for (const id of ['a', 'b', 'c', 'd', 'next']) member.start(id, { ...MAIL, retry });
+  member.start('first', MAIL);
+  for (const id of ['a', 'b', 'c', 'd', 'e']) member.start(id, { ...MAIL, retry });
   // A client that has only the task's name does not know that it is durable.
   member.start('named', { ...MAIL, id: 'order', timeoutMs: 60_000 });
   member.write([put('ballast', LARGE.repeat(6))]);
-  if (isEarly) member.signal('order=named', 'approved');
-  member.finish(first, { ok: true, value: null });
-  for (let count = 0; count < 5; count++) {
-    member.passMs(1_000, 20);
+  return member;
+}
+
+function failPlainTasks(member: DurableMember): void {
+  for (let count = 0; count < 6; count++) {
     for (const id of member.running.filter((one) => one.startsWith('mail=')))
       member.finish(member.attemptOf(id)!, { ok: false, error: 'x'.repeat(2_000), mayHaveHappened: false });
+    member.passMs(500, 20);
   }
-  expect(member.show('mail=next').attempt).toBe(0);
+  expect(member.show('mail=e').attempt).toBe(0);
+}
+
+it.each([true, false])('a signalled run does not wait behind a plain task in backoff (signal first: %s)', (isEarly) => {
+  const member = memberWithBacklog();
+  if (isEarly) member.signal('order=named', 'approved');
+  failPlainTasks(member);
   if (!isEarly) member.signal('order=named', 'approved');
   member.passMs(1_000, 20);
   expect(member.running).toEqual(['order=named']);
+});
+
+it('signalled plain tasks in backoff do not block a new durable run', () => {
+  const member = memberWithBacklog();
+  member.request({ type: 'cancel', executionId: 'order=named' });
+  for (const id of ['a', 'b', 'c', 'd', 'e']) member.signal(`mail=${id}`, 'mistaken');
+  failPlainTasks(member);
+  member.write([put('ballast', 'x'.repeat(72_000))]);
+  member.passMs(1_000, 20);
+  member.start('durable', { ...ORDER, timeoutMs: 60_000 });
+  member.passMs(5_000, 20);
+  expect(member.running).toContain('order=durable');
+  expect(member.show('mail=e').attempt).toBeGreaterThan(0);
 });
 
 it('a resent large signal is confirmed although the store has filled up since', () => {
