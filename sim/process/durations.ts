@@ -21,12 +21,15 @@ const NEVER_SLOW = 'WebAssembly.';
 const FREQUENT_COUNT = 8;
 const CAUSES_MAX = 200;
 const BETWEEN_TIMERS_MAX_US = 3_000;
+/** A node picks the percentage of its sockets' events that coincide with a wake-up from the thread pool. */
+const POOL_WAKE_UP_PERCENTS = [0, 0, 0, 50];
 
 /** Gives the durations of a node's work a long tail. The plan says which kinds of work can be slow. */
 export class Durations implements Device {
   private readonly percents = new Map<SlowKind, number>();
   private readonly counts = new Map<string, number>();
   private hasSetTimer = false;
+  private poolWakeUpPercent: number | undefined;
 
   constructor(private readonly system: OperatingSystem) {
     for (const kind of system.host.processPlan?.slow ?? [])
@@ -57,6 +60,14 @@ export class Durations implements Device {
     const extraUs = this.hasSetTimer ? this.extraUs('callbacks', 'timers', BETWEEN_TIMERS_MAX_US) : 0;
     this.hasSetTimer = true;
     return extraUs;
+  }
+
+  /** Whether the thread pool has woken the event loop together with a socket. Never in a saved run of release 0.4.0. */
+  wakesForPool(): boolean {
+    if (!this.percents.get('callbacks') || this.system.host.processPlan?.version === undefined) return false;
+    const random = this.system.random('pool wake-up');
+    this.poolWakeUpPercent ??= pickOne(random, POOL_WAKE_UP_PERCENTS);
+    return this.poolWakeUpPercent > 0 && random.between(0, 99) < this.poolWakeUpPercent;
   }
 
   private draw(kind: SlowKind, cause: string): number {

@@ -34,6 +34,8 @@ export class Callback extends Handle {
   key: string | undefined;
   /** The phase of Node's event loop in which the callback runs. */
   phase: 'timers' | 'poll' | 'close' = 'poll';
+  /** Whether it delivers a result of Node's thread pool. */
+  isPoolResult = false;
   /** The delay with which it was last scheduled, and how often it has been scheduled. */
   delayUs = 0;
   scheduleCount = 0;
@@ -116,6 +118,9 @@ export class EventLoop {
     this.currentImmediates = this.immediates.reverse();
     this.immediates = [];
   }
+
+  /** Called before the callback of a socket runs. */
+  startSocketCallback(): void {}
 
   /** Called when a callback and its microtasks have run. */
   finishCallback(_cause: string): void {}

@@ -13,7 +13,7 @@ const OUTPUT_BYTES = 16_384;
 export function afterPoolWork(process: Process, cause: string, done: () => void): void {
   const { system, loop } = process;
   const usualUs = system.random('thread pool').between(DELAY_US.min, DELAY_US.max);
-  loop.after(usualUs + system.device(Durations).extraUs('thread-pool', cause), cause, done);
+  loop.after(usualUs + system.device(Durations).extraUs('thread-pool', cause), cause, done).isPoolResult = true;
 }
 
 /** Does synchronous work now, and settles the promise later. */

@@ -34,6 +34,19 @@ test.each(programs(sized(12, 150)))('every order of program %i on Node occurs in
   expect([...missing], JSON.stringify(program)).toEqual([]);
 });
 
+// Node shows this order if its loop wakes up for a socket and for the thread pool at once, which is rare.
+test.each(['stat', 'pbkdf2'] as const)('%s from a socket callback can finish before an immediate', async (kind) => {
+  const program = [
+    { id: 0, kind: 'data', parent: -1 },
+    { id: 1, kind, parent: 0 },
+    { id: 2, kind: 'immediate', parent: 0 },
+  ] as const;
+  const folder = writeProject(filesOf(program));
+  const orders = new Set<string>();
+  for (let seed = 1; seed <= 500 && orders.size < 2; seed++) orders.add(await simulatedOrder(folder, seed));
+  expect([...orders].sort()).toEqual(['0 1 2', '0 2 1']);
+});
+
 test.each(programs(sized(8, 100)))('no seed of program %i breaks a rule of the event loop', async (number) => {
   const program = generateProgram(number, 16);
   const folder = writeProject(filesOf(program));

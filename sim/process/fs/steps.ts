@@ -162,7 +162,7 @@ function start(process: Process, cause: string, step: Step, done: (outcome: Outc
   };
   const delayUs =
     latencyUs(process, step) + slownessUs(process, step) + (isStalled() ? 0 : faultDelayUs(process, step));
-  process.loop.after(delayUs, cause, () => complete(STALL_POLL_US.first));
+  process.loop.after(delayUs, cause, () => complete(STALL_POLL_US.first)).isPoolResult = true;
 }
 
 function attempt({ syscall, paths, effect }: Step): Outcome {

@@ -131,7 +131,10 @@ export class SocketHandle implements EndpointOwner {
       const extraUs = this.process.system.device(Durations).extraUs('sockets', event.cause);
       if (isLate) this.scheduleEvents(extraUs + this.random.between(1, LATE_READ.maxUs));
       else if (extraUs > 0 || !this.process.loop.isPolling) this.scheduleEvents(extraUs);
-      else this.process.run(event.cause, event.run, event.resource);
+      else {
+        this.process.loop.startSocketCallback();
+        this.process.run(event.cause, event.run, event.resource);
+      }
     }
   }
 
@@ -141,6 +144,7 @@ export class SocketHandle implements EndpointOwner {
     this.scheduled = this.process.loop.after(delayUs, cause, () => {
       this.scheduled = undefined;
       const event = this.dueEvent();
+      this.process.loop.startSocketCallback();
       try {
         event?.resource.runInAsyncScope(event.run);
       } finally {

@@ -23,7 +23,7 @@ const NEXT_PHASE = {
 
 /**
  * Orders callbacks by the phases of Node's event loop: timers, I/O, immediates and close callbacks. Each phase runs only the
- * callbacks that were due when it started, however long they take.
+ * callbacks that were due when it started, however long they take. `addPoolResults` is the one exception.
  */
 export class PhasedLoop extends EventLoop {
   /** When the loop last handled I/O, or ran late. */
@@ -35,6 +35,9 @@ export class PhasedLoop extends EventLoop {
   private batch: string[] = [];
   private readonly timersUs = newDueTimes();
   private closing: string[] = [];
+  private isInSocketCallback = false;
+  /** Node collects the thread pool's results at most once in each poll phase. */
+  private hasCollectedPool = false;
   private readonly durations: Durations;
   private readonly history: TimerHistory;
 
@@ -83,11 +86,17 @@ export class PhasedLoop extends EventLoop {
   /** `finishCallback` has already left the phase. */
   override finishPolling(): void {}
 
+  override startSocketCallback(): void {
+    this.isInSocketCallback = true;
+  }
+
   override finishCallback(cause: string): void {
     this.durations.afterCallback(cause);
     if (this.system.isBusy || this.phase === 'poll' || this.phase === 'waiting') this.lastDelayUs = this.nowUs();
     // Only I/O enters a loop that is waiting.
     if (this.phase === 'waiting') this.phase = 'poll';
+    if (this.isInSocketCallback && this.phase === 'poll' && this.system.isBusy) this.addPoolResults();
+    this.isInSocketCallback = false;
     this.skipEmptyPhases();
   }
 
@@ -100,6 +109,7 @@ export class PhasedLoop extends EventLoop {
     const callback = this.scheduled.get(this.batch.pop() ?? '');
     if (callback === undefined) return undefined;
     this.cancel(callback);
+    this.hasCollectedPool ||= callback.isPoolResult;
     if (callback.phase !== 'timers') return callback;
     this.history.fire(callback);
     if (callback.hasRef) this.lastTimer = { firedUs: this.nowUs(), delayUs: callback.delayUs };
@@ -121,6 +131,7 @@ export class PhasedLoop extends EventLoop {
 
   private enterNextPhase(): void {
     const phase = (this.phase = NEXT_PHASE[this.phase]);
+    this.hasCollectedPool = false;
     if (phase === 'timers' && (nextDue(this.timersUs) ?? Infinity) < this.nowUs()) this.lastDelayUs = this.nowUs();
     if (phase === 'timers') this.batch = this.byDelay(this.takeAllDue(this.timersUs));
     else if (phase === 'poll') this.batch = this.takeAllDue(this.dueTimesUs);
@@ -128,6 +139,27 @@ export class PhasedLoop extends EventLoop {
     else if (phase === 'close') [this.batch, this.closing] = [this.closing, this.batch];
     // libuv runs the close callbacks of an iteration in reverse order.
     if (phase !== 'close') this.batch.reverse();
+  }
+
+  /**
+   * If the thread pool has woken the loop together with a socket, Node may handle the socket first. It then also collects
+   * the work that has finished during the socket's callback.
+   */
+  private addPoolResults(): void {
+    if (this.hasCollectedPool || !this.durations.wakesForPool()) return;
+    const results: string[] = [];
+    const others: [key: string, dueUs: number][] = [];
+    for (
+      let dueUs = nextDue(this.dueTimesUs);
+      dueUs !== undefined && dueUs <= this.nowUs();
+      dueUs = nextDue(this.dueTimesUs)
+    ) {
+      const key = takeDue(this.dueTimesUs, dueUs)!;
+      if (this.scheduled.get(key)!.isPoolResult) results.push(key);
+      else others.push([key, dueUs]);
+    }
+    for (const [key, dueUs] of others) setDue(this.dueTimesUs, key, dueUs);
+    this.batch = [...results.reverse(), ...this.batch];
   }
 
   private takeAllDue(times: DueTimes): string[] {
