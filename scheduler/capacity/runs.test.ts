@@ -16,3 +16,9 @@ test.each([
   } as unknown as Execution;
   expect(accountOf(afterMessages(run, false, true))).toBe(account);
 });
+
+test('a run that was submitted by name and lost its first attempt leaves the retries when it gets a signal', () => {
+  const run = { task: { executor: { kind: 'function' } }, room: { awaits: 'retry' } } as unknown as Execution;
+  const accounts = [false, true].map((isSignalled) => accountOf(afterMessages(run, false, isSignalled)));
+  expect(accounts).toEqual(['retry', 'signalled-task']);
+});

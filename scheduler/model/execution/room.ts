@@ -9,7 +9,7 @@ import { t, type Infer } from '../../../runtime/schema/schema.js';
  * - `timer`: a durable run whose sleep, backoff or timeout has ended.
  * - `signalled`, `signalled-large`: a durable run with an unread signal. A large run frees more when it finishes.
  * - `task`, `retry`: the first and the later attempts of any other run.
- * - `signalled-task`: such a run with an unread signal. If it was submitted by name, it is not yet marked as durable.
+ * - `signalled-task`: a `task` or `retry` run with an unread signal. It may be a durable run that was submitted by name.
  */
 export const ACCOUNTS = [
   'new',
