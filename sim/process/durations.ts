@@ -21,7 +21,7 @@ const NEVER_SLOW = 'WebAssembly.';
 const FREQUENT_COUNT = 8;
 const CAUSES_MAX = 200;
 const BETWEEN_TIMERS_MAX_US = 3_000;
-/** A node picks the percentage of its sockets' events that coincide with a wake-up from the thread pool. */
+/** Each node picks how often, in percent, a socket event and a thread-pool wake-up arrive together. */
 const POOL_WAKE_UP_PERCENTS = [0, 0, 0, 50];
 
 /** Gives the durations of a node's work a long tail. The plan says which kinds of work can be slow. */

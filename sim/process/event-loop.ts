@@ -34,7 +34,7 @@ export class Callback extends Handle {
   key: string | undefined;
   /** The phase of Node's event loop in which the callback runs. */
   phase: 'timers' | 'poll' | 'close' = 'poll';
-  /** Whether it delivers a result of Node's thread pool. */
+  /** Whether Node gets the result from a single request to its thread pool. */
   isPoolResult = false;
   /** The delay with which it was last scheduled, and how often it has been scheduled. */
   delayUs = 0;

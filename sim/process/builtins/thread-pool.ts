@@ -2,6 +2,7 @@
 // synchronously, and its result is delivered after a virtual delay that the seed chooses.
 import type { Transform } from 'node:stream';
 import zlib from 'node:zlib';
+import type { Callback } from '../event-loop.js';
 import { currentProcess, type Replacement } from '../globals.js';
 import type { Process } from '../process.js';
 import { Durations } from '../durations.js';
@@ -10,10 +11,10 @@ const DELAY_US = { min: 50, max: 500 };
 const OUTPUT_BYTES = 16_384;
 
 /** Calls a function as if a thread of Node's pool had finished its work. */
-export function afterPoolWork(process: Process, cause: string, done: () => void): void {
+export function afterPoolWork(process: Process, cause: string, done: () => void): Callback {
   const { system, loop } = process;
   const usualUs = system.random('thread pool').between(DELAY_US.min, DELAY_US.max);
-  loop.after(usualUs + system.device(Durations).extraUs('thread-pool', cause), cause, done).isPoolResult = true;
+  return loop.after(usualUs + system.device(Durations).extraUs('thread-pool', cause), cause, done);
 }
 
 /** Does synchronous work now, and settles the promise later. */

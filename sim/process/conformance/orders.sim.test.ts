@@ -34,7 +34,7 @@ test.each(programs(sized(12, 150)))('every order of program %i on Node occurs in
   expect([...missing], JSON.stringify(program)).toEqual([]);
 });
 
-// Node shows this order if its loop wakes up for a socket and for the thread pool at once, which is rare.
+// Node shows this order if its loop wakes up for a socket and for the thread pool in the same poll phase, which is rare.
 test.each(['stat', 'pbkdf2'] as const)('%s from a socket callback can finish before an immediate', async (kind) => {
   const program = [
     { id: 0, kind: 'data', parent: -1 },
@@ -44,6 +44,20 @@ test.each(['stat', 'pbkdf2'] as const)('%s from a socket callback can finish bef
   const folder = writeProject(filesOf(program));
   const orders = new Set<string>();
   for (let seed = 1; seed <= 500 && orders.size < 2; seed++) orders.add(await simulatedOrder(folder, seed));
+  expect([...orders].sort()).toEqual(['0 1 2', '0 2 1']);
+});
+
+test('work that needs several turns of the loop never finishes before that immediate', async () => {
+  const files = filesOf([
+    { id: 0, kind: 'data', parent: -1 },
+    { id: 1, kind: 'stat', parent: 0 },
+    { id: 2, kind: 'immediate', parent: 0 },
+  ]);
+  const slower = `const fail = () => { if (!order.includes(2)) throw new Error('too early'); };
+    fs.realpath(__filename, fail); fs.rm('absent', { force: true }, fail); require('dns').resolve4('n1', fail);`;
+  const folder = writeProject({ 'main.cjs': files['main.cjs']!.replace('done(0);', `done(0); ${slower}`) });
+  const orders = new Set<string>();
+  for (let seed = 1; seed <= 100; seed++) orders.add(await simulatedOrder(folder, seed));
   expect([...orders].sort()).toEqual(['0 1 2', '0 2 1']);
 });
 

@@ -24,7 +24,8 @@ export function cryptoModule(process: Process): Exports {
       const callback = args.pop() as (error: null, result: unknown) => void;
       requireFunction('callback', callback);
       const result = work(...(args as never[]));
-      return afterPoolWork(process, `crypto.${name}`, () => callback(null, result));
+      afterPoolWork(process, `crypto.${name}`, () => callback(null, result)).isPoolResult = true;
+      return undefined;
     };
 
   const randomInt = (first: number, second?: number): number =>

@@ -18,6 +18,8 @@ const LATENCIES_US = {
   sync: [100, 2000],
 } as const;
 
+/** These functions send one request to Node's thread pool. Others may send several, even if they take one step here. */
+const SINGLE_REQUESTS = /^(?:[lf]?stat|access|open|close|read|write|rename|unlink|link|symlink|readlink)$/;
 const RESULT_LENGTH_MAX = 80;
 const STALL_POLL_US = { first: 1000, max: 100_000 };
 /** A callback cannot see a fault end, so faults delay its synchronous calls by at most this long in total. */
@@ -162,7 +164,8 @@ function start(process: Process, cause: string, step: Step, done: (outcome: Outc
   };
   const delayUs =
     latencyUs(process, step) + slownessUs(process, step) + (isStalled() ? 0 : faultDelayUs(process, step));
-  process.loop.after(delayUs, cause, () => complete(STALL_POLL_US.first)).isPoolResult = true;
+  process.loop.after(delayUs, cause, () => complete(STALL_POLL_US.first)).isPoolResult =
+    SINGLE_REQUESTS.test(step.syscall) && cause.endsWith(`.${step.syscall}`);
 }
 
 function attempt({ syscall, paths, effect }: Step): Outcome {

@@ -36,8 +36,8 @@ export class PhasedLoop extends EventLoop {
   private readonly timersUs = newDueTimes();
   private closing: string[] = [];
   private isInSocketCallback = false;
-  /** Node collects the thread pool's results at most once in each poll phase. */
-  private hasCollectedPool = false;
+  /** Node collects the thread pool's results once in a poll phase, and any callback but a socket's may be among them. */
+  private mayHaveCollectedPool = false;
   private readonly durations: Durations;
   private readonly history: TimerHistory;
 
@@ -96,6 +96,7 @@ export class PhasedLoop extends EventLoop {
     // Only I/O enters a loop that is waiting.
     if (this.phase === 'waiting') this.phase = 'poll';
     if (this.isInSocketCallback && this.phase === 'poll' && this.system.isBusy) this.addPoolResults();
+    this.mayHaveCollectedPool ||= !this.isInSocketCallback;
     this.isInSocketCallback = false;
     this.skipEmptyPhases();
   }
@@ -109,7 +110,6 @@ export class PhasedLoop extends EventLoop {
     const callback = this.scheduled.get(this.batch.pop() ?? '');
     if (callback === undefined) return undefined;
     this.cancel(callback);
-    this.hasCollectedPool ||= callback.isPoolResult;
     if (callback.phase !== 'timers') return callback;
     this.history.fire(callback);
     if (callback.hasRef) this.lastTimer = { firedUs: this.nowUs(), delayUs: callback.delayUs };
@@ -131,7 +131,7 @@ export class PhasedLoop extends EventLoop {
 
   private enterNextPhase(): void {
     const phase = (this.phase = NEXT_PHASE[this.phase]);
-    this.hasCollectedPool = false;
+    this.mayHaveCollectedPool = false;
     if (phase === 'timers' && (nextDue(this.timersUs) ?? Infinity) < this.nowUs()) this.lastDelayUs = this.nowUs();
     if (phase === 'timers') this.batch = this.byDelay(this.takeAllDue(this.timersUs));
     else if (phase === 'poll') this.batch = this.takeAllDue(this.dueTimesUs);
@@ -146,7 +146,7 @@ export class PhasedLoop extends EventLoop {
    * the work that has finished during the socket's callback.
    */
   private addPoolResults(): void {
-    if (this.hasCollectedPool || !this.durations.wakesForPool()) return;
+    if (this.mayHaveCollectedPool || !this.durations.wakesForPool()) return;
     const results: string[] = [];
     const others: [key: string, dueUs: number][] = [];
     for (
@@ -159,7 +159,11 @@ export class PhasedLoop extends EventLoop {
       else others.push([key, dueUs]);
     }
     for (const [key, dueUs] of others) setDue(this.dueTimesUs, key, dueUs);
-    this.batch = [...results.reverse(), ...this.batch];
+    const last = Math.max(
+      0,
+      this.batch.findIndex((key) => this.scheduled.get(key)?.isPoolResult),
+    );
+    this.batch = [...this.batch.slice(0, last), ...results.reverse(), ...this.batch.slice(last)];
   }
 
   private takeAllDue(times: DueTimes): string[] {
