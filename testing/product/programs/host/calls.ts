@@ -177,7 +177,8 @@ export class Calls {
     for await (const { text, stream, omittedBefore } of this.client
       .run(runId)
       .logs({ ...options, onGap: () => (hasGap = true) })) {
-      omitted += omittedBefore;
+      // A thread that logs too fast reports its dropped messages in a line of the log.
+      omitted += omittedBefore + Number(/^\[(\d+) messages omitted/.exec(text)?.[1] ?? 0);
       const [, id, number] = /^(\w{8}) (\d+) я/.exec(text) ?? [];
       const last = ranges.at(-1);
       if (id !== undefined) {
