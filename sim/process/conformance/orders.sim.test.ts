@@ -47,7 +47,7 @@ test.each(['stat', 'pbkdf2'] as const)('%s from a socket callback can finish bef
   expect([...orders].sort()).toEqual(['0 1 2', '0 2 1']);
 });
 
-test('work that needs several turns of the loop never finishes before that immediate', async () => {
+test('work that needs several turns of the loop never finishes before an immediate', async () => {
   const files = filesOf([
     { id: 0, kind: 'data', parent: -1 },
     { id: 1, kind: 'stat', parent: 0 },

@@ -36,7 +36,10 @@ export class PhasedLoop extends EventLoop {
   private readonly timersUs = newDueTimes();
   private closing: string[] = [];
   private isInSocketCallback = false;
-  /** Node collects the thread pool's results once in a poll phase, and any callback but a socket's may be among them. */
+  /**
+   * Node collects the thread pool's results once per poll phase. After any callback that is not a socket's, it may
+   * already have done so.
+   */
   private mayHaveCollectedPool = false;
   private readonly durations: Durations;
   private readonly history: TimerHistory;
