@@ -2,8 +2,8 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../model/task.js';
-import { execution, SingleNode, withClockAhead } from '../single-node.fixture.js';
-import { DEFAULT_SCHEDULER_OPTIONS as params } from '../options.js';
+import { execution, SingleNode, withClockAhead, withHandlers } from '../single-node.fixture.js';
+import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import type { Offer } from '../model/routing/offer.js';
 import { KEYS, workerKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
@@ -16,18 +16,24 @@ export class Dispatching extends SingleNode {
   /** The sessions of the workers that respond to probes, by worker name. */
   readonly alive = new Map<string, string>();
   readonly #clock: { aheadMs: number };
+  readonly #watches: { areLossy: boolean };
   #answered = 0;
   #sequence = 100_000;
   #dueMs = 0;
 
-  constructor(version = NEWEST_VERSION, coordinator = raftCoordinator) {
+  constructor(version = NEWEST_VERSION, coordinator = raftCoordinator, options: Partial<SchedulerOptions> = {}) {
+    const params = { ...DEFAULT_SCHEDULER_OPTIONS, ...options };
     const wallClock = { aheadMs: 0 };
+    const watches = { areLossy: false };
     super(
       coordinator,
       withClockAhead({ name: CLOCK_ACTOR, definition: clock, params }, () => wallClock.aheadMs),
-      { name: 'dispatcher', definition: dispatcher, params },
+      withHandlers({ name: 'dispatcher', definition: dispatcher, params }, (handle, context, { type }) => {
+        if (!watches.areLossy || type !== 'watch-events') handle(context);
+      }),
     );
     this.#clock = wallClock;
+    this.#watches = watches;
     this.write([put(KEYS.clusterVersion, { version }), put(KEYS.allAssigned, {})]);
     this.passMs(2_000, 20);
   }
@@ -55,6 +61,12 @@ export class Dispatching extends SingleNode {
   announce(worker: string, slots: number, offer: Offer = {}, session = 's'): void {
     this.alive.set(worker, session);
     this.write([put(workerKey(worker), { session, slots, offer })]);
+  }
+  /** The dispatcher receives no watch events while `action` runs. */
+  withoutWatchEvents(action: () => void): void {
+    this.#watches.areLossy = true;
+    action();
+    this.#watches.areLossy = false;
   }
   moveClock(byMs: number): void {
     this.#clock.aheadMs += byMs;

@@ -66,7 +66,7 @@ export const KEYS = Object.freeze({
   admissions: 'scheduler/admissions/',
   /** Live workers. Each key is attached to its worker's lease. */
   workers: 'scheduler/workers/',
-  /** Each worker's lease TTL, if it is shorter than the default. These keys outlive the lease. */
+  /** Each worker's lease TTL, if the lease is short or replaced an earlier one. These keys outlive the lease. */
   shortLeases: 'scheduler/short-leases/',
   /** The sessions of remote workers. Each key is attached to its session's lease. */
   sessions: 'scheduler/sessions/',

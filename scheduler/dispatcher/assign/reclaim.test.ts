@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
-import { shortLeaseKey, workerKey } from '../../store/keys.js';
+import { cancelInPlace } from '../../store/cancellation-hold.js';
+import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
+import { decodePlaced } from '../../store/places.js';
 import { Dispatching } from '../dispatching.fixture.js';
 
 test("when a worker's short lease expires, its other attempts keep the rest of their own leases", () => {
@@ -30,4 +32,32 @@ test.each([
   leave();
   expect(node.assigned(8_500)).toEqual(kept);
   expect(node.assigned(4_000)).toEqual([]);
+});
+
+/** Cancels the only running attempt, which leaves a placeholder in its slot. */
+function cancelAttempt(node: Dispatching): void {
+  const before = decodePlaced(node.read(KEYS.work)[0]!)!;
+  node.write(cancelInPlace(before, { ...before.value.execution, state: 'CANCELLED', claim: null }, true).then);
+}
+
+test.each([
+  ['running', () => undefined],
+  ['cancelled', cancelAttempt],
+])('the wait for a %s attempt restarts if the watch misses both a return and a departure', (_name, prepare) => {
+  const node = new Dispatching(undefined, undefined, { abortGraceMs: 60_000 });
+  const leave = () => node.write([{ kind: 'delete', key: workerKey('w') }]);
+  node.announce('w', 1);
+  node.submit('long', { leaseMs: 9_000 });
+  expect(node.assigned()).toEqual(['w/long']);
+  prepare(node);
+  leave();
+  node.passMs(6_000, 20);
+  node.withoutWatchEvents(() => {
+    node.announce('w', 1);
+    node.write([put(shortLeaseKey('w'), { session: 's', ttlMs: DEFAULT_LEASE_MS })]);
+    leave();
+    node.passMs(20);
+  });
+  expect(node.assigned(8_500)).toEqual(['w/long']);
+  expect(node.assigned(6_000)).toEqual([]);
 });

@@ -1,3 +1,4 @@
+import type { Compare } from '../../../protocols/coordinator/index.js';
 import type { Outcome, Transaction } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { closeMirror, entriesOf, isFilled, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
@@ -9,7 +10,7 @@ import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker } from '../../model/worker-messages.js';
 import { lostAttemptOf, observed } from '../../observations.js';
-import { holdIn, releaseHold } from '../../store/cancellation-hold.js';
+import { holdIn, releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf, type StoredPlaced } from '../../store/places.js';
@@ -17,9 +18,16 @@ import { hasReached, listingEnd } from '../../upgrade/cluster-version.js';
 import { MIRRORS, type LeaderWith } from '../base-state.js';
 import type { DispatcherContext, ReclaimContinuation } from '../messages.js';
 
+interface Absence {
+  /** When the dispatcher first noticed that the run's worker was gone (monotonic time). */
+  readonly sinceMs: number;
+  /** The revision of the watch cache of workers at that time. */
+  readonly revision: number;
+}
+
 export interface Reclaims {
-  /** When the dispatcher first noticed that each run's worker was gone (monotonic time), by store key. */
-  readonly abandoned: Map<string, number>;
+  /** The runs whose worker is gone, by store key. */
+  readonly abandoned: Map<string, Absence>;
   /** The registrations that have ended since the last check, as the worker's store key and session. */
   readonly departures: Set<string>;
   /** The store keys of the runs whose reclaim transaction is in flight. */
@@ -46,6 +54,7 @@ export function reclaimAbandoned(context: DispatcherContext, state: State): void
   const { abandoned, departures, inFlight } = state.leadership.reclaims;
   const work = entriesOf(state.store, MIRRORS.work);
   const workers = entriesOf(state.store, MIRRORS.workers);
+  const revision = state.store.mirrors.get(MIRRORS.workers)?.revision ?? 0;
   for (const key of abandoned.keys()) if (!work.has(key)) abandoned.delete(key);
   if (abandoned.size === 0) closeMirror(context, state.store, SHORT_LEASES_MIRROR);
   for (const [key, entry] of work) {
@@ -62,17 +71,24 @@ export function reclaimAbandoned(context: DispatcherContext, state: State): void
       continue;
     }
     if (departures.has(`${workerKey(claim.worker)} ${claim.session}`)) abandoned.delete(key);
-    const sinceMs = abandoned.get(key) ?? context.nowMs();
-    abandoned.set(key, sinceMs);
+    const absence = abandoned.get(key) ?? { sinceMs: context.nowMs(), revision };
+    abandoned.set(key, absence);
     const graceMs = hold === undefined ? Infinity : (state.options.abortGraceMs ?? 0);
     // A worker that has restarted is no longer running its old attempts, so they can be reclaimed immediately.
     const waitMs = session === undefined ? graceMsOf(context, state, task, claim) : 0;
-    const isOver = context.nowMs() - sinceMs >= Math.min(graceMs, waitMs);
+    const isOver = context.nowMs() - absence.sinceMs >= Math.min(graceMs, waitMs);
     if (!isOver || inFlight.has(key)) continue;
-    if (placed !== undefined) reclaim(context, state, placed, workerEntry?.modRevision ?? 0);
-    else if (hold !== undefined) send(context, state, releaseHold(hold, false), { kind: 'reclaim', key: hold.key });
+    const isStillGone = [isUnchanged(workerKey(claim.worker), workerEntry?.modRevision ?? 0)];
+    if (session === undefined) isStillGone.push(hasNotReturned(claim, absence));
+    if (placed !== undefined) reclaim(context, state, placed, isStillGone);
+    else if (hold !== undefined) release(context, state, hold, isStillGone);
   }
   departures.clear();
+}
+
+/** The watch can miss a worker that returns and leaves again, but the record of its new lease stays in the store. */
+function hasNotReturned({ worker }: Claim, { revision }: Absence): Compare {
+  return { key: shortLeaseKey(worker), target: 'mod', operator: '<', operand: revision + 1 };
 }
 
 /** How long an attempt may keep running after its worker's lease has expired. */
@@ -83,12 +99,26 @@ function graceMsOf(context: DispatcherContext, state: State, { leaseMs }: TaskDe
   return Math.max(0, leaseMs - (workerLeaseMs(context, state, claim) ?? -Infinity)) + state.options.reapGraceMs;
 }
 
-function reclaim(context: DispatcherContext, state: State, before: StoredPlaced, workerRevision: number): void {
+function reclaim(
+  context: DispatcherContext,
+  state: State,
+  before: StoredPlaced,
+  isStillGone: readonly Compare[],
+): void {
   const { execution } = before.value;
   const after = workerLost(execution, clusterMs(context, state), context.random('retry-jitter'));
-  const isStillGone = isUnchanged(workerKey(execution.claim?.worker ?? ''), workerRevision);
-  const transaction = listingEnd(state.store, after, moveOn(before, after, 0, [state.leadership.guard, isStillGone]));
+  const transaction = listingEnd(
+    state.store,
+    after,
+    moveOn(before, after, 0, [state.leadership.guard, ...isStillGone]),
+  );
   send(context, state, transaction, { kind: 'reclaim', key: placeOf(execution), lost: lostAttemptOf(after) });
+}
+
+function release(context: DispatcherContext, state: State, hold: StoredHold, isStillGone: readonly Compare[]): void {
+  const transaction = releaseHold(hold, false);
+  const compare = [...transaction.compare, ...isStillGone];
+  send(context, state, { ...transaction, compare }, { kind: 'reclaim', key: hold.key });
 }
 
 function send(
@@ -108,6 +138,8 @@ export function reclaimSettled(
   settled: Outcome,
 ): void {
   leadership.reclaims.inFlight.delete(key);
+  // Any failed compare restarts the grace period, because it may mean that the worker has returned.
+  if (settled.kind === 'lost') leadership.reclaims.abandoned.delete(key);
   if (settled.kind !== 'done' || lost === undefined) return;
   context.observe(observed.executionTakenBack(leadership.token, settled.revision, lost));
 }

@@ -270,7 +270,7 @@ export const announcementType = t.object({
 });
 export type Announcement = Infer<typeof announcementType>;
 
-/** The TTL of a worker's lease, stored only if it is shorter than the default. Since cluster version 12. */
+/** The TTL of a worker's lease, stored only if the lease is short or replaced an earlier one. Since cluster version 12. */
 export const shortLeaseType = t.object({ session: t.string, ttlMs: t.int });
 
 /** The keys of the limits whose circuit breakers are open. */

@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
+import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import { OVERDUE_GRACE_MS } from '../../model/executors/work.js';
 import { withHandlers } from '../../single-node.fixture.js';
+import { KEYS } from '../../store/keys.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 
 it('times out each unresponsive attempt at its own deadline, regardless of start order', () => {
@@ -37,6 +39,33 @@ it('does not start an outdated assignment that arrives after the worker has lost
   member.passMs(100);
   expect(member.node.types()).toContain('attempt-claimed');
   expect(member.node.works).toEqual([]);
+});
+
+it('leaves a permanent record when it registers again after it has lost its lease', () => {
+  const member = new WholeNode();
+  expect(member.read(KEYS.shortLeases)).toEqual([]);
+  member.node.advance(4_000_000);
+  member.passMs(2_000, 20);
+  expect(member.read(KEYS.shortLeases)).toMatchObject([{ leaseId: '', value: { ttlMs: DEFAULT_LEASE_MS } }]);
+});
+
+it.each([
+  ['extends an attempt once', true, 0],
+  ['does not extend an attempt before', false, 1],
+])('a new lease %s the worker has registered under it', (_effect, isRegistered, aborted) => {
+  let losesResponses = false;
+  const member = new WholeNode(undefined, {}, (actor) =>
+    withHandlers(actor, (handle, context, { type }) => {
+      if (actor.name !== 'runner' || !losesResponses || type !== 'txn-done') handle(context);
+    }),
+  );
+  const task = { ...MAIL, leaseMs: 9_000, timeoutMs: 60_000, retry: { ...MAIL.retry, maxAttempts: 1 } };
+  member.request({ type: 'submit', submissionId: 'a', task });
+  member.passMs(20);
+  losesResponses = !isRegistered;
+  member.node.advance(4_000_000);
+  member.passMs(5_100, 20);
+  expect([member.node.works.length, member.node.cancelledWorks.length]).toEqual([1, aborted]);
 });
 
 /** A member whose worker has received no lease response for `silentMs`, and receives no more. */

@@ -224,10 +224,14 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
  * short `leaseMs`, so the time before the worker shortened its lease does not count. The attempt must still stop when
  * the old lease expires, because the worker may still be registered under that lease.
  */
-function leaseLeftMs({ confirmedMs, shortenings = [] }: RunnerState, leaseMs: number, nowMs: number): number {
+function leaseLeftMs(state: RunnerState, leaseMs: number, nowMs: number): number {
+  const { confirmedMs, shortenings = [], registrationLeases } = state;
   let leftMs = leaseMs - (nowMs - confirmedMs);
   for (const { atMs, oldLeaseLeftMs } of shortenings)
     leftMs = Math.max(leftMs, Math.min(leaseMs, oldLeaseLeftMs) - (nowMs - atMs));
+  // The dispatcher counts from the end of the registration, so a new lease helps only once the worker is registered under it.
+  for (const lease of registrationLeases)
+    leftMs = Math.min(leftMs, lease.confirmedMs + Math.max(leaseMs, lease.ttlMs) - nowMs);
   return leftMs;
 }
 

@@ -26,6 +26,7 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   const lease = leaseFor(context, state, state.ttlMs);
   if (lease === undefined || lease.leaseId === state.announcedUnder) return;
   state.announcedUnder = lease.leaseId;
+  if (!state.registrationLeases.includes(lease)) state.registrationLeases.push(lease);
   const { session, offer } = state;
   const slots = slotsToAnnounce(state);
   state.announcedOffer = offer;
@@ -35,15 +36,19 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   const put: Operation = { kind: 'put', key: workerKey(context.node), value: announcement, leaseId };
   const write = {
     compare: [isNotOvertaken(context, state)],
-    then: [put, ...recordShortLease(context, state)],
+    then: [put, ...recordLease(context, state)],
     else: [],
   };
   transact(context, state.store, write, { kind: 'announce', leaseId, slots, prefetch, offer });
 }
 
-/** Records the TTL for the dispatcher if the worker's lease is shorter than the default. */
-function recordShortLease({ node }: RunnerContext, { store, session, ttlMs }: RunnerState): readonly Operation[] {
-  if (ttlMs >= DEFAULT_LEASE_MS || !hasReached(store, VERSION_12)) return [];
+/**
+ * Records the lease if it is shorter than the default or replaces an earlier one. The record outlives the lease, so the
+ * dispatcher can tell how long to wait for a missing worker, and whether the worker has returned in the meantime.
+ */
+function recordLease({ node }: RunnerContext, state: RunnerState): readonly Operation[] {
+  const { store, session, ttlMs, registrationLeases } = state;
+  if ((ttlMs >= DEFAULT_LEASE_MS && registrationLeases.length === 1) || !hasReached(store, VERSION_12)) return [];
   return [{ kind: 'put', key: shortLeaseKey(node), value: { session, ttlMs }, leaseId: '' }];
 }
 
@@ -69,7 +74,10 @@ export function announcementSettled(
   if (settled.kind === 'done') context.observe(observed.workOffered(settled.revision));
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (state.announcedUnder !== leaseId) return;
-  if (settled.kind === 'done') state.rejoinedRevision ??= settled.revision;
+  if (settled.kind === 'done') {
+    state.rejoinedRevision ??= settled.revision;
+    state.registrationLeases = state.registrationLeases.filter((lease) => lease.leaseId === leaseId);
+  }
   // The worker has since sent a newer registration. The response to that write decides whether to retry.
   if (slots !== slotsToAnnounce(state) || prefetch !== state.prefetch.depth || !plainEqual(offer, state.announcedOffer))
     return;

@@ -14,7 +14,7 @@ import type { SchedulerOptions } from '../../options.js';
 import type { EndedAttempt } from '../../dispatcher/reservation/protocol.js';
 import type { StoredHold } from '../../store/cancellation-hold.js';
 import type { StoredPlaced } from '../../store/places.js';
-import { leaseTimers } from '../attempt/leases.js';
+import { leaseTimers, type WorkerLease } from '../attempt/leases.js';
 import type { ReportContinuation } from '../attempt/machine.js';
 import {
   newBaseState,
@@ -156,6 +156,8 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   checkedMs: number;
   /** The id of the lease that the worker's registration is attached to. Empty if there is none. */
   announcedUnder: string;
+  /** The lease of the last confirmed registration, and of every later one. The store may hold any of them. */
+  registrationLeases: WorkerLease[];
   /** The revision at which the draining worker announced zero slots. 0 until then. */
   closedRevision: number;
   readonly prefetch: Prefetch;
@@ -190,6 +192,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     confirmedMs: 0,
     checkedMs: 0,
     announcedUnder: '',
+    registrationLeases: [],
     closedRevision: 0,
     prefetch: { depthMax: options.prefetch ?? 0, depth: 0, queue: [], isTimerSet: false, shortAttempts: 0 },
     ended: [],
