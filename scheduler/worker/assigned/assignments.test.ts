@@ -49,23 +49,51 @@ it('leaves a permanent record when it registers again after it has lost its leas
   expect(member.read(KEYS.shortLeases)).toMatchObject([{ leaseId: '', value: { ttlMs: DEFAULT_LEASE_MS } }]);
 });
 
+const ONE_TRY = { ...MAIL, timeoutMs: 60_000, retry: { ...MAIL.retry, maxAttempts: 1 } };
+
+/** A member whose worker receives the responses to its writes only after `isHeld` has turned false. */
+function holdingResponses(isHeld: () => boolean): WholeNode {
+  const held: (() => void)[] = [];
+  return new WholeNode(undefined, {}, (actor) =>
+    withHandlers(actor, (handle, context, { type }) => {
+      if (actor.name !== 'runner') return handle(context);
+      if (type === 'txn-done' && isHeld()) {
+        const withTag = Object.create(context, { answerTag: { value: context.answerTag } }) as typeof context;
+        return void held.push(() => handle(withTag));
+      }
+      if (!isHeld()) for (const deliver of held.splice(0)) deliver();
+      handle(context);
+    }),
+  );
+}
+
 it.each([
   ['extends an attempt once', true, 0],
   ['does not extend an attempt before', false, 1],
 ])('a new lease %s the worker has registered under it', (_effect, isRegistered, aborted) => {
-  let losesResponses = false;
-  const member = new WholeNode(undefined, {}, (actor) =>
-    withHandlers(actor, (handle, context, { type }) => {
-      if (actor.name !== 'runner' || !losesResponses || type !== 'txn-done') handle(context);
-    }),
-  );
-  const task = { ...MAIL, leaseMs: 9_000, timeoutMs: 60_000, retry: { ...MAIL.retry, maxAttempts: 1 } };
-  member.request({ type: 'submit', submissionId: 'a', task });
+  let isHeld = false;
+  const member = holdingResponses(() => isHeld);
+  member.request({ type: 'submit', submissionId: 'a', task: { ...ONE_TRY, leaseMs: 9_000 } });
   member.passMs(20);
-  losesResponses = !isRegistered;
+  isHeld = !isRegistered;
   member.node.advance(4_000_000);
   member.passMs(5_100, 20);
   expect([member.node.works.length, member.node.cancelledWorks.length]).toEqual([1, aborted]);
+});
+
+it('a worker that has lost its lease starts no attempt until its new registration is confirmed', () => {
+  let isHeld = false;
+  const member = holdingResponses(() => isHeld);
+  isHeld = true;
+  member.node.advance(4_000_000);
+  member.passMs(500, 20);
+  member.request({ type: 'submit', submissionId: 'a', task: ONE_TRY });
+  member.passMs(3_000, 20);
+  expect(member.node.types()).toContain('attempt-claimed');
+  expect(member.node.works.length).toBe(0);
+  isHeld = false;
+  member.passMs(6_000, 20);
+  expect([member.node.works.length, member.node.cancelledWorks.length]).toEqual([1, 0]);
 });
 
 /** A member whose worker has received no lease response for `silentMs`, and receives no more. */

@@ -65,11 +65,25 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   }
   // If the worker has lost its lease, older assignments may have been reclaimed. The checkpoint read also checks for
   // that.
-  const mayBeStale = assignment.revision < (state.rejoinedRevision ?? Infinity);
+  const mayBeStale = isRejoining(state) || assignment.revision < (state.rejoinedRevision ?? Infinity);
   const lacksResult = stepWithoutResult(execution) !== undefined;
   if (mayBeStale || lacksResult || mayHaveLeftProgress(execution) || detachedBytesOf(execution) > 0)
     readCheckpoint(context, state, attempt);
   else admit(context, state, attempt);
+}
+
+/** True if the worker has lost a lease that it may still be registered under. Its runs can be reclaimed at any time. */
+export function isRejoining({ registrationLeases, leases }: RunnerState): boolean {
+  return registrationLeases.some((lease) => leases.get(lease.ttlMs) !== lease);
+}
+
+/** Checks and starts the assignments that arrived while the worker was rejoining. */
+export function resumeAssignments(context: RunnerContext, state: RunnerState): void {
+  for (const attempt of state.attempts.values()) {
+    if (attempt.phase !== 'acquiring') continue;
+    attempt.hasAwaitedRegistration = true;
+    readCheckpoint(context, state, attempt);
+  }
 }
 
 /** Takes over an attempt that a remote worker started while another member held its session. */
@@ -106,6 +120,9 @@ function readCheckpoint(context: RunnerContext, state: RunnerState, { execution,
 export function checkpointRead(context: RunnerContext, state: RunnerState, id: AttemptId, outcome: Outcome): void {
   const attempt = findAttempt(state, id, 'acquiring');
   if (attempt === undefined) return;
+  const mayBeReclaimed = isRejoining(state) && !state.isSole;
+  // An attempt waits only once. Otherwise a worker that keeps losing its lease would hold the run forever.
+  if (mayBeReclaimed && attempt.hasAwaitedRegistration !== true) return;
   if (outcome.kind === 'failed') return readCheckpoint(context, state, attempt);
   const [open, left, input, step] = outcome.results.map(foundIn);
   // If the run has changed since the assignment, this attempt no longer owns the run or its progress.
@@ -122,6 +139,7 @@ export function checkpointRead(context: RunnerContext, state: RunnerState, id: A
     return machine.fail(context, state, attempt, { ok: false, error: INPUT_MISSING, mayHaveHappened: false, classes });
   }
   admit(context, state, attempt);
+  if (mayBeReclaimed) endExpiredAttempts(context, state);
 }
 
 /**
@@ -229,7 +247,7 @@ function leaseLeftMs(state: RunnerState, leaseMs: number, nowMs: number): number
   let leftMs = leaseMs - (nowMs - confirmedMs);
   for (const { atMs, oldLeaseLeftMs } of shortenings)
     leftMs = Math.max(leftMs, Math.min(leaseMs, oldLeaseLeftMs) - (nowMs - atMs));
-  // The dispatcher counts from the end of the registration, so a new lease helps only once the worker is registered under it.
+  // The dispatcher counts from when the registration expires, so a new lease helps only once the worker has registered.
   for (const lease of registrationLeases)
     leftMs = Math.min(leftMs, lease.confirmedMs + Math.max(leaseMs, lease.ttlMs) - nowMs);
   return leftMs;

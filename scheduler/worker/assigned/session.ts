@@ -10,7 +10,7 @@ import type { Announcement } from '../../model/execution/records.js';
 import { hasReached, VERSION_MIRROR } from '../../upgrade/cluster-version.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
 import { dropLease, leaseFor, resumeRenewals, revoke, revokeAll } from '../attempt/leases.js';
-import { endExpiredAttempts } from './assignments.js';
+import { endExpiredAttempts, isRejoining, resumeAssignments } from './assignments.js';
 import { machine } from './reports.js';
 import {
   slotsToAnnounce,
@@ -73,11 +73,9 @@ export function announcementSettled(
   if (settled.kind !== 'failed') state.announcedRevision = Math.max(state.announcedRevision, settled.revision);
   if (settled.kind === 'done') context.observe(observed.workOffered(settled.revision));
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
+  if (settled.kind === 'done') confirmRegistration(context, state, leaseId);
   if (state.announcedUnder !== leaseId) return;
-  if (settled.kind === 'done') {
-    state.rejoinedRevision ??= settled.revision;
-    state.registrationLeases = state.registrationLeases.filter((lease) => lease.leaseId === leaseId);
-  }
+  if (settled.kind === 'done') state.rejoinedRevision ??= settled.revision;
   // The worker has since sent a newer registration. The response to that write decides whether to retry.
   if (slots !== slotsToAnnounce(state) || prefetch !== state.prefetch.depth || !plainEqual(offer, state.announcedOffer))
     return;
@@ -85,6 +83,14 @@ export function announcementSettled(
   state.announcedUnder = '';
   if (settled.kind === 'failed' && settled.error === 'lease-not-found') dropLease(state, leaseId);
   keepSession(context, state);
+}
+
+function confirmRegistration(context: RunnerContext, state: RunnerState, leaseId: string): void {
+  const index = state.registrationLeases.findIndex((lease) => lease.leaseId === leaseId);
+  if (index <= 0) return;
+  const wasRejoining = isRejoining(state);
+  state.registrationLeases.splice(0, index);
+  if (wasRejoining) resumeAssignments(context, state);
 }
 
 /** The worker's registration has moved to a shorter lease, so its longer leases are no longer needed. */

@@ -113,6 +113,8 @@ export interface AssignedAttempt extends Attempt {
   inboxCall?: JournalCallOf<'inbox'> | undefined;
   growth?: Growth;
   stall?: Stall | undefined;
+  /** True once the worker has registered again since this assignment arrived. */
+  hasAwaitedRegistration?: boolean;
 }
 
 interface Prefetch {
@@ -156,8 +158,8 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   checkedMs: number;
   /** The id of the lease that the worker's registration is attached to. Empty if there is none. */
   announcedUnder: string;
-  /** The lease of the last confirmed registration, and of every later one. The store may hold any of them. */
-  registrationLeases: WorkerLease[];
+  /** The leases that the stored registration may be attached to: the last confirmed one, then any used since. */
+  readonly registrationLeases: WorkerLease[];
   /** The revision at which the draining worker announced zero slots. 0 until then. */
   closedRevision: number;
   readonly prefetch: Prefetch;
