@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { ScenarioOrigin } from '../../sim/artifact/artifact.js';
 import type { HuntedScenario } from '../../sim/hunt/hunt.js';
@@ -42,5 +43,12 @@ export async function openScenario(text: string): Promise<OpenedScenario> {
  */
 export async function openOrigin(origin: ScenarioOrigin, artifactFile: string): Promise<OpenedScenario> {
   if (origin.kind === 'built-in') return openScenario(origin.name);
-  return openScenario(`${resolve(dirname(artifactFile), origin.file)}#${origin.export}`);
+  const file = resolve(dirname(artifactFile), origin.file);
+  if (!existsSync(file)) {
+    throw new UsageError(
+      `${artifactFile} needs the scenario ${file}, but there is no such file. The path is relative to the artifact, ` +
+        'so move the artifact or the scenario back. To copy an artifact, use `orrery regressions FOLDER --keep ARTIFACT`.',
+    );
+  }
+  return openScenario(`${file}#${origin.export}`);
 }

@@ -26,7 +26,7 @@ export function registerRegressionsCommand(program: Command): void {
       '--keep <artifact>',
       'add an artifact to the folder, preferably a minimised one, or update one that is there',
     )
-    .option('--name <name>', 'with --keep: the name of the regression')
+    .option('--name <name>', 'with --keep: the name of the regression (3 to 80 of a-z, 0-9 and "-")')
     .option('--broke <text>', 'with --keep: a one-sentence description of the bug')
     .option('--planted <bug>', 'with --keep: the planted bug that produced the artifact')
     .option(

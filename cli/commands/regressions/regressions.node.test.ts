@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -68,7 +68,9 @@ describe.each([
     expect(stdout).toMatch(new RegExp(`unpaid may be stale: outage no longer hits .*"${hit}"`));
     expect(code).toBe(0);
     await orrery('regressions', copy, '--keep', join(copy, 'unpaid.json'));
-    expect((await orrery('regressions', copy)).stdout).toMatch(/1 of 1 pass on this build\n$/);
+    // The partition now hits nothing at all, which `--keep` must not hide.
+    const ending = fault === 'partition' ? /may be stale: none of its faults hit/ : /1 of 1 pass on this build\n$/;
+    expect((await orrery('regressions', copy)).stdout).toMatch(ending);
   });
 
   it('also warns about an artifact that records no hits', async () => {
@@ -87,6 +89,27 @@ describe('a regression', () => {
     expect((await keepIn('hit')).stderr).toBe('');
     writeScenario('partition', 'a', 50);
     expect((await keepIn('missed')).stderr).toContain('these faults hit nothing on this build: outage.');
+  });
+
+  it('is not counted as a pass if it is inconclusive', async () => {
+    writeScenario('partition', 'a', 200);
+    const file = join(folder, 'pay.ts');
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8').replace(/properties:.*/, 'properties: {}, faultMs: 50, healMs: 10,'),
+    );
+    const { stdout, code } = await orrery('regressions', kept);
+    expect(stdout).toContain('0 of 1 pass on this build, 1 inconclusive');
+    expect(code).toBe(5);
+  });
+
+  it('is named in the error if its scenario file is missing', async () => {
+    rmSync(join(folder, 'pay.ts'));
+    const { stderr, code } = await orrery('regressions', kept);
+    writeScenario('partition', 'a', 200);
+    expect(stderr).toContain(`${join(kept, 'unpaid.json')} needs the scenario`);
+    expect(stderr).toContain('no such file');
+    expect(code).toBe(2);
   });
 
   it('cannot be passed in place of its folder', async () => {

@@ -117,13 +117,16 @@ function print(output: Output, reports: readonly RegressionReport[]): void {
   });
   output.print(renderTable(output, ['regression', 'scenario', 'faults', 'time', 'verdict'], rows, [2, 3]));
   for (const { kept, hang } of reports) if (hang !== undefined) output.print(red(`${kept.name}: ${hang}`));
-  const failing = reports.filter(({ isFailing }) => isFailing).length;
-  output.print(`${reports.length - failing} of ${reports.length} pass on this build`);
+  const unfailed = reports.filter(({ isFailing }) => !isFailing);
+  const inconclusive = unfailed.filter(({ verdict }) => verdict?.kind === 'diverged').length;
+  const rest = inconclusive === 0 ? '' : `, ${inconclusive} inconclusive`;
+  output.print(`${unfailed.length - inconclusive} of ${reports.length} pass on this build${rest}`);
   const warnings = reports.flatMap(({ kept, stale }) => stale.map((reason) => `${kept.name} may be stale: ${reason}`));
   if (warnings.length === 0) return;
   for (const warning of warnings) output.print(yellow(`warning: ${warning}`));
-  output.print('A stale regression can pass although its bug is back. Put the bug back and replay the regression.');
-  output.print('If it passes, hunt for a new run. If it fails, remove the bug and accept the change with --keep FILE.');
+  output.print('A stale regression can pass although its bug is back. To check, put the bug back and run this again.');
+  output.print('If the regression still catches the bug, remove the bug and update its file with --keep FILE.');
+  output.print('Otherwise, replace it with a run from a new hunt.');
 }
 
 function faultsOf({ plan }: KeptRegression['artifact']): string {
@@ -147,7 +150,8 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
   const artifact = readArtifact(file);
   const { name, broke, planted } = { ...artifact.regression, ...flags };
   if (name === undefined || !NAME.test(name)) {
-    throw new UsageError('--keep requires a --name of 3 to 80 lowercase letters, digits and "-"');
+    const given = name === undefined ? '' : `, not ${JSON.stringify(name)}`;
+    throw new UsageError(`--keep requires a --name of 3 to 80 lowercase letters, digits and "-"${given}`);
   }
   if (broke === undefined) throw new UsageError('--keep requires --broke, a one-sentence description of the bug');
   const target = join(folder, `${name}.json`);
@@ -187,11 +191,15 @@ async function hitsOf(
 }
 
 /** The fix itself can shift the timing. Later replays cannot notice that, because they compare with this one. */
-function warnAboutMisses(output: Output, { plan }: Artifact, hits: FaultHits): void {
+function warnAboutMisses(output: Output, { plan, minimised }: Artifact, hits: FaultHits): void {
   const missed = plan.faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
   if (missed.length === 0) return;
   output.note(`warning: these faults hit nothing on this build: ${missed.join(', ')}.`);
-  output.note('Put the bug back and replay the regression. If it passes, hunt for a new run.');
+  output.note(
+    minimised === undefined
+      ? 'The failure may not need them. `orrery explain` saves a minimised artifact, which makes a better regression.'
+      : 'Put the bug back and run the regression. If it does not catch the bug, replace it with a run from a new hunt.',
+  );
 }
 
 /**

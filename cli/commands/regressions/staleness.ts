@@ -13,6 +13,9 @@ export function staleReasons(
 ): readonly string[] {
   if (result.verdict === 'failed') return [];
   if (hits !== undefined) {
+    // There is nothing to miss if the run was kept on a build where its faults already hit nothing.
+    if (result.plan.faults.length > 0 && Object.values(hits).every((ofFault) => ofFault.length === 0))
+      return ['none of its faults hit anything when it was kept'];
     return Object.entries(missedHits(hits, faultHitsOf(result))).map(([fault, missed]) => {
       const shown = missed.slice(0, HITS_SHOWN).map((hit) => JSON.stringify(hit));
       const more = missed.length > HITS_SHOWN ? ` and ${missed.length - HITS_SHOWN} more` : '';

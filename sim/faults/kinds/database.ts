@@ -57,7 +57,7 @@ export const resetConnection: FaultEntry = {
   ...forMessages,
   name: 'reset-connection',
   describes:
-    'one statement, reply or request is lost, and only its connection is reset. The message is chosen as for `hold-message`',
+    'one statement, reply or request is lost, and only its connection is reset. The message is chosen as for `hold-message`. Random plans aim this fault only at databases, so use `reset` for other connections',
   parameters: {},
 };
 
