@@ -63,14 +63,7 @@ class Services {
   readonly #tokens = new Map<string, string>();
   readonly #owners = new Map<string, string>();
 
-  constructor(
-    private readonly seed: number,
-    private readonly hasTaskPerStatement = false,
-  ) {}
-
-  taskOf(type: 'task' | 'child', statement: string): string {
-    return this.hasTaskPerStatement ? `${type}-${statement}` : type;
-  }
+  constructor(private readonly seed: number) {}
 
   bind(piece: string, what: string, token: string): void {
     const [before = token, owner = piece] = [this.#tokens.get(`${what} ${piece}`), this.#owners.get(token)];
@@ -128,10 +121,8 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
     (context: StepContext) => (id && services.bind(piece, 'uuid', id), services.perform(piece, context)),
   );
   let result: unknown;
-  if (program.type === 'child')
-    result = await run.call(name, defineTask(services.taskOf('child', statement)), { program: program.body, place });
-  else if (program.type === 'task')
-    result = await run.call(name, defineTask(services.taskOf('task', statement)), piece);
+  if (program.type === 'child') result = await run.call(name, defineTask('main'), { program: program.body, place });
+  else if (program.type === 'task') result = await run.call(name, defineTask('work'), piece);
   else
     result = await run.step(name, work, program.type === 'undoable' ? { undo: () => services.compensate(piece) } : {});
   return services.bind(piece, 'result', String(result));
@@ -164,17 +155,12 @@ async function loop(
 async function retried(program: Program, services: Services): Promise<string[]> {
   const errors: string[] = [];
   const scheduler = new TestScheduler({ log: () => undefined });
-  const interpret = async (input: { program: Program; place: Place }, run: DurableContext) => {
+  scheduler.handle('work', (piece: string, context) => services.perform(piece, context));
+  const main = scheduler.durable('main', async (input: { program: Program; place: Place }, run) => {
     const { statement, item } = input.place;
     await evaluate(input.program, { statement: `${statement}c`, item }, run, services);
     return statement + item;
-  };
-  const main = scheduler.durable('main', interpret);
-  const tasksOf = (type: 'task' | 'child') =>
-    new Set(partsOf(program, 'c').flatMap(([part, at]) => (part.type === type ? services.taskOf(type, at) : [])));
-  for (const task of tasksOf('task'))
-    scheduler.handle(task, (piece: string, context) => services.perform(piece, context));
-  for (const task of tasksOf('child')) scheduler.durable(task, interpret);
+  });
   await scheduler.start();
   try {
     let run = await main.submit({ program, place: { statement: '', item: '' } }, { delayMs: 1 });
@@ -245,24 +231,11 @@ function hidesItems(program: Program): boolean {
   );
 }
 
-/** Whether a `catch` block has called a task that has failed. The manual says that it counts as a later item of a loop. */
-function catchCallsFailedTask(program: Program, { failures }: Services): boolean {
-  const parts = partsOf(program, 'c');
-  const hasFailed = (statement: string) => failures.some(({ piece }) => piece.startsWith(statement));
-  const isFailedTask = ([{ type }]: [Program, string]) =>
-    (type === 'task' || type === 'child') && parts.some(([part, at]) => part.type === type && hasFailed(at));
-  return parts.some(
-    ([part, at]) => part.type === 'rethrow' && hasFailed(`${at}a`) && partsOf(part.second, '').some(isFailedTask),
-  );
-}
-
-async function check(program: Program, seed: number, hasTaskPerStatement = false): Promise<void> {
-  const services = new Services(seed, hasTaskPerStatement);
+async function check(program: Program, seed: number): Promise<void> {
+  const services = new Services(seed);
   const ends = await retried(program, services);
   expect(services.violations).toEqual([]);
   if (!isUnambiguous(program, services)) return;
-  // Such a retry may stop. The same program must then succeed if its statements call different tasks.
-  if (!hasTaskPerStatement && catchCallsFailedTask(program, services)) return check(program, seed, true);
   expect(ends.at(-1)).toBe('succeeded');
   // Only a run in which a service has failed may stop on the way.
   const healthy = ends.filter((_end, round) => services.failures.every((failure) => failure.round !== round));
@@ -271,7 +244,6 @@ async function check(program: Program, seed: number, hasTaskPerStatement = false
 
 const NAMED: Program = { type: 'step', hasItemInName: true };
 const UNNAMED: Program = { type: 'step', hasItemInName: false };
-const TASK: Program = { type: 'task', hasItemInName: true };
 const twice = (type: Loop['type'], body: Program, more?: Partial<Loop>): Program => ({ type, count: 2, body, ...more });
 const sequence = (first: Program, second: Program): Program => ({ type: 'sequence', first, second });
 
@@ -297,7 +269,6 @@ const EXAMPLES: [Program, number][] = [
   [twice('for', { ...NAMED, type: 'with-uuid' }, { claim: 'shifted', isJoined: true }), 6],
   [twice('for', UNNAMED, { claim: 'shifted' }), 6],
   [twice('collect', NAMED, { claim: 'same' }), 6],
-  [twice('collect', { type: 'rethrow', first: TASK, second: twice('for', TASK) }), 1505002310],
 ];
 
 test('across retries, a key, a value and a signal stay with their piece of work', { timeout: 3_600_000 }, async () => {
@@ -311,3 +282,8 @@ test.each(EXAMPLES)('the same holds for example %#', check);
 
 test.fails('known defect: a name that was used once keeps its key when a string chooses another item', () =>
   check(twice('for', UNNAMED, { claim: 'shifted', isJoined: true }), 6));
+
+test.fails('known defect: a retry stops if a catch block has called the task that failed', () => {
+  const task: Program = { type: 'task', hasItemInName: true };
+  return check(twice('collect', { type: 'rethrow', first: task, second: twice('for', task) }), 1505002310);
+});
