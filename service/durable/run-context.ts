@@ -1,3 +1,4 @@
+import { callSitesOf } from '../../runtime/node/call-sites.js';
 import { ABSENT_INPUT, LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
 import type { RunLogger } from '../executors/run-logger.js';
 import { ownerOfRunningCode } from '../process/user-code.js';
@@ -45,6 +46,8 @@ export function runContextOf(
   defaults: AttemptPolicy,
 ): DurableContext {
   const request = (name: string, what: Request): Promise<never> => host.request(name, what) as Promise<never>;
+  const call: DurableContext['call'] = (name, task, input, options = {}) =>
+    request(name, { ...callRequest(placeOf('call', name), task, input, options, defaults), site: callerOf(call) });
   const randomness = (): Randomness => attachment.options.randomness ?? REAL_RANDOMNESS;
   const logAt =
     (level: keyof RunLogger) =>
@@ -64,8 +67,7 @@ export function runContextOf(
       const timeoutMs = options.timeoutMs === undefined ? undefined : waitMsOf(place, 'timeoutMs', options.timeoutMs);
       return request(name, { kind: 'signal', name, timeoutMs });
     },
-    call: (name, task, input, options = {}) =>
-      request(name, callRequest(placeOf('call', name), task, input, options, defaults)),
+    call,
     now: () => (requireOutsideStep('now'), new Date(host.nowMs())),
     random: () => (requireOutsideStep('random'), host.recorded('random', randomness().random)),
     uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness().uuid)),
@@ -149,7 +151,7 @@ function callRequest(
   input: unknown,
   options: CallOptions<never>,
   defaults: AttemptPolicy,
-): Request {
+): Omit<Extract<Request, { kind: 'call' }>, 'site'> {
   if (typeof target !== 'object' || typeof (target as typeof target | null)?.name !== 'string') {
     throw new TypeError(
       `${place}: the second argument must be a task, got ${shown(target)}; pass the result of handle(), durable(), task() or defineTask()`,
@@ -159,6 +161,12 @@ function callRequest(
   const { undo: _undo, undoOptions: _undoOptions, ...ofChild } = options;
   const undo = undoOf(place, options, defaults);
   return { kind: 'call', target, input: copyOf(input), options: ofChild, undo };
+}
+
+/** Where the application has called `method`. If that is unknown, all calls have the same place. */
+function callerOf(method: (...args: never[]) => unknown): string {
+  const [site] = callSitesOf(method, 1);
+  return site === undefined ? '' : `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`;
 }
 
 /** The child is created after the function's turn, and the function may have changed the object by then. */
