@@ -67,7 +67,8 @@ describe.each([
     const { stdout, code } = await orrery('regressions', copy);
     expect(stdout).toMatch(new RegExp(`unpaid may be stale: outage no longer hits .*"${hit}"`));
     expect(code).toBe(0);
-    await orrery('regressions', copy, '--keep', join(copy, 'unpaid.json'));
+    const { stderr } = await orrery('regressions', copy, '--keep', join(copy, 'unpaid.json'));
+    expect(stderr).toMatch(new RegExp(`warning: outage no longer hits .*"${hit}"`));
     // The partition now hits nothing at all, which `--keep` must not hide.
     const ending = fault === 'partition' ? /may be stale: none of its faults hit/ : /1 of 1 pass on this build\n$/;
     expect((await orrery('regressions', copy)).stdout).toMatch(ending);

@@ -13,7 +13,7 @@ import { formatDuration, processOutput, renderTable, type Output } from '../../.
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import type { RegressionsFlags } from './flags.js';
-import { staleReasons } from './staleness.js';
+import { describeMisses, staleReasons } from './staleness.js';
 import { findDeath, runOrHang, timeoutOf } from '../replay/hang.js';
 import { describeVerdict, hasDied, recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -191,7 +191,9 @@ async function hitsOf(
 }
 
 /** The fix itself can shift the timing. Later replays cannot notice that, because they compare with this one. */
-function warnAboutMisses(output: Output, { plan, minimised }: Artifact, hits: FaultHits): void {
+function warnAboutMisses(output: Output, { plan, minimised, regression }: Artifact, hits: FaultHits): void {
+  for (const miss of describeMisses(regression?.hits ?? {}, hits))
+    output.note(`warning: ${miss}. Later runs will not repeat this warning, so check that the bug is still caught.`);
   const missed = plan.faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
   if (missed.length === 0) return;
   output.note(`warning: these faults hit nothing on this build: ${missed.join(', ')}.`);

@@ -1,4 +1,4 @@
-import { faultHitsOf, missedHits } from '../../../sim/artifact/fault-hits.js';
+import { faultHitsOf, missedHits, type FaultHits } from '../../../sim/artifact/fault-hits.js';
 import type { KeptRegression } from '../../../sim/artifact/regressions.js';
 import type { RunResult } from '../../../sim/run.js';
 import { describeSteps, type ReplayVerdict } from '../../runs/verdict.js';
@@ -16,11 +16,7 @@ export function staleReasons(
     // There is nothing to miss if the run was kept on a build where its faults already hit nothing.
     if (result.plan.faults.length > 0 && Object.values(hits).every((ofFault) => ofFault.length === 0))
       return ['none of its faults hit anything when it was kept'];
-    return Object.entries(missedHits(hits, faultHitsOf(result))).map(([fault, missed]) => {
-      const shown = missed.slice(0, HITS_SHOWN).map((hit) => JSON.stringify(hit));
-      const more = missed.length > HITS_SHOWN ? ` and ${missed.length - HITS_SHOWN} more` : '';
-      return `${fault} no longer hits ${shown.join(', ')}${more}`;
-    });
+    return describeMisses(hits, faultHitsOf(result));
   }
   // An artifact that was copied into the folder, or kept by an older release, has only the digest of its trace.
   const divergence = verdict?.divergence;
@@ -30,4 +26,13 @@ export function staleReasons(
   return [
     `the run differs at ${describeSteps(divergence)}, so its faults may no longer hit what they hit when it was saved`,
   ];
+}
+
+/** Says for each fault what it used to hit and no longer hits. */
+export function describeMisses(before: FaultHits, now: FaultHits): readonly string[] {
+  return Object.entries(missedHits(before, now)).map(([fault, missed]) => {
+    const shown = missed.slice(0, HITS_SHOWN).map((hit) => JSON.stringify(hit));
+    const more = missed.length > HITS_SHOWN ? ` and ${missed.length - HITS_SHOWN} more` : '';
+    return `${fault} no longer hits ${shown.join(', ')}${more}`;
+  });
 }
