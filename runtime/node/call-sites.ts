@@ -7,7 +7,7 @@ export function callSitesOf(callee: (...args: never[]) => unknown, limit: number
   const trace: { stack?: readonly NodeJS.CallSite[] | string } = {};
   try {
     // Unlike an assignment, `Reflect.set` does not throw if the property is read-only.
-    Reflect.set(Error, 'prepareStackTrace', (_error: Error, sites: unknown) => sites);
+    if (!Reflect.set(Error, 'prepareStackTrace', (_error: Error, sites: unknown) => sites)) return [];
     Reflect.set(Error, 'stackTraceLimit', limit);
     Error.captureStackTrace(trace, callee);
     return typeof trace.stack === 'object' ? trace.stack : [];

@@ -163,7 +163,7 @@ function callRequest(
   return { kind: 'call', target, input: copyOf(input), options: ofChild, undo };
 }
 
-/** Where the application has called `method`. If that is unknown, all calls have the same place. */
+/** The caller's file, line and column, or an empty string if no stack trace is available. */
 function callerOf(method: (...args: never[]) => unknown): string {
   const [site] = callSitesOf(method, 1);
   return site === undefined ? '' : `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`;

@@ -8,7 +8,9 @@ import { RetryPaths } from './paths.js';
 const NEW_RUN = 'Finish the remaining work in a new run';
 const NOT_CALLED = `the function no longer makes that call. ${NEW_RUN}`;
 const NEW_INPUT = 'the input has changed';
-const OTHER_WORK = `the failed run may have used that name for other work; put the item's id in the name. ${NEW_RUN}`;
+const REUSED_NAME = "the failed run may have used that name for other work; put the item's id in the name";
+const OTHER_WORK = `${REUSED_NAME}. ${NEW_RUN}`;
+const LATER_ITEM = `${REUSED_NAME}. If the name is already unique, do not use the same wrapper function in a catch block. ${NEW_RUN}`;
 
 /**
  * Stops a retry from a failed step before a key or an outcome goes to other work. `retriedJournal` refuses the cases
@@ -97,7 +99,8 @@ export class RetryGuard {
     const known = this.#lateByName.get(nameOfStep(step));
     if (known === undefined) return undefined;
     const { follows } = known.late!;
-    if (known !== earlier || (follows !== undefined && !this.#paths.called.has(follows))) return OTHER_WORK;
+    if (known !== earlier) return OTHER_WORK;
+    if (follows !== undefined && !this.#paths.called.has(follows)) return LATER_ITEM;
     if (this.#paths.isInPlace(operation)) return undefined;
     const cause = this.#paths.otherCause(operation);
     if (cause === undefined) return this.#paths.isInOtherBranch(operation) ? OTHER_WORK : undefined;
