@@ -75,7 +75,7 @@ export function withoutLastStep(execution: Execution): Execution {
   return rest;
 }
 
-/** Requeues a prefetched attempt. A durable run starts any number of times, so this must not add to its history. */
+/** Requeues an unstarted attempt. A durable run starts any number of times, so this must not add to its history. */
 export function requeued(execution: Execution, atMs: number, isVersion13: boolean): Execution {
   const after = snoozed(withoutLastStep(execution), atMs, 0);
   if (execution.snooze?.isUrgent === true) return urgent(after);

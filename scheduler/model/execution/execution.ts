@@ -140,7 +140,7 @@ function workerGone({ attempt, claim, task: { leaseMs } }: Execution): string {
 }
 
 /**
- * Requeues a prefetched attempt that never started. The run keeps its due time, and runs even if `maxAttempts` is 1.
+ * Requeues an attempt that never started. The run keeps its due time, and runs even if `maxAttempts` is 1.
  */
 export function givenBack(execution: Execution, atMs: number, random: Random): Execution {
   if (!hasHandOversLeft(execution)) return attemptFailed(execution, 'handed-over', atMs, GIVEN_BACK, random);

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
+import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import { OVERDUE_GRACE_MS } from '../../model/executors/work.js';
 import { withHandlers } from '../../single-node.fixture.js';
-import { KEYS } from '../../store/keys.js';
+import { KEYS, openKey } from '../../store/keys.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 
 it('times out each unresponsive attempt at its own deadline, regardless of start order', () => {
@@ -51,17 +52,17 @@ it('leaves a permanent record when it registers again after it has lost its leas
 
 const ONE_TRY = { ...MAIL, timeoutMs: 60_000, retry: { ...MAIL.retry, maxAttempts: 1 } };
 
-/** A member whose worker receives the responses to its writes only after `isHeld` has turned false. */
-function holdingResponses(isHeld: () => boolean): WholeNode {
-  const held: (() => void)[] = [];
+/** A member whose worker receives a response only once `isHeld` is false for it. */
+function holdingResponses(isHeld: (message: Message) => boolean): WholeNode {
+  const held = new Map<Message, () => void>();
   return new WholeNode(undefined, {}, (actor) =>
-    withHandlers(actor, (handle, context, { type }) => {
+    withHandlers(actor, (handle, context, message) => {
       if (actor.name !== 'runner') return handle(context);
-      if (type === 'txn-done' && isHeld()) {
+      if (isHeld(message)) {
         const withTag = Object.create(context, { answerTag: { value: context.answerTag } }) as typeof context;
-        return void held.push(() => handle(withTag));
+        return void held.set(message, () => handle(withTag));
       }
-      if (!isHeld()) for (const deliver of held.splice(0)) deliver();
+      for (const [earlier, deliver] of held) if (!isHeld(earlier) && held.delete(earlier)) deliver();
       handle(context);
     }),
   );
@@ -72,7 +73,7 @@ it.each([
   ['does not extend an attempt before', false, 1],
 ])('a new lease %s the worker has registered under it', (_effect, isRegistered, aborted) => {
   let isHeld = false;
-  const member = holdingResponses(() => isHeld);
+  const member = holdingResponses(({ type }) => isHeld && type === 'txn-done');
   member.request({ type: 'submit', submissionId: 'a', task: { ...ONE_TRY, leaseMs: 9_000 } });
   member.passMs(20);
   isHeld = !isRegistered;
@@ -83,7 +84,7 @@ it.each([
 
 it('a worker that has lost its lease starts no attempt until its new registration is confirmed', () => {
   let isHeld = false;
-  const member = holdingResponses(() => isHeld);
+  const member = holdingResponses(({ type }) => isHeld && type === 'txn-done');
   isHeld = true;
   member.node.advance(4_000_000);
   member.passMs(500, 20);
@@ -94,6 +95,55 @@ it('a worker that has lost its lease starts no attempt until its new registratio
   isHeld = false;
   member.passMs(6_000, 20);
   expect([member.node.works.length, member.node.cancelledWorks.length]).toEqual([1, 0]);
+});
+
+it('a worker that loses its lease again gives back a waiting assignment, without using up an attempt', () => {
+  let heldTypes: string[] = [];
+  const member = holdingResponses(({ type }) => heldTypes.includes(type));
+  const hold = (...types: string[]) => {
+    heldTypes = types;
+    member.passMs(1_000, 20);
+  };
+  member.node.advance(4_000_000);
+  hold('txn-done');
+  member.request({ type: 'submit', submissionId: 'a', task: ONE_TRY });
+  hold('txn-done');
+  // The registration is confirmed, but the worker loses its lease again before it has read the checkpoint.
+  hold('read-done');
+  member.node.advance(4_000_000);
+  hold('txn-done', 'read-done');
+  expect(member.node.types()).not.toContain('attempt-confirmed');
+  hold('txn-done');
+  expect(member.node.types()).toContain('attempt-confirmed');
+  expect(member.node.works.length).toBe(0);
+  hold();
+  member.passMs(6_000, 20);
+  expect([member.node.works.length, member.node.cancelledWorks.length]).toEqual([1, 0]);
+});
+
+it('a checkpoint that was read before the new registration does not start an attempt', () => {
+  let isWatchCut = false;
+  let readsToDeliver = 0;
+  const reads: Message[] = [];
+  const member = holdingResponses((message) => {
+    const isCheckpoint = message.type === 'read-done' && JSON.stringify(message).includes(openKey('mail=a'));
+    if (!isCheckpoint) return isWatchCut && message.type === 'watch-events';
+    if (!reads.includes(message)) reads.push(message);
+    return reads.indexOf(message) >= readsToDeliver;
+  });
+  // The worker learns of the assignment only after it has lost its lease.
+  isWatchCut = true;
+  member.request({ type: 'submit', submissionId: 'a', task: { ...ONE_TRY, leaseMs: 60_000 } });
+  member.passMs(1_000, 20);
+  member.node.advance(4_000_000);
+  member.passMs(500, 20);
+  expect(reads.length).toBe(2);
+  const started = [1, Infinity].map((count) => {
+    readsToDeliver = count;
+    member.passMs(1_000, 20);
+    return member.node.works.length;
+  });
+  expect(started).toEqual([0, 1]);
 });
 
 /** A member whose worker has received no lease response for `silentMs`, and receives no more. */

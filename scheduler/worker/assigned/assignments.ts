@@ -78,10 +78,10 @@ export function isRejoining({ registrationLeases, leases }: RunnerState): boolea
 }
 
 /** Checks and starts the assignments that arrived while the worker was rejoining. */
-export function resumeAssignments(context: RunnerContext, state: RunnerState): void {
+export function resumeAssignments(context: RunnerContext, state: RunnerState, revision: number): void {
   for (const attempt of state.attempts.values()) {
     if (attempt.phase !== 'acquiring') continue;
-    attempt.hasAwaitedRegistration = true;
+    attempt.registrationRevision = revision;
     readCheckpoint(context, state, attempt);
   }
 }
@@ -122,8 +122,10 @@ export function checkpointRead(context: RunnerContext, state: RunnerState, id: A
   if (attempt === undefined) return;
   const mayBeReclaimed = isRejoining(state) && !state.isSole;
   // An attempt waits only once. Otherwise a worker that keeps losing its lease would hold the run forever.
-  if (mayBeReclaimed && attempt.hasAwaitedRegistration !== true) return;
-  if (outcome.kind === 'failed') return readCheckpoint(context, state, attempt);
+  if (mayBeReclaimed && attempt.registrationRevision === undefined) return;
+  // The run can be reclaimed until the registration, so an earlier read proves nothing.
+  if (outcome.kind === 'failed' || outcome.revision < (attempt.registrationRevision ?? 0))
+    return readCheckpoint(context, state, attempt);
   const [open, left, input, step] = outcome.results.map(foundIn);
   // If the run has changed since the assignment, this attempt no longer owns the run or its progress.
   if (open?.modRevision !== attempt.assignment.revision) return abandon(context, state, attempt);
@@ -138,8 +140,8 @@ export function checkpointRead(context: RunnerContext, state: RunnerState, id: A
     const classes = [PERMANENT_FAILURE];
     return machine.fail(context, state, attempt, { ok: false, error: INPUT_MISSING, mayHaveHappened: false, classes });
   }
-  admit(context, state, attempt);
-  if (mayBeReclaimed) endExpiredAttempts(context, state);
+  if (mayBeReclaimed) giveBack(context, state, attempt);
+  else admit(context, state, attempt);
 }
 
 /**
@@ -253,7 +255,7 @@ function leaseLeftMs(state: RunnerState, leaseMs: number, nowMs: number): number
   return leftMs;
 }
 
-/** Returns a prefetched attempt to the queue, so that a worker with a free slot can run it. */
+/** Requeues an attempt that has not started, so that another worker can run it. */
 export function giveBack(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { execution } = attempt;
   const atMs = attemptTimeMs(context, state, attempt);

@@ -113,8 +113,8 @@ export interface AssignedAttempt extends Attempt {
   inboxCall?: JournalCallOf<'inbox'> | undefined;
   growth?: Growth;
   stall?: Stall | undefined;
-  /** True once the worker has registered again since this assignment arrived. */
-  hasAwaitedRegistration?: boolean;
+  /** The revision of the worker's latest registration, if that was confirmed after this assignment arrived. */
+  registrationRevision?: number;
 }
 
 interface Prefetch {
