@@ -22,7 +22,7 @@ export type Request = { readonly undo?: Undo | undefined } & (
   | ({ readonly kind: 'step' | 'undo' } & Work)
   | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
   | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
-  | ({ readonly kind: 'call'; readonly site: string } & Omit<ChildRequest, 'step' | 'retryOf'>)
+  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf'>)
 );
 
 /** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
@@ -75,7 +75,7 @@ export class Operation {
   /** Equal for the calls that one line of a loop makes. It is compared only within one execution. */
   get code(): string {
     const { request } = this;
-    if (request.kind === 'call') return `${request.target.name} ${request.site}`;
+    if (request.kind === 'call') return request.target.name;
     return 'call' in request ? Function.prototype.toString.call(request.call) : request.kind;
   }
 

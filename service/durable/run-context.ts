@@ -1,4 +1,3 @@
-import { callSitesOf } from '../../runtime/node/call-sites.js';
 import { ABSENT_INPUT, LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
 import type { RunLogger } from '../executors/run-logger.js';
 import { ownerOfRunningCode } from '../process/user-code.js';
@@ -46,8 +45,6 @@ export function runContextOf(
   defaults: AttemptPolicy,
 ): DurableContext {
   const request = (name: string, what: Request): Promise<never> => host.request(name, what) as Promise<never>;
-  const call: DurableContext['call'] = (name, task, input, options = {}) =>
-    request(name, { ...callRequest(placeOf('call', name), task, input, options, defaults), site: callerOf(call) });
   const randomness = (): Randomness => attachment.options.randomness ?? REAL_RANDOMNESS;
   const logAt =
     (level: keyof RunLogger) =>
@@ -67,7 +64,8 @@ export function runContextOf(
       const timeoutMs = options.timeoutMs === undefined ? undefined : waitMsOf(place, 'timeoutMs', options.timeoutMs);
       return request(name, { kind: 'signal', name, timeoutMs });
     },
-    call,
+    call: (name, task, input, options = {}) =>
+      request(name, callRequest(placeOf('call', name), task, input, options, defaults)),
     now: () => (requireOutsideStep('now'), new Date(host.nowMs())),
     random: () => (requireOutsideStep('random'), host.recorded('random', randomness().random)),
     uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness().uuid)),
@@ -151,7 +149,7 @@ function callRequest(
   input: unknown,
   options: CallOptions<never>,
   defaults: AttemptPolicy,
-): Omit<Extract<Request, { kind: 'call' }>, 'site'> {
+): Request {
   if (typeof target !== 'object' || typeof (target as typeof target | null)?.name !== 'string') {
     throw new TypeError(
       `${place}: the second argument must be a task, got ${shown(target)}; pass the result of handle(), durable(), task() or defineTask()`,
@@ -161,12 +159,6 @@ function callRequest(
   const { undo: _undo, undoOptions: _undoOptions, ...ofChild } = options;
   const undo = undoOf(place, options, defaults);
   return { kind: 'call', target, input: copyOf(input), options: ofChild, undo };
-}
-
-/** The caller's file, line and column, or an empty string if no stack trace is available. */
-function callerOf(method: (...args: never[]) => unknown): string {
-  const [site] = callSitesOf(method, 1);
-  return site === undefined ? '' : `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`;
 }
 
 /** The child is created after the function's turn, and the function may have changed the object by then. */

@@ -2,7 +2,6 @@ import { AsyncResource, createHook } from 'node:async_hooks';
 import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { Worker } from 'node:worker_threads';
-import { callSitesOf } from '../../runtime/node/call-sites.js';
 import { REAL_TIMERS, virtualTime, type VirtualTime } from '../../runtime/node/real-time.js';
 import { RedirectedGlobals, wrapMethod, type Restore } from './redirected-globals.js';
 import type { RunningHandlers } from './running-handlers.js';
@@ -148,6 +147,14 @@ function resourceCreated(_id: number, type: string, _triggerId: number, resource
 
 /** Whether the code that is creating a timer belongs to the application or its libraries. */
 function isSetByApplication(): boolean {
-  const files = callSitesOf(resourceCreated, 12).map((site) => site.getFileName() ?? '');
-  return !REAL_TIME_CODE.test(files.find((file) => file !== '' && !TIMER_API.test(file)) ?? '');
+  const { prepareStackTrace, stackTraceLimit } = Error as { prepareStackTrace?: unknown; stackTraceLimit: number };
+  const trace: { stack?: readonly NodeJS.CallSite[] } = {};
+  try {
+    Object.assign(Error, { prepareStackTrace: (_error: Error, calls: unknown) => calls, stackTraceLimit: 12 });
+    Error.captureStackTrace(trace, resourceCreated);
+    const files = trace.stack?.map((call) => call.getFileName() ?? '') ?? [];
+    return !REAL_TIME_CODE.test(files.find((file) => file !== '' && !TIMER_API.test(file)) ?? '');
+  } finally {
+    Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  }
 }

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineTask, type DurableContext, type StepContext } from '../../service/tasks/index.js';
 import { DAY_MS, delay, fail, ONCE } from '../durable/trial.fixture.js';
@@ -247,36 +247,19 @@ test('a retry stops before the alert of another item, and the next retry continu
   expect(calls).toEqual(['b 1']);
 });
 
-test('a retry skips a catch block that has called the task that failed', async () => {
-  const { scheduler, calls, down, call, step, retry } = await open();
-  const send = scheduler.handle('send', call);
-  const order = scheduler.durable('order', async (_input: null, run) => {
-    try {
-      await run.call('receipt', send, 'receipt');
-    } catch (error) {
-      await run.call('alert', send, 'alert');
-      throw error;
-    } finally {
-      await step(run, 'clean up');
-    }
-  });
-  down.add('receipt');
-  await (await retry(await order.submit(null))).result();
-  expect(calls).toEqual(['receipt 1', 'clean up 1']);
-});
-
-test.each([0, 10])('a loop of children gives no key to another item, with a stack trace limit of %i', async (limit) => {
-  const { stackTraceLimit } = Error;
-  onTestFinished(() => void (Error.stackTraceLimit = stackTraceLimit));
-  Error.stackTraceLimit = limit;
+test('a loop that calls one task from two places gives no key to another item', async () => {
   const { scheduler, calls, down, call, step, retry } = await open();
   const check = scheduler.handle('check', call);
   const payout = scheduler.durable('payout', (_input: null, run) =>
-    collectingErrors('ab', (item) => run.call(item, check, item).then(() => step(run, 'pay'))),
+    collectingErrors('ab', async (item) => {
+      if (item === 'a') await run.call(item, check, item, { priority: 9 });
+      else await run.call(item, check, item);
+      await step(run, 'pay');
+    }),
   );
   down.add('a');
   await expect((await retry(await payout.submit(null))).result()).rejects.toThrow('stopped before step "pay"');
-  expect([calls, Error.stackTraceLimit]).toEqual([['a 1'], limit]);
+  expect(calls).toEqual(['a 1']);
 });
 
 test('a loop of compensated steps continues with their new ids', async () => {

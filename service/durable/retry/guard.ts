@@ -10,7 +10,7 @@ const NOT_CALLED = `the function no longer makes that call. ${NEW_RUN}`;
 const NEW_INPUT = 'the input has changed';
 const REUSED_NAME = "the failed run may have used that name for other work; put the item's id in the name";
 const OTHER_WORK = `${REUSED_NAME}. ${NEW_RUN}`;
-const LATER_ITEM = `${REUSED_NAME}. If the name is already unique, do not use the same wrapper function in a catch block. ${NEW_RUN}`;
+const LATER_ITEM = `${REUSED_NAME}. If the name is already unique, give the catch block its own function or task. ${NEW_RUN}`;
 
 /**
  * Stops a retry from a failed step before a key or an outcome goes to other work. `retriedJournal` refuses the cases
