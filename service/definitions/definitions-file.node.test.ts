@@ -101,7 +101,7 @@ describe('a definitions file', () => {
     ['a tag on a map', '!env { shell: x }', /:4:10: the tag !env /],
     ['a tag on a key', '{ !x shell: x }', /:4:12: the tag !x /],
     ['a tag that does not fit', '{ function: f, input: !!int 5.5 }', /:4:32: the tag !!int /],
-    ['a tag that changes the kind', '{ function: f, input: !!set { x } }', /input: a value of this type cannot/],
+    ['a tag that changes the kind', '{ function: f, input: !!set { x } }', /the tag !!set is not supported/],
     [
       'merged fields',
       '{ function: f, input: { <<: { a: 1 } } }',

@@ -179,7 +179,7 @@ it('remote producers and workers', async () => {
   ]);
 });
 
-it.runIf(IS_LONG)('the most expensive definitions that fit in a request', async () => {
+it('the most expensive definitions that fit in a request', { tags: 'long' }, async () => {
   const keys = Array.from({ length: 100_000 }, (_, n) => `k${n}: 1\n`).join('');
   for (const body of [keys, ...['[', ']', '- '].map((piece) => piece.repeat(1e6 / piece.length))]) {
     const refusal = askHttp(httpRequest('post', '/api/v1/tasks', body));

@@ -2,11 +2,14 @@
 import { removeGlobalRequire } from '../packaging/bundle-require.js';
 import {
   isAlias,
+  isCollection,
   isMap,
+  isPair,
   isScalar,
   isSeq,
   LineCounter,
   parseDocument,
+  YAMLParseError,
   type Document,
   type YAMLError,
   type Node as YamlNode,
@@ -65,6 +68,12 @@ const LINE_READ_MAX = 500;
 
 const ERRORS_SHOWN = 10;
 
+/**
+ * The parser compares each key with all earlier keys, both for `uniqueKeys` and for the known tag `!!omap`. That takes
+ * minutes on a large map.
+ */
+const PARSE_OPTIONS = { uniqueKeys: false, resolveKnownTags: false, prettyErrors: false, version: '1.2' } as const;
+
 function formatPlace({ file, line, column, field, message }: DefinitionFault): string {
   const place = line === WHOLE_FILE.line ? file : `${file}:${line}:${column}`;
   return `${place}: ${field === '' ? '' : `${field}: `}${message}`;
@@ -73,15 +82,36 @@ function formatPlace({ file, line, column, field, message }: DefinitionFault): s
 /** Parses YAML 1.2. Throws FileFaultsError with the positions of syntax errors. */
 export function parseYamlText(file: string, text: string): YamlText {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, uniqueKeys: true, prettyErrors: false, version: '1.2' });
+  const document = parseDocument(text, { ...PARSE_OPTIONS, lineCounter: lines });
   const positionAt = (offset: number): Position => {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
+  const errors = [...document.errors, ...findDuplicateKeys(document)].sort((a, b) => a.pos[0] - b.pos[0]);
   // Warnings count as errors: they mean that the parser read something other than what was written.
-  const problems = [...document.errors, ...document.warnings];
+  const problems = [...errors, ...document.warnings];
   if (problems.length > 0) throw new FileFaultsError(errorsOf(file, text, problems, positionAt));
   return { file, document, positionAt };
+}
+
+/** Uses a queue, because a document can be too deep for recursion. */
+function findDuplicateKeys({ contents }: Document.Parsed): YAMLError[] {
+  const errors: YAMLError[] = [];
+  const queue: unknown[] = [contents];
+  for (const node of queue) {
+    if (!isCollection(node)) continue;
+    const keys = new Set<unknown>();
+    for (const item of node.items) {
+      queue.push(isPair(item) ? item.value : item);
+      if (!isPair(item) || !isScalar(item.key)) continue;
+      const [start, end] = item.key.range!;
+      if (keys.has(item.key.value))
+        errors.push(new YAMLParseError([start, end], 'DUPLICATE_KEY', 'Map keys must be unique'));
+      if (errors.length === ERRORS_SHOWN) return errors;
+      keys.add(item.key.value);
+    }
+  }
+  return errors;
 }
 
 /** Finds a value that starts with `*` on the error's line, at or before the error. YAML reads it as an alias. */
@@ -100,7 +130,7 @@ function errorsOf(
   errors: readonly YAMLError[],
   positionAt: (offset: number) => Position,
 ): DefinitionFault[] {
-  const deep = errors.find(({ message }) => message.includes('call stack'));
+  const deep = errors.find(({ code }) => code === 'RESOURCE_EXHAUSTION');
   if (deep !== undefined) {
     return [{ file, ...positionAt(deep.pos[0]), field: '', message: 'is nested too deeply; make it flatter' }];
   }

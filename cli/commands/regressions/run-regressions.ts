@@ -193,7 +193,7 @@ async function hitsOf(
 /** The fix itself can shift the timing. Later replays cannot notice that, because they compare with this one. */
 function warnAboutMisses(output: Output, { plan, minimised, regression }: Artifact, hits: FaultHits): void {
   for (const miss of describeMisses(regression?.hits ?? {}, hits))
-    output.note(`warning: ${miss}. Later runs will not repeat this warning, so check that the bug is still caught.`);
+    output.note(`warning: ${miss}. Later runs compare with this one, so check that the bug is still caught.`);
   const missed = plan.faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
   if (missed.length === 0) return;
   output.note(`warning: these faults hit nothing on this build: ${missed.join(', ')}.`);

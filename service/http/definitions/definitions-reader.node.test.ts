@@ -14,9 +14,9 @@ it('long definitions give the same result as short ones', async () => {
   expect(tasks).toEqual(await read(short, 0));
 });
 
-it('times out on a document that would take minutes', async () => {
+it('times out on a document that takes seconds', async () => {
   const keys = Array.from({ length: 100_000 }, (_, n) => `k${n}: 1`).join('\n');
-  const reader = new DefinitionsReader(500);
+  const reader = new DefinitionsReader(100);
   onTestFinished(() => reader.close());
   const [first, , last] = await Promise.all([keys, keys, keys].map((body) => reader.read({ body, type: '' })));
   expect(first).toMatchObject({ status: 503, body: expect.stringContaining('send fewer') });

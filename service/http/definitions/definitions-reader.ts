@@ -17,7 +17,7 @@ const IDLE_MS = 30_000;
 const WORKER = 'dist/service/http/definitions/worker-entry.cjs';
 
 /**
- * Parses the task definitions in requests. A megabyte of pathological YAML can take minutes and gigabytes to parse, and
+ * Parses the task definitions in requests. A megabyte of pathological YAML can take seconds and gigabytes to parse, and
  * a leader that blocks for a second loses leadership. Long documents are therefore parsed one at a time, in a thread
  * with time and memory limits.
  */
