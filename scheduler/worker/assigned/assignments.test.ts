@@ -144,6 +144,7 @@ it('a checkpoint that was read before the new registration does not start an att
     return member.node.works.length;
   });
   expect(started).toEqual([0, 1]);
+  expect(reads.length).toBe(2);
 });
 
 /** A member whose worker has received no lease response for `silentMs`, and receives no more. */

@@ -18,9 +18,15 @@ import { decodePlaced, tokenOf, type StoredPlaced } from '../../store/places.js'
 import { mayHaveLeftProgress, progressIn, readProgress, withProgress } from '../../store/progress.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import { abandon, attemptTimeMs, preempted } from '../attempt/machine.js';
-import { findAttempt, newAttempt, setPhase, type AttemptId } from '../attempt/state.js';
+import { findAttempt, newAttempt, setPhase } from '../attempt/state.js';
 import { machine, release } from './reports.js';
-import { slotsToAnnounce, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
+import {
+  slotsToAnnounce,
+  type AssignedAttempt,
+  type CheckpointContinuation,
+  type RunnerContext,
+  type RunnerState,
+} from './state.js';
 import { readStepResult, stepResultIn, stepWithoutResult, withStepResult } from './undo-results.js';
 import { attachInput, detachedBytesOf, INPUT_MISSING, inputIn, readInput } from '../../store/inputs.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
@@ -78,10 +84,10 @@ export function isRejoining({ registrationLeases, leases }: RunnerState): boolea
 }
 
 /** Checks and starts the assignments that arrived while the worker was rejoining. */
-export function resumeAssignments(context: RunnerContext, state: RunnerState, revision: number): void {
+export function resumeAssignments(context: RunnerContext, state: RunnerState): void {
   for (const attempt of state.attempts.values()) {
     if (attempt.phase !== 'acquiring') continue;
-    attempt.registrationRevision = revision;
+    attempt.rejoins = (attempt.rejoins ?? 0) + 1;
     readCheckpoint(context, state, attempt);
   }
 }
@@ -106,7 +112,11 @@ export function adopt(
   return attempt;
 }
 
-function readCheckpoint(context: RunnerContext, state: RunnerState, { execution, token }: AssignedAttempt): void {
+function readCheckpoint(
+  context: RunnerContext,
+  state: RunnerState,
+  { execution, token, rejoins = 0 }: AssignedAttempt,
+): void {
   const { executionId } = execution;
   const reads = [
     { kind: 'get', key: openKey(executionId) } as const,
@@ -114,25 +124,35 @@ function readCheckpoint(context: RunnerContext, state: RunnerState, { execution,
     readInput(executionId),
     ...readStepResult(execution),
   ];
-  readStore(context, state.store, reads, { kind: 'checkpoint', executionId, token });
+  readStore(context, state.store, reads, { kind: 'checkpoint', executionId, token, rejoins });
 }
 
-export function checkpointRead(context: RunnerContext, state: RunnerState, id: AttemptId, outcome: Outcome): void {
-  const attempt = findAttempt(state, id, 'acquiring');
+export function checkpointRead(
+  context: RunnerContext,
+  state: RunnerState,
+  read: CheckpointContinuation,
+  outcome: Outcome,
+): void {
+  const attempt = findAttempt(state, read, 'acquiring');
   if (attempt === undefined) return;
+  // The run can be reclaimed until the worker has registered again. Only the read that was sent after that counts.
+  if (read.rejoins < (attempt.rejoins ?? 0)) return;
   const mayBeReclaimed = isRejoining(state) && !state.isSole;
   // An attempt waits only once. Otherwise a worker that keeps losing its lease would hold the run forever.
-  if (mayBeReclaimed && attempt.registrationRevision === undefined) return;
-  // The run can be reclaimed until the registration, so an earlier read proves nothing.
-  if (outcome.kind === 'failed' || outcome.revision < (attempt.registrationRevision ?? 0))
-    return readCheckpoint(context, state, attempt);
+  if (mayBeReclaimed && read.rejoins === 0) return;
+  if (outcome.kind === 'failed') return readCheckpoint(context, state, attempt);
   const [open, left, input, step] = outcome.results.map(foundIn);
   // If the run has changed since the assignment, this attempt no longer owns the run or its progress.
   if (open?.modRevision !== attempt.assignment.revision) return abandon(context, state, attempt);
   const progress = progressIn(left);
   if (progress !== undefined) attempt.progress = progress;
   const { executionId, attempt: number } = attempt.execution;
-  const confirmed: SchedulerObservation = { type: 'attempt-confirmed', executionId, attempt: number, token: id.token };
+  const confirmed: SchedulerObservation = {
+    type: 'attempt-confirmed',
+    executionId,
+    attempt: number,
+    token: read.token,
+  };
   context.observe(confirmed);
   attempt.input = inputIn(input);
   attempt.stepResult = stepResultIn(step);

@@ -73,7 +73,7 @@ export function announcementSettled(
   if (settled.kind !== 'failed') state.announcedRevision = Math.max(state.announcedRevision, settled.revision);
   if (settled.kind === 'done') context.observe(observed.workOffered(settled.revision));
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
-  if (settled.kind === 'done') confirmRegistration(context, state, leaseId, settled.revision);
+  if (settled.kind === 'done') confirmRegistration(context, state, leaseId);
   if (state.announcedUnder !== leaseId) return;
   if (settled.kind === 'done') state.rejoinedRevision ??= settled.revision;
   // The worker has since sent a newer registration. The response to that write decides whether to retry.
@@ -85,12 +85,12 @@ export function announcementSettled(
   keepSession(context, state);
 }
 
-function confirmRegistration(context: RunnerContext, state: RunnerState, leaseId: string, revision: number): void {
+function confirmRegistration(context: RunnerContext, state: RunnerState, leaseId: string): void {
   const index = state.registrationLeases.findIndex((lease) => lease.leaseId === leaseId);
   if (index <= 0) return;
   const wasRejoining = isRejoining(state);
   state.registrationLeases.splice(0, index);
-  if (wasRejoining) resumeAssignments(context, state, revision);
+  if (wasRejoining) resumeAssignments(context, state);
 }
 
 /** The worker's registration has moved to a shorter lease, so its longer leases are no longer needed. */

@@ -66,13 +66,14 @@ export type JournalContinuation = { readonly kind: 'journal' } & (
   | { readonly step: 'probe'; readonly calls: readonly JournalCallOf<'inbox'>[] }
   | { readonly step: 'inbox'; readonly call: JournalCallOf<'inbox'>; readonly upTo?: number }
 );
+export type CheckpointContinuation = AttemptId & { readonly kind: 'checkpoint'; readonly rejoins: number };
 export type RunnerContinuation =
   | JournalContinuation
   | ReportContinuation
   | ReleaseContinuation
   | ProgressContinuation
   | AnnounceContinuation
-  | (AttemptId & { readonly kind: 'checkpoint' });
+  | CheckpointContinuation;
 
 /** What a durable attempt has read from its journal and added to the store, as the store counts bytes. */
 export interface Growth {
@@ -113,8 +114,8 @@ export interface AssignedAttempt extends Attempt {
   inboxCall?: JournalCallOf<'inbox'> | undefined;
   growth?: Growth;
   stall?: Stall | undefined;
-  /** The revision of the worker's latest registration, if that was confirmed after this assignment arrived. */
-  registrationRevision?: number;
+  /** How often the worker has registered again since this assignment arrived. */
+  rejoins?: number;
 }
 
 interface Prefetch {
