@@ -185,7 +185,7 @@ describe('the configuration of a node', () => {
       'etcd.endpoints[0]: 10.0.0.9 is not a loopback address and there is no TLS',
     ],
     ['broken YAML', 'node: [n1\ncluster: x\n', 'n1.yaml:2:1: '],
-    ['a duplicate key', `${VALID}node: n2\n`, 'n1.yaml:13:1: Map keys must be unique'],
+    ['a duplicate key', `${VALID}node: n2\n`, 'n1.yaml:13:1: the key "node" already appears on line '],
     [
       'a misspelt coordinator',
       VALID.replace('raft', 'rafd'),

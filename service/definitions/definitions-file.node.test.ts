@@ -59,7 +59,11 @@ describe('a definitions file', () => {
     ],
     ['an alias', 'version: 1\ntasks: &t []\nmore: *t\n', /^tasks\.yaml:3:7: more: an alias cannot be used/],
     ['a key that is not a string', 'version: 1\n7: x\n', /^tasks\.yaml:2:1: a key must be a string/],
-    ['a duplicate key', 'version: 1\nversion: 1\n', /^tasks\.yaml:2:1: .*unique; remove one/],
+    [
+      'a duplicate key',
+      'version: 1\nversion: 1\n',
+      /^tasks\.yaml:2:1: the key "version" already appears on line 1; remove one/,
+    ],
     [
       'bad indentation',
       'tasks:\n  - id: a\n     run: x\n',

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
 import { parseYamlText } from './yaml-text.js';
 
-const duplicate = (place: string) => `f:${place}: Map keys must be unique; remove one of them`;
+const duplicate = (place: string, key = 'a', line = 1) =>
+  `f:${place}: the key "${key}" already appears on line ${line}; remove one of them`;
 
 test.each([
   ['a: 1\n"a": 2\n', [duplicate('2:1')]],
   ['a: 1\n!!str &b a: 2\n', [duplicate('2:10')]],
-  ['a:\n  - { b: 1, b: 2 }\na: 3\n', [duplicate('2:13'), duplicate('3:1')]],
+  ['a:\n  - { b: 1, b: 2 }\na: 3\n', [duplicate('2:13', 'b', 2), duplicate('3:1')]],
   ['a: 1\na: 2\nb:\n\t- c\n', [duplicate('2:1'), 'f:4:1: Tabs are not allowed as indentation; use spaces']],
 ])('reports each duplicate key of %j', (text, lines) => {
   expect(() => parseYamlText('f', text)).toThrow(expect.objectContaining({ message: lines.join('\n') }));
@@ -21,13 +22,12 @@ test('accepts a key that appears once in each map', () => {
 
 test('finds a duplicate among 50,000 keys', () => {
   const keys = Array.from({ length: 50_000 }, (_, n) => `k${n}: 1\n`).join('');
-  expect(() => parseYamlText('f', `${keys}k0: 2\n`)).toThrow(duplicate('50001:1'));
+  expect(() => parseYamlText('f', `${keys}k0: 2\n`)).toThrow(duplicate('50001:1', 'k0'));
 });
 
-test('rejects an ordered map without comparing its keys', () => {
-  expect(() => parseYamlText('f', 'a: !!omap [b: 1, b: 2]\n')).toThrow(
-    /^f:1:4: the tag !!omap is not supported[^\n]*$/,
-  );
+test.each(['1.1', '1.2'])('rejects an ordered map of YAML %s without comparing its keys', (version) => {
+  const text = `%YAML ${version}\n---\na: !!omap [b: 1, b: 2]\n`;
+  expect(() => parseYamlText('f', text)).toThrow(/^f:3:4: the tag !!omap is not supported[^\n]*$/);
 });
 
 test('rejects a document that is nested too deeply', () => {

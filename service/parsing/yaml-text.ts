@@ -11,6 +11,7 @@ import {
   parseDocument,
   YAMLParseError,
   type Document,
+  type Tags,
   type YAMLError,
   type Node as YamlNode,
 } from 'yaml';
@@ -52,7 +53,7 @@ const SENTENCES: Readonly<Record<string, (message: string) => string>> = {
   MULTIPLE_DOCS: () => 'a second document starts here and would be ignored; put each document in its own file',
   TAG_RESOLVE_FAILED: (message) => {
     const tag = message.slice(message.lastIndexOf(' ') + 1).replace(STANDARD_TAG, '!!');
-    return `the tag ${tag} is not supported and would be dropped; remove it, or put the whole value in quotes`;
+    return `the tag ${tag} is not supported for this value; remove it, or put the whole value in quotes`;
   },
 };
 
@@ -67,12 +68,19 @@ const STARRED = "a value that starts with * needs quotes in YAML, as in '*/5 * *
 const LINE_READ_MAX = 500;
 
 const ERRORS_SHOWN = 10;
+const KEY_SHOWN_LENGTH = 80;
 
 /**
- * The parser compares each key with all earlier keys, both for `uniqueKeys` and for the known tag `!!omap`. That takes
- * minutes on a large map.
+ * The parser compares each key with all earlier keys, both for `uniqueKeys` and for `!!omap`. That takes minutes on a
+ * large map. `!!omap` is a known tag in YAML 1.2, and part of the schema after a `%YAML 1.1` directive.
  */
-const PARSE_OPTIONS = { uniqueKeys: false, resolveKnownTags: false, prettyErrors: false, version: '1.2' } as const;
+const PARSE_OPTIONS = {
+  version: '1.2',
+  prettyErrors: false,
+  uniqueKeys: false,
+  resolveKnownTags: false,
+  customTags: (tags: Tags): Tags => tags.filter((one) => typeof one === 'string' || one.tag !== `${STANDARD_TAG}omap`),
+} as const;
 
 function formatPlace({ file, line, column, field, message }: DefinitionFault): string {
   const place = line === WHOLE_FILE.line ? file : `${file}:${line}:${column}`;
@@ -87,7 +95,7 @@ export function parseYamlText(file: string, text: string): YamlText {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
-  const errors = [...document.errors, ...findDuplicateKeys(document)].sort((a, b) => a.pos[0] - b.pos[0]);
+  const errors = [...document.errors, ...findDuplicateKeys(document, lines)].sort((a, b) => a.pos[0] - b.pos[0]);
   // Warnings count as errors: they mean that the parser read something other than what was written.
   const problems = [...errors, ...document.warnings];
   if (problems.length > 0) throw new FileFaultsError(errorsOf(file, text, problems, positionAt));
@@ -95,20 +103,25 @@ export function parseYamlText(file: string, text: string): YamlText {
 }
 
 /** Uses a queue, because a document can be too deep for recursion. */
-function findDuplicateKeys({ contents }: Document.Parsed): YAMLError[] {
+function findDuplicateKeys({ contents }: Document.Parsed, lines: LineCounter): YAMLError[] {
   const errors: YAMLError[] = [];
   const queue: unknown[] = [contents];
   for (const node of queue) {
     if (!isCollection(node)) continue;
-    const keys = new Set<unknown>();
+    const offsets = new Map<unknown, number>();
     for (const item of node.items) {
       queue.push(isPair(item) ? item.value : item);
       if (!isPair(item) || !isScalar(item.key)) continue;
       const [start, end] = item.key.range!;
-      if (keys.has(item.key.value))
-        errors.push(new YAMLParseError([start, end], 'DUPLICATE_KEY', 'Map keys must be unique'));
+      const first = offsets.get(item.key.value);
+      if (first === undefined) {
+        offsets.set(item.key.value, start);
+        continue;
+      }
+      const key = JSON.stringify(String(item.key.value).slice(0, KEY_SHOWN_LENGTH));
+      const message = `the key ${key} already appears on line ${lines.linePos(first).line}`;
+      errors.push(new YAMLParseError([start, end], 'DUPLICATE_KEY', message));
       if (errors.length === ERRORS_SHOWN) return errors;
-      keys.add(item.key.value);
     }
   }
   return errors;
