@@ -166,6 +166,7 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
     regression: { name, broke, ...(planted === undefined ? {} : { planted }), ...(hits && { hits }) },
   });
   output.print(`kept      ${target}`);
+  output.print('A fix can move the faults to other work. Put the bug back once, and check that this regression fails.');
   return EXIT.fine;
 }
 
@@ -193,14 +194,14 @@ async function hitsOf(
 /** The fix itself can shift the timing. Later replays cannot notice that, because they compare with this one. */
 function warnAboutMisses(output: Output, { plan, minimised, regression }: Artifact, hits: FaultHits): void {
   for (const miss of describeMisses(regression?.hits ?? {}, hits))
-    output.note(`warning: ${miss}. Later runs compare with this one, so check that the bug is still caught.`);
+    output.note(`warning: ${miss}. The file now records what the fault hits on this build.`);
   const missed = plan.faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
   if (missed.length === 0) return;
   output.note(`warning: these faults hit nothing on this build: ${missed.join(', ')}.`);
   output.note(
     minimised === undefined
       ? 'The failure may not need them. `orrery explain` saves a minimised artifact, which makes a better regression.'
-      : 'Put the bug back and run the regression. If it does not catch the bug, replace it with a run from a new hunt.',
+      : 'If the regression no longer catches the bug, replace it with a run from a new hunt.',
   );
 }
 
