@@ -262,6 +262,18 @@ test('a loop that calls one task from two places gives no key to another item', 
   expect(calls).toEqual(['a 1']);
 });
 
+test("a catch block that repeats the work for another item keeps that item's key", async () => {
+  const { scheduler, calls, down, call, step, retry } = await open();
+  const quote = scheduler.handle('quote', call);
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const buy = (item: string) => run.call(item, quote, item).then(() => step(run, 'pay'));
+    await buy('a').catch((error: unknown) => buy('b').then(() => Promise.reject(error)));
+  });
+  down.add('a');
+  await expect((await retry(await order.submit(null))).result()).rejects.toThrow('stopped before step "pay"');
+  expect(calls).toEqual(['a 1']);
+});
+
 test('a loop of compensated steps continues with their new ids', async () => {
   const { scheduler, calls, down, call, retry } = await open();
   const trip = scheduler.durable('trip', async (_input: null, run) => {

@@ -283,7 +283,15 @@ test.each(EXAMPLES)('the same holds for example %#', check);
 test.fails('known defect: a name that was used once keeps its key when a string chooses another item', () =>
   check(twice('for', UNNAMED, { claim: 'shifted', isJoined: true }), 6));
 
-test.fails('known defect: a retry stops if a catch block has called the task that failed', () => {
-  const task: Program = { type: 'task', hasItemInName: true };
-  return check(twice('collect', { type: 'rethrow', first: task, second: twice('for', task) }), 1505002310);
+const TASK: Program = { type: 'task', hasItemInName: true };
+const CATCH_CALLS_FAILED_TASK = twice('collect', { type: 'rethrow', first: TASK, second: twice('for', TASK) });
+
+// Decision 0111 explains why a retry cannot tell this program from an unsafe one.
+test.fails('known defect: a retry stops if a catch block has called the task that failed', () =>
+  check(CATCH_CALLS_FAILED_TASK, 1505002310));
+
+test('a retry that stops after such a catch block gives nothing to other work', async () => {
+  const services = new Services(1505002310);
+  expect((await retried(CATCH_CALLS_FAILED_TASK, services)).at(-1)).toContain('give the catch block its own function');
+  expect(services.violations).toEqual([]);
 });
