@@ -7,6 +7,8 @@ import { withHandlers } from '../../single-node.fixture.js';
 import { KEYS, openKey } from '../../store/keys.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 
+const ONE_TRY = { ...MAIL, timeoutMs: 60_000, retry: { ...MAIL.retry, maxAttempts: 1 } };
+
 it('times out each unresponsive attempt at its own deadline, regardless of start order', () => {
   const member = new Member(4);
   const timeouts = [100, 3_000, 1_000, 2_000];
@@ -42,6 +44,36 @@ it('does not start an outdated assignment that arrives after the worker has lost
   expect(member.node.works).toEqual([]);
 });
 
+it.each([false, true])('does not start a reclaimed run after it has rejoined (slots changed: %s)', (hasChanged) => {
+  let lostTypes: string[] = [];
+  const lost: Message[] = [];
+  const member = new WholeNode(undefined, {}, (actor) =>
+    withHandlers(actor, (handle, context, message) => {
+      if (actor.name === 'runner' && lostTypes.includes(message.type)) lost.push(message);
+      else handle(context);
+    }),
+  );
+  lostTypes = ['watch-events', 'read-done'];
+  member.request({ type: 'submit', submissionId: 'a', task: ONE_TRY });
+  member.passMs(20);
+  lostTypes = ['watch-events', 'read-done', 'lease-kept', 'lease-granted'];
+  // The worker cannot register its new slot count under a lease that is about to expire.
+  const isExpiring = () => JSON.stringify(member.node.observed).includes('"draining"');
+  for (let step = 0; step < 400 && !isExpiring(); step++) member.passMs(10);
+  expect(isExpiring()).toBe(true);
+  if (hasChanged) member.node.tell('n1/runner', { type: 'offer-slots', slots: 3 });
+  member.passMs(12_000, 20);
+  expect(member.read(openKey('mail=a'))).toEqual([]);
+  lostTypes = ['watch-events', 'read-done'];
+  member.passMs(2_000, 20);
+  lostTypes = [];
+  const assignment = lost.find(({ type }) => type === 'watch-events');
+  member.node.tell('n1/runner', assignment, { from: 'n1/coordinator' });
+  member.passMs(100);
+  expect(member.node.types()).toContain('attempt-claimed');
+  expect(member.node.works).toEqual([]);
+});
+
 it('leaves a permanent record when it registers again after it has lost its lease', () => {
   const member = new WholeNode();
   expect(member.read(KEYS.shortLeases)).toEqual([]);
@@ -49,8 +81,6 @@ it('leaves a permanent record when it registers again after it has lost its leas
   member.passMs(2_000, 20);
   expect(member.read(KEYS.shortLeases)).toMatchObject([{ leaseId: '', value: { ttlMs: DEFAULT_LEASE_MS } }]);
 });
-
-const ONE_TRY = { ...MAIL, timeoutMs: 60_000, retry: { ...MAIL.retry, maxAttempts: 1 } };
 
 /** A member whose worker receives a response only once `isHeld` is false for it. */
 function holdingResponses(isHeld: (message: Message) => boolean): WholeNode {

@@ -71,7 +71,7 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   }
   // If the worker has lost its lease, older assignments may have been reclaimed. The checkpoint read also checks for
   // that.
-  const mayBeStale = isRejoining(state) || assignment.revision < (state.rejoinedRevision ?? Infinity);
+  const mayBeStale = isRejoining(state) || assignment.revision < state.rejoinedRevision;
   const lacksResult = stepWithoutResult(execution) !== undefined;
   if (mayBeStale || lacksResult || mayHaveLeftProgress(execution) || detachedBytesOf(execution) > 0)
     readCheckpoint(context, state, attempt);

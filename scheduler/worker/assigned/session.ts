@@ -73,9 +73,8 @@ export function announcementSettled(
   if (settled.kind !== 'failed') state.announcedRevision = Math.max(state.announcedRevision, settled.revision);
   if (settled.kind === 'done') context.observe(observed.workOffered(settled.revision));
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
-  if (settled.kind === 'done') confirmRegistration(context, state, leaseId);
+  if (settled.kind === 'done') confirmRegistration(context, state, leaseId, settled.revision);
   if (state.announcedUnder !== leaseId) return;
-  if (settled.kind === 'done') state.rejoinedRevision ??= settled.revision;
   // The worker has since sent a newer registration. The response to that write decides whether to retry.
   if (slots !== slotsToAnnounce(state) || prefetch !== state.prefetch.depth || !plainEqual(offer, state.announcedOffer))
     return;
@@ -85,12 +84,14 @@ export function announcementSettled(
   keepSession(context, state);
 }
 
-function confirmRegistration(context: RunnerContext, state: RunnerState, leaseId: string): void {
+function confirmRegistration(context: RunnerContext, state: RunnerState, leaseId: string, revision: number): void {
   const index = state.registrationLeases.findIndex((lease) => lease.leaseId === leaseId);
   if (index <= 0) return;
   const wasRejoining = isRejoining(state);
   state.registrationLeases.splice(0, index);
-  if (wasRejoining) resumeAssignments(context, state);
+  if (!wasRejoining) return;
+  state.rejoinedRevision = revision;
+  resumeAssignments(context, state);
 }
 
 /** The worker's registration has moved to a shorter lease, so its longer leases are no longer needed. */
@@ -106,10 +107,7 @@ function revokeLongerLeases(context: RunnerContext, state: RunnerState, leaseId:
 /** Called after every lease message. Registers the worker again if its lease has changed. */
 export function onLease(context: RunnerContext, state: RunnerState): void {
   for (const { confirmedMs } of state.leases.values()) state.confirmedMs = Math.max(state.confirmedMs, confirmedMs);
-  if (![...state.leases.values()].some(({ leaseId }) => leaseId === state.announcedUnder)) {
-    if (state.announcedUnder !== '') state.rejoinedRevision = null;
-    state.announcedUnder = '';
-  }
+  if (![...state.leases.values()].some(({ leaseId }) => leaseId === state.announcedUnder)) state.announcedUnder = '';
   keepSession(context, state);
   endExpiredAttempts(context, state);
 }

@@ -144,8 +144,8 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   announcedOffer: Offer | null;
   /** The store revision of the worker's latest registration write. */
   announcedRevision: number;
-  /** The revision at which the worker registered again after losing its lease. Null until it has done so. */
-  rejoinedRevision: number | null;
+  /** The revision at which the worker last registered again after losing its lease, or 0. */
+  rejoinedRevision: number;
   /** The peak number of attempts since the last `tell-load`. */
   busySlots: number;
   delays: Delays;
