@@ -183,7 +183,7 @@ export interface StoreClient<C = object> {
   /** The backoff state of writes that the store recently refused, keyed by a hash of each write's continuation. */
   readonly backoffs: Map<string, { readonly refusedMs: number; readonly backoffMs: number }>;
   /**
-   * Rejected writes that are waiting out their backoff, by request id. The actor gets each result when its backoff
+   * Rejected requests that are waiting out their backoff, by request id. The actor gets each result when its backoff
    * ends.
    */
   readonly heldRefusals: Map<string, Settled<C>>;

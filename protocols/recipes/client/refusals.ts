@@ -39,9 +39,19 @@ export function takeRefusal<C extends object>(
   });
   const backoffMs = nextBackoffMs(client, fingerprintOf(refusal.continuation as Plain), context.nowMs());
   if (backoffMs === 0) return refusal;
-  client.heldRefusals.set(requestId, refusal);
-  context.setTimer(`retry/${requestId}`, backoffMs, { type: 'retry-request', requestId });
+  holdRefusal(context, client, requestId, refusal, backoffMs);
   return undefined;
+}
+
+export function holdRefusal<C extends object>(
+  context: StoreContext,
+  client: StoreClient<C>,
+  requestId: string,
+  refusal: Settled<C>,
+  delayMs: number,
+): void {
+  client.heldRefusals.set(requestId, refusal);
+  context.setTimer(`retry/${requestId}`, delayMs, { type: 'retry-request', requestId });
 }
 
 export function releaseRefusal<C extends object>(

@@ -25,7 +25,7 @@ import {
   watchEnded,
   type Change,
 } from './mirror.js';
-import { releaseRefusal, takeRefusal } from './refusals.js';
+import { holdRefusal, releaseRefusal, takeRefusal } from './refusals.js';
 import { tagOf } from './tags.js';
 import { isExhausted } from '../../store/index.js';
 
@@ -228,7 +228,12 @@ function takeInvalid<C extends object>(
   const request = client.pending.get(requestId)?.request;
   const events = takeFailure(context, client, context.answerTag, 'invalid');
   const [event] = events;
-  if (request?.kind !== 'txn' || event?.kind !== 'settled' || event.settled.kind !== 'failed') return events;
+  if (request === undefined || event?.kind !== 'settled' || event.settled.kind !== 'failed') return events;
+  if (request.kind === 'read') {
+    // Most actors repeat a failed read at once.
+    holdRefusal(context, client, requestId, event.settled, client.options.retryMs);
+    return [];
+  }
   // `invalid` proves that no earlier attempt took effect. If one had, the store would have recognised the request id
   // and returned the original result.
   const refusal = { ...event.settled, mayHaveHappened: false, detail };
