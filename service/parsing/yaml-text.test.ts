@@ -30,6 +30,16 @@ test.each(['1.1', '1.2'])('rejects an ordered map of YAML %s without comparing i
   expect(() => parseYamlText('f', text)).toThrow(/^f:3:4: the tag !!omap is not supported[^\n]*$/);
 });
 
+test.each(['!!pairs [{}]', '!!set {b: 1}'])('rejects %s in YAML 1.1 and names the tag', (value) => {
+  const [tag] = value.split(' ');
+  expect(() => parseYamlText('f', `%YAML 1.1\n---\na: ${value}\n`)).toThrow(`f:3:4: the tag ${tag} is not supported`);
+});
+
+test('masks the password in a duplicate key', () => {
+  const line = '"https://ann:hunter2@example.com": 1\n';
+  expect(() => parseYamlText('f', line + line)).toThrow(/^f:2:1: the key (?!.*hunter2).*example\.com" already appears/);
+});
+
 test('rejects a document that is nested too deeply', () => {
   expect(() => parseYamlText('f', '['.repeat(20_000))).toThrow(/^f:1:\d+: is nested too deeply; make it flatter$/);
 });

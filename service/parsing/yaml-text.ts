@@ -17,7 +17,7 @@ import {
 } from 'yaml';
 import { findLostDigits } from '../../runtime/parsing/decimal.js';
 import type { DefinitionFault, Position, SourceEntry, SourceNode } from '../../scheduler/task-files/index.js';
-import { mayHoldSecret } from './secrets.js';
+import { mayHoldSecret, quoted } from './secrets.js';
 
 removeGlobalRequire();
 
@@ -68,18 +68,18 @@ const STARRED = "a value that starts with * needs quotes in YAML, as in '*/5 * *
 const LINE_READ_MAX = 500;
 
 const ERRORS_SHOWN = 10;
-const KEY_SHOWN_LENGTH = 80;
 
 /**
  * The parser compares each key with all earlier keys, both for `uniqueKeys` and for `!!omap`. That takes minutes on a
- * large map. `!!omap` is a known tag in YAML 1.2, and part of the schema after a `%YAML 1.1` directive.
+ * large map. `!!omap`, `!!pairs` and `!!set` are known tags in YAML 1.2, and part of the schema after `%YAML 1.1`.
  */
 const PARSE_OPTIONS = {
   version: '1.2',
   prettyErrors: false,
   uniqueKeys: false,
   resolveKnownTags: false,
-  customTags: (tags: Tags): Tags => tags.filter((one) => typeof one === 'string' || one.tag !== `${STANDARD_TAG}omap`),
+  customTags: (tags: Tags): Tags =>
+    tags.filter((one) => typeof one === 'string' || one.collection === undefined || PLAIN_TAGS.has(one.tag)),
 } as const;
 
 function formatPlace({ file, line, column, field, message }: DefinitionFault): string {
@@ -87,7 +87,7 @@ function formatPlace({ file, line, column, field, message }: DefinitionFault): s
   return `${place}: ${field === '' ? '' : `${field}: `}${message}`;
 }
 
-/** Parses YAML 1.2. Throws FileFaultsError with the positions of syntax errors. */
+/** Parses YAML 1.2, unless the text declares another version. Throws FileFaultsError with the positions of syntax errors. */
 export function parseYamlText(file: string, text: string): YamlText {
   const lines = new LineCounter();
   const document = parseDocument(text, { ...PARSE_OPTIONS, lineCounter: lines });
@@ -118,8 +118,7 @@ function findDuplicateKeys({ contents }: Document.Parsed, lines: LineCounter): Y
         offsets.set(item.key.value, start);
         continue;
       }
-      const key = JSON.stringify(String(item.key.value).slice(0, KEY_SHOWN_LENGTH));
-      const message = `the key ${key} already appears on line ${lines.linePos(first).line}`;
+      const message = `the key ${quoted(String(item.key.value))} already appears on line ${lines.linePos(first).line}`;
       errors.push(new YAMLParseError([start, end], 'DUPLICATE_KEY', message));
       if (errors.length === ERRORS_SHOWN) return errors;
     }
