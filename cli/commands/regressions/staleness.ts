@@ -15,7 +15,7 @@ export function staleReasons(
   if (hits !== undefined) {
     // There is nothing to miss if the run was kept on a build where its faults already hit nothing.
     if (result.plan.faults.length > 0 && Object.values(hits).every((ofFault) => ofFault.length === 0))
-      return ['none of its faults hit anything when it was kept; --keep cannot change that, but a new hunt can'];
+      return ['none of its faults hit anything when it was kept; hunt again to find a run that catches the bug'];
     return describeMisses(hits, faultHitsOf(result));
   }
   // An artifact that was copied into the folder, or kept by an older release, has only the digest of its trace.
