@@ -87,7 +87,7 @@ function formatPlace({ file, line, column, field, message }: DefinitionFault): s
   return `${place}: ${field === '' ? '' : `${field}: `}${message}`;
 }
 
-/** Parses YAML 1.2, unless the text declares another version. Throws FileFaultsError with the positions of syntax errors. */
+/** Parses YAML 1.2, or the declared version. Throws FileFaultsError with the positions of syntax errors. */
 export function parseYamlText(file: string, text: string): YamlText {
   const lines = new LineCounter();
   const document = parseDocument(text, { ...PARSE_OPTIONS, lineCounter: lines });

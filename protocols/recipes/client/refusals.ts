@@ -4,10 +4,10 @@ import { fingerprintOf, plainSizeBytes } from '../../store/index.js';
 import type { Settled, StoreClient, StoreContext, Transaction } from './client.js';
 
 /*
- * The store refuses a transaction that is too large or not permitted, and would refuse it again on every retry. Most
- * actors simply retry failed writes. The client therefore emits an observation for every refusal, and slows the retries
- * by waiting before it reports a repeated refusal to the actor. Once an operator removes the cause, the next retry
- * succeeds.
+ * The store refuses a request that is too large or not permitted, and would refuse it again on every retry. Most actors
+ * simply retry failed requests. The client therefore emits an observation for every refused write, and slows the
+ * retries by waiting before it reports a repeated refusal to the actor. Once an operator removes the cause, the next
+ * retry succeeds.
  */
 
 /**
@@ -38,18 +38,31 @@ export function takeRefusal<C extends object>(
     detail: refusal.detail ?? '',
   });
   const backoffMs = nextBackoffMs(client, fingerprintOf(refusal.continuation as Plain), context.nowMs());
-  if (backoffMs === 0) return refusal;
-  holdRefusal(context, client, requestId, refusal, backoffMs);
-  return undefined;
+  return backoffMs === 0 ? refusal : holdRefusal(context, client, requestId, refusal, backoffMs);
 }
 
-export function holdRefusal<C extends object>(
+/**
+ * Like `takeRefusal`, for a read. The first refusal is not delayed, because gossip always refuses a paged read, and the
+ * actor then falls back to a whole one.
+ */
+export function takeReadRefusal<C extends object>(
+  context: StoreContext,
+  client: StoreClient<C>,
+  requestId: string,
+  refusal: Settled<C>,
+): Settled<C> | undefined {
+  if (client.wasReadRefused === true) return holdRefusal(context, client, requestId, refusal, client.options.retryMs);
+  client.wasReadRefused = true;
+  return refusal;
+}
+
+function holdRefusal<C extends object>(
   context: StoreContext,
   client: StoreClient<C>,
   requestId: string,
   refusal: Settled<C>,
   delayMs: number,
-): void {
+): undefined {
   client.heldRefusals.set(requestId, refusal);
   context.setTimer(`retry/${requestId}`, delayMs, { type: 'retry-request', requestId });
 }

@@ -25,7 +25,7 @@ import {
   watchEnded,
   type Change,
 } from './mirror.js';
-import { holdRefusal, releaseRefusal, takeRefusal } from './refusals.js';
+import { releaseRefusal, takeReadRefusal, takeRefusal } from './refusals.js';
 import { tagOf } from './tags.js';
 import { isExhausted } from '../../store/index.js';
 
@@ -140,6 +140,7 @@ function takeMessage<C extends object>(
         settle(client, message.requestId, message.succeeded, message.revision, message.results),
       );
     case 'read-done':
+      client.wasReadRefused &&= false;
       if (message.usage !== undefined) [client.isFull, client.usage] = [isExhausted(message.usage), message.usage];
       return takeRead(context, client, message);
     case 'watch-events': {
@@ -229,11 +230,7 @@ function takeInvalid<C extends object>(
   const events = takeFailure(context, client, context.answerTag, 'invalid');
   const [event] = events;
   if (request === undefined || event?.kind !== 'settled' || event.settled.kind !== 'failed') return events;
-  if (request.kind === 'read') {
-    // Most actors repeat a failed read at once.
-    holdRefusal(context, client, requestId, event.settled, client.options.retryMs);
-    return [];
-  }
+  if (request.kind === 'read') return settledEvent(takeReadRefusal(context, client, requestId, event.settled));
   // `invalid` proves that no earlier attempt took effect. If one had, the store would have recognised the request id
   // and returned the original result.
   const refusal = { ...event.settled, mayHaveHappened: false, detail };
