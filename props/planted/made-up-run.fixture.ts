@@ -11,17 +11,19 @@ export interface MadeUpRun {
   readonly states?: Readonly<Record<string, unknown>>;
   /** The messages of the workload. */
   readonly requests?: readonly (PlainObject & { readonly type: string })[];
+  /** The actor that receives `requests`. Default: `c1/client`. */
+  readonly to?: string;
   /** The parameters of both nodes. */
   readonly params?: string;
 }
 
 /** Returns the first violation of one property in a made-up run. */
 export function violationIn({ always, eventually }: Properties, name: string, run: MadeUpRun): string | undefined {
-  const { seen = [], states = {}, requests = [], params = {} } = run;
+  const { seen = [], states = {}, requests = [], to = 'c1/client', params = {} } = run;
   const end = endAt(60_000);
   const setup: Setup = {
     nodes: end.setup.nodes.map((node) => ({ ...node, params })),
-    workload: requests.map((message) => ({ atMs: 0, to: 'c1/client', message })),
+    workload: requests.map((message) => ({ atMs: 0, to, message })),
   };
   const shared = new SharedObservers();
   const monitor = { ...always, ...eventually }[name]!(setup, shared);

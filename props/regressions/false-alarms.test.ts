@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { registersConverge } from '../gossip/convergence.js';
 import { violationIn } from '../planted/made-up-run.fixture.js';
+import { withListProperties } from '../scheduler/clients/listings.js';
 import { schedulerFeaturesScenario } from '../scenarios/scheduler/features.js';
 import type { Observed } from '../scheduler/observations.fixture.js';
 
@@ -36,4 +37,23 @@ test('registers-converge allows an expired tombstone to be gone before its remov
   };
   expect(violationWith(60_000)).toBeUndefined();
   expect(violationWith(61_000)).toContain('register k differs');
+});
+
+test('quotas-are-listed-as-set does not expect the quotas of a page that failed', () => {
+  const setQuota = { member: 'n1', askedMs: 0, request: { type: 'set-quota', namespace: 'm', quota: { open: 1 } } };
+  const list = { member: 'n1', askedMs: 200, request: { type: 'quotas' } };
+  const violationAfter = (...pages: object[]) =>
+    violationIn(withListProperties({}, true), 'quotas-are-listed-as-set', {
+      to: 'n1/operator',
+      requests: [setQuota, list].map((planned) => ({ type: 'operate', ...planned })),
+      seen: [
+        ['n1', 100, 'operator-answered', { ...setQuota, page: 0, answer: { type: 'quota-set' } }],
+        ...pages.map((answer, page): Observed => ['n1', 300, 'operator-answered', { ...list, page, answer }]),
+      ],
+    });
+  const pageUpTo = (namespace: string) => ({ type: 'quotas', quotas: [{ namespace, quota: {} }], next: namespace });
+  const failed = { type: 'scheduler-failed', error: 'unknown' };
+  expect(violationAfter(pageUpTo('a'), failed)).toBeUndefined();
+  expect(violationAfter(pageUpTo('z'), failed)).toContain('the quota of m');
+  expect(violationAfter(pageUpTo('a'), { type: 'quotas', quotas: [] })).toContain('the quota of m');
 });
