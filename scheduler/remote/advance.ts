@@ -6,7 +6,7 @@ import { announce, takesNoWork } from './announcement.js';
 import { answerPoll, expectPoll, withdrawStarts } from './commands.js';
 import { inheritAssignments } from './inherit.js';
 import { dropSession } from './lifecycle.js';
-import { answerReports } from './reports.js';
+import { answerReports, takeDeferredResults } from './reports.js';
 import { sessionContext } from './session-context.js';
 import { refOf, respond, type Session, type SessionsContext, type SessionsState } from './state.js';
 import { VERSION_13, VERSION_14 } from '../model/cluster-versions.js';
@@ -17,6 +17,7 @@ export function advance(context: SessionsContext, state: SessionsState, session:
   if (state.sessions.get(session.session) !== session) return;
   inheritAssignments(context, state, session);
   if (session.inherited !== null) return;
+  takeDeferredResults(context, session);
   if (session.closing === null) announce(context, state, session);
   for (const reply of session.runner.journal.replies.splice(0)) session.outbox.commands.push({ kind: 'reply', reply });
   if (session.outbox.commands.length > session.outbox.sent) withdrawUnwanted(context, session);

@@ -55,6 +55,7 @@ export function addSession(
     isRenewed: stored.isRenewed,
     outbox: { commands: [], acknowledged: 0, sent: 0, poll: null },
     reports: [],
+    deferredResults: new Map(),
     progressSequences: new Map(),
     holds: new Map(),
     announced: { slots: connecting.settings.slots, prefetch: 0 },

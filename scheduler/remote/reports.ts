@@ -63,15 +63,40 @@ export function report(
       if (lookup !== undefined) repeated.push(lookup);
       continue;
     }
-    if (attempt.phase === 'running')
-      finishAttempt(worker, runner, attempt, attemptResultOf(result, hasReached(runner.store, VERSION_13)));
-    if (attempt.phase !== 'reporting') continue;
+    if (attempt.phase === 'running') {
+      if (mustDefer(session, result)) session.deferredResults.set(token, result);
+      else takeResult(worker, session, attempt, result);
+    }
+    if (attempt.phase !== 'reporting' && !session.deferredResults.has(token)) continue;
     attempts.push(attempt);
     if (wantsOutcomes || !reports.some((earlier) => earlier.stored.has(token))) stored.set(token, null);
   }
   const lookups = repeated.length === 0 ? null : startLookups(context, state, session, repeated);
   if (attempts.length === 0 && lookups === null) respond(context, replyTo, { type: 'reported', stored: [] });
   else reports.push({ replyTo, attempts, stored, lookups });
+}
+
+/**
+ * A backoff or a snooze is counted from the time of its result. Without the cluster time, `attemptTimeMs` estimates
+ * that time from the assignment, which may be much older than this member's start. A worker that is stopping cannot
+ * wait.
+ */
+function mustDefer({ runner, closing }: Session, { ok, snoozeMs }: RemoteResult): boolean {
+  return runner.epochMs === null && !runner.isDraining && closing === null && (!ok || snoozeMs !== undefined);
+}
+
+/** Passes on the results that no longer need to wait for the cluster time. */
+export function takeDeferredResults(context: SessionsContext, session: Session): void {
+  for (const [token, result] of session.deferredResults) {
+    if (mustDefer(session, result)) return;
+    session.deferredResults.delete(token);
+    const attempt = findAttempt(session.runner, { executionId: result.executionId, token }, 'running');
+    if (attempt !== undefined) takeResult(sessionContext(context, session), session, attempt, result);
+  }
+}
+
+function takeResult(context: RunnerContext, { runner }: Session, attempt: AssignedAttempt, result: RemoteResult): void {
+  finishAttempt(context, runner, attempt, attemptResultOf(result, hasReached(runner.store, VERSION_13)));
 }
 
 /** Below cluster version 14, the member that holds the session may not know opaque results. */

@@ -1,20 +1,26 @@
 import { expect, test } from 'vitest';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import type { SessionHandle, WorkerResponse } from '../remote-client/protocol.js';
-import { intercepted, SingleNode, taskOf } from '../single-node.fixture.js';
+import { intercepted, SingleNode, taskOf, withHandlers } from '../single-node.fixture.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
 
 const OPEN = { type: 'open', name: 'web', slots: 2, offer: {} };
 
 class Member extends SingleNode {
-  constructor(version = 12, options: Partial<SchedulerOptions> = {}, coordinator = raftCoordinator) {
-    super(coordinator, ...schedulerActors(raftCoordinator.guarantees, { slots: 0, ...options }));
+  constructor(
+    version = 12,
+    options: Partial<SchedulerOptions> = {},
+    coordinator = raftCoordinator,
+    wrap = (actor: ActorSpec) => actor,
+  ) {
+    super(coordinator, ...schedulerActors(raftCoordinator.guarantees, { slots: 0, ...options }).map(wrap));
     this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(500, 20);
   }
@@ -210,4 +216,74 @@ test('repeated reports of one run get their responses in order', () => {
   member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request } as Message, { correlation: 99 });
   member.request(report);
   expect(member.node.sent.filter(({ message }) => message.type === 'reported')).toHaveLength(3);
+});
+
+/** Like `withReport`, on a member whose `sessions` actor does not know the cluster time until `learnTime` is called. */
+function withoutClusterTime(result: object) {
+  const held: Message[] = [];
+  let knowsTime = false;
+  const member = new Member(14, {}, raftCoordinator, (actor) =>
+    withHandlers(actor, (handle, context, message) => {
+      if (!knowsTime && actor.name === 'sessions' && message.type === 'cluster-time') held.push(message);
+      else handle(context);
+    }),
+  );
+  const { report, id } = withReport(result, member);
+  const sendReport = (): void => {
+    member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request: report } as Message, {
+      correlation: 99,
+    });
+    member.passMs(200, 5);
+  };
+  const learnTime = (): void => {
+    knowsTime = true;
+    member.node.tell('n1/sessions', held.at(-1)!);
+    member.passMs(50, 5);
+  };
+  const responses = () => member.node.sent.filter(({ message }) => message.type === 'reported');
+  return { member, report, id, sendReport, learnTime, responses };
+}
+
+test.each([
+  { ok: false, retryAfterMs: 5_000 },
+  { ok: true, snoozeMs: 5_000 },
+  { ok: false, durable: { kind: 'paused', seen: 0 } },
+])('a member defers the result %j until it knows the cluster time', (result) => {
+  const { member, sendReport, learnTime, responses } = withoutClusterTime(result);
+  sendReport();
+  expect(member.show()).toMatchObject({ execution: { state: 'RUNNING' } });
+  expect(responses()).toHaveLength(0);
+  learnTime();
+  expect(member.show()).toMatchObject({ execution: { state: 'PENDING' } });
+  expect(responses()).toHaveLength(1);
+});
+
+test('a member stores a success before it knows the cluster time', () => {
+  const { member, report } = withoutClusterTime({ ok: true });
+  expect(member.request(report)).toMatchObject({ type: 'reported', stored: [{ outcome: 'succeeded' }] });
+});
+
+test('a member stores a deferred result when the worker closes its session', () => {
+  const { member, report, sendReport } = withoutClusterTime({ ok: false });
+  sendReport();
+  const { session, epoch } = report;
+  expect(member.request({ type: 'close', session, epoch, member: 'n1' })).toEqual({ type: 'closed' });
+  expect(member.show()).toMatchObject({ execution: { history: [{ outcome: 'failed' }] } });
+});
+
+test('a member does not defer the results of a worker that is stopping', () => {
+  const { member, report, id, sendReport } = withoutClusterTime({ ok: false });
+  sendReport();
+  member.request({ type: 'resume', session: report.session, epoch: 2, attempts: [id], slots: 0, offer: {} });
+  expect(member.request({ ...report, epoch: 2 })).toMatchObject({ type: 'reported', stored: [{ outcome: 'failed' }] });
+});
+
+test('a deferred result does not undo a cancellation', () => {
+  const { member, sendReport, learnTime, responses } = withoutClusterTime({ ok: false });
+  sendReport();
+  member.ask('n1/scheduler', { type: 'cancel', executionId: 'mail=1' } as Message);
+  member.passMs(200, 5);
+  learnTime();
+  expect(member.show()).toMatchObject({ execution: { state: 'CANCELLED' } });
+  expect(responses()).toHaveLength(1);
 });

@@ -66,9 +66,12 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
     'worker-request': routeRequest,
     'poll-abandoned': pollAbandoned,
     'keep-owners': keepOwners,
-    'cluster-time'(_context, state, { epochMs }) {
+    'cluster-time'(context, state, { epochMs }) {
       state.epochMs = epochMs;
-      for (const { runner } of state.sessions.values()) runner.epochMs = epochMs;
+      for (const session of state.sessions.values()) {
+        session.runner.epochMs = epochMs;
+        if (session.deferredResults.size > 0) advance(context, state, session);
+      }
     },
     probe(context, { incarnation }, { probeId }) {
       const answer = { type: 'probe-answered', probeId, session: incarnation } as const;

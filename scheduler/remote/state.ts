@@ -10,6 +10,7 @@ import {
   workerResponses,
   type RefusalCode,
   type RemoteAttemptId,
+  type RemoteResult,
   type StoredResult,
   type WorkerCommand,
   type WorkerResponse,
@@ -160,6 +161,8 @@ export interface Session extends SessionRef {
   readonly isRenewed: boolean;
   readonly outbox: Outbox;
   readonly reports: PendingReport[];
+  /** The results that wait for the cluster time, by fencing token. Their attempts are still `running`. */
+  readonly deferredResults: Map<number, RemoteResult>;
   /** The sequence number of each attempt's latest progress, by fencing token. */
   readonly progressSequences: Map<number, number>;
   /** Inherited attempts whose runs were already cancelled, by fencing token. */

@@ -153,15 +153,15 @@ const quotasAreListedAsSet = ofEachResponse('quotas', (operation, { operations }
   const { namespace: only, after = '' } = operation.request;
   const pages = pagesOf(operation, 'quotas');
   const listed = pages.flatMap(({ quotas }) => quotas);
-  // If a later page failed, the list ends here.
-  const last = pages.at(-1)?.next;
+  // Set if a later page failed or never arrived.
+  const listedUpTo = pages.at(-1)?.next;
   const namespaces = new Set(
     operations.flatMap(({ request }) => (request.type === 'set-quota' ? [request.namespace] : [])),
   );
   return firstViolation(namespaces, (namespace) => {
     const shown = listed.find((one) => one.namespace === namespace);
     if (only === undefined ? namespace <= after : namespace !== only) return shown && `lists ${namespace}`;
-    if (shown === undefined && last !== undefined && namespace > last) return undefined;
+    if (shown === undefined && listedUpTo !== undefined && namespace > listedUpTo) return undefined;
     const possible = possibleValues<Quota>(operation, operations, {}, ({ request }) =>
       request.type === 'set-quota' && request.namespace === namespace ? request.quota : undefined,
     );
