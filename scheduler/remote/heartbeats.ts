@@ -97,7 +97,7 @@ export function endOverdueAttempts(context: SessionsContext, session: Session): 
   const { abortGraceMs = 0 } = runner.options;
   const waitMs = abortGraceMs + 3 * record.leaseMs;
   for (const attempt of runner.attempts.values()) {
-    if (attempt.phase !== 'running') continue;
+    if (attempt.phase !== 'running' || session.deferredResults.has(attempt.token)) continue;
     const { token: fencingToken, execution, abortedMs, startedMs, timeoutMs } = attempt;
     const lateMs = nowMs - (abortedMs ?? startedMs + timeoutMs) - OVERDUE_GRACE_MS;
     if (lateMs < waitMs) continue;

@@ -63,8 +63,8 @@ export function report(
       if (lookup !== undefined) repeated.push(lookup);
       continue;
     }
-    if (attempt.phase === 'running') {
-      if (mustDefer(session, result)) session.deferredResults.set(token, result);
+    if (attempt.phase === 'running' && !session.deferredResults.has(token)) {
+      if (mustDefer(session, attempt, result)) session.deferredResults.set(token, result);
       else takeResult(worker, session, attempt, result);
     }
     if (attempt.phase !== 'reporting' && !session.deferredResults.has(token)) continue;
@@ -77,20 +77,22 @@ export function report(
 }
 
 /**
- * A backoff or a snooze is counted from the time of its result. Without the cluster time, `attemptTimeMs` estimates
- * that time from the assignment, which may be much older than this member's start. A worker that is stopping cannot
- * wait.
+ * Whether a result must wait for the cluster time. A backoff or a snooze is counted from the time of its result.
+ * Without the cluster time, `attemptTimeMs` estimates that time from the assignment, which may be much older than this
+ * member's start. A worker that is stopping cannot wait.
  */
-function mustDefer({ runner, closing }: Session, { ok, snoozeMs }: RemoteResult): boolean {
-  return runner.epochMs === null && !runner.isDraining && closing === null && (!ok || snoozeMs !== undefined);
+function mustDefer({ runner, closing }: Session, { hold }: AssignedAttempt, result: RemoteResult): boolean {
+  if (runner.epochMs !== null || runner.isDraining || closing !== null || hold !== undefined) return false;
+  const { ok, snoozeMs, durable } = result;
+  return durable === undefined ? !ok || snoozeMs !== undefined : durable.kind === 'paused';
 }
 
-/** Passes on the results that no longer need to wait for the cluster time. */
+/** Finishes the attempts whose results no longer need to wait. */
 export function takeDeferredResults(context: SessionsContext, session: Session): void {
   for (const [token, result] of session.deferredResults) {
-    if (mustDefer(session, result)) return;
-    session.deferredResults.delete(token);
     const attempt = findAttempt(session.runner, { executionId: result.executionId, token }, 'running');
+    if (attempt !== undefined && mustDefer(session, attempt, result)) continue;
+    session.deferredResults.delete(token);
     if (attempt !== undefined) takeResult(sessionContext(context, session), session, attempt, result);
   }
 }
@@ -125,9 +127,9 @@ export function answerReports(context: SessionsContext, { reports }: Session): v
 }
 
 function takeProgress(context: RunnerContext, session: Session, progress: RemoteProgress): void {
-  const { runner, progressSequences } = session;
+  const { runner, progressSequences, deferredResults } = session;
   const { executionId, fencingToken: token, sequence } = progress;
-  const isNew = sequence > (progressSequences.get(token) ?? -Infinity);
+  const isNew = sequence > (progressSequences.get(token) ?? -Infinity) && !deferredResults.has(token);
   if (!isNew || findAttempt(runner, { executionId, token }, 'running') === undefined) return;
   progressSequences.set(token, sequence);
   const value = withinLimit(progress.value, progress.types, SESSION_LIMITS.progressLength);

@@ -218,7 +218,7 @@ test('repeated reports of one run get their responses in order', () => {
   expect(member.node.sent.filter(({ message }) => message.type === 'reported')).toHaveLength(3);
 });
 
-/** Like `withReport`, on a member whose `sessions` actor does not know the cluster time until `learnTime` is called. */
+/** Like `withReport`, but the member's `sessions` actor does not know the cluster time until `learnTime` is called. */
 function withoutClusterTime(result: object) {
   const held: Message[] = [];
   let knowsTime = false;
@@ -229,10 +229,14 @@ function withoutClusterTime(result: object) {
     }),
   );
   const { report, id } = withReport(result, member);
-  const sendReport = (): void => {
-    member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request: report } as Message, {
-      correlation: 99,
-    });
+  const sendReport = (fields: object = {}): void => {
+    member.node.tell(
+      'n1/sessions',
+      { type: 'worker-request', owner: 'a', request: { ...report, ...fields } } as Message,
+      {
+        correlation: 99,
+      },
+    );
     member.passMs(200, 5);
   };
   const learnTime = (): void => {
@@ -258,9 +262,31 @@ test.each([
   expect(responses()).toHaveLength(1);
 });
 
-test('a member stores a success before it knows the cluster time', () => {
-  const { member, report } = withoutClusterTime({ ok: true });
-  expect(member.request(report)).toMatchObject({ type: 'reported', stored: [{ outcome: 'succeeded' }] });
+test.each([
+  [{ ok: true }, 'succeeded'],
+  [{ ok: false, durable: { kind: 'cancelled' } }, 'cancelled'],
+])('a member stores the result %j before it knows the cluster time', (result, outcome) => {
+  const { member, report } = withoutClusterTime(result);
+  expect(member.request(report)).toMatchObject({ type: 'reported', stored: [{ outcome }] });
+});
+
+test('a deferred result is final: older progress and another result change nothing', () => {
+  const { member, id, sendReport, learnTime } = withoutClusterTime({ ok: false });
+  sendReport({ progress: [{ ...id, sequence: 2, value: 'new' }] });
+  sendReport({ progress: [{ ...id, sequence: 1, value: 'old' }], results: [{ ...id, ok: true }] });
+  learnTime();
+  expect(member.show()).toMatchObject({ execution: { history: [{ outcome: 'failed' }], progress: { value: 'new' } } });
+});
+
+test('a deferred result does not become a timeout', () => {
+  const { member, report, sendReport, learnTime } = withoutClusterTime({ ok: false, retryAfterMs: 5_000 });
+  sendReport();
+  for (let beats = 0; beats < 5; beats++) {
+    member.passMs(10_000, 250);
+    member.request({ type: 'heartbeat', session: report.session, epoch: report.epoch, member: 'n1' });
+  }
+  learnTime();
+  expect(member.show()).toMatchObject({ execution: { history: [{ outcome: 'failed' }] } });
 });
 
 test('a member stores a deferred result when the worker closes its session', () => {
@@ -278,12 +304,11 @@ test('a member does not defer the results of a worker that is stopping', () => {
   expect(member.request({ ...report, epoch: 2 })).toMatchObject({ type: 'reported', stored: [{ outcome: 'failed' }] });
 });
 
-test('a deferred result does not undo a cancellation', () => {
-  const { member, sendReport, learnTime, responses } = withoutClusterTime({ ok: false });
+test('a cancellation ends the wait of a deferred result', () => {
+  const { member, sendReport, responses } = withoutClusterTime({ ok: false });
   sendReport();
   member.ask('n1/scheduler', { type: 'cancel', executionId: 'mail=1' } as Message);
   member.passMs(200, 5);
-  learnTime();
   expect(member.show()).toMatchObject({ execution: { state: 'CANCELLED' } });
   expect(responses()).toHaveLength(1);
 });
