@@ -49,6 +49,11 @@ describe.skipIf(process.platform === 'win32')('.ci/run', () => {
     expect(run(cases)).toMatchObject({ status: 1, lastLine });
   });
 
+  test('names the failed tests in its closing list', () => {
+    const { stdout } = run(`*'project node'*) printf 'failed: a > b: c\\n1 passed, 1 failed\\n'; exit 1 ;;`);
+    expect(stdout).toContain('\nskipped: b\nfailed: a > b: c\ncheck passed');
+  });
+
   test('rejects an unknown part before it runs anything', () => {
     expect(run('', 'quick', 'real=x')).toMatchObject({ status: 2, calls: [] });
   });

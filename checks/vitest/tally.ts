@@ -1,9 +1,11 @@
-// A vitest reporter that prints `N passed, N failed` as the last line of a test run. Above it, it lists every file with
-// skipped tests, and repeats the reasons that the tests reported with `console.warn('skipped: …')`.
+// A vitest reporter that prints `N passed, N failed` as the last line of a test run. Above it, it lists every failure and
+// every file with skipped tests, and repeats the reasons that the tests reported with `console.warn('skipped: …')`.
 import { writeSync } from 'node:fs';
+import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, SerializedError, TestModule, Vitest } from 'vitest/node';
 
 const SLOWEST_FILES = 20;
+const ERROR_LENGTH_MAX = 400;
 const OMITTED_BY_QUICK_RUN = `npm test runs every unit test, the frozen fingerprints and a sample of the other layers. It omits:
   most simulations and the saved regressions             npx vitest run --project sim
   most tests of nodes, databases, commands and browsers  npx vitest run --project node
@@ -13,22 +15,30 @@ const OMITTED_BY_QUICK_RUN = `npm test runs every unit test, the frozen fingerpr
 .ci/run runs all of these.
 `;
 
-function tallyLine(modules: readonly TestModule[], errors: readonly SerializedError[]): string {
-  let passed = 0;
-  let failed = errors.length;
-  let skipped = 0;
-  for (const module of modules) {
-    for (const test of module.children.allTests()) {
-      const state = test.result().state;
-      if (state === 'passed') passed += 1;
-      else if (state === 'skipped') skipped += 1;
-      else failed += 1;
-    }
-    // Also count modules that failed to load and hooks that threw, although they belong to no single test.
-    failed += module.errors().length;
-    for (const suite of module.children.allSuites()) failed += suite.errors().length;
-  }
-  return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
+/** Describes each failure on one line, because a CI service may keep only the end of a long log. */
+function failureLines(modules: readonly TestModule[], errors: readonly SerializedError[]): readonly string[] {
+  const line = (place: string, error: SerializedError | undefined): string => {
+    const message = stripVTControlCharacters(error?.message ?? 'it has no result').slice(0, ERROR_LENGTH_MAX);
+    return `failed: ${place}: ${message}`.replaceAll(/\s+/g, ' ') + '\n';
+  };
+  const ofModule = (module: TestModule): readonly string[] => [
+    ...[...module.children.allTests()]
+      .filter((test) => !['passed', 'skipped'].includes(test.result().state))
+      .map((test) => line(`${module.relativeModuleId} > ${test.fullName}`, test.result().errors?.[0])),
+    // A module that fails to load and a hook that throws belong to no single test.
+    ...[module, ...module.children.allSuites()]
+      .flatMap((suite) => suite.errors())
+      .map((error) => line(module.relativeModuleId, error)),
+  ];
+  const unhandled = errors.map((error) => line(`unhandled error in ${error['VITEST_TEST_PATH'] ?? 'vitest'}`, error));
+  return [...modules.flatMap(ofModule), ...unhandled];
+}
+
+function tallyLine(modules: readonly TestModule[], failed: number): string {
+  const count = (state: 'passed' | 'skipped'): number =>
+    modules.flatMap((module) => [...module.children.allTests(state)]).length;
+  const skipped = count('skipped');
+  return `${count('passed')} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 }
 
 /** Lists the test files that did not finish. Vitest does not report them when a worker process dies. */
@@ -78,12 +88,14 @@ export default class TallyReporter implements Reporter {
 
   onTestRunEnd(modules: readonly TestModule[], errors: readonly SerializedError[]): void {
     if (!this.#isFilteredByName) for (const line of skippedLines(modules)) this.#skips.add(line);
+    const failures = failureLines(modules, errors);
     const lines = [
       process.env['CI'] ? slowestLines(modules) : '',
       this.#isQuick ? OMITTED_BY_QUICK_RUN : '',
       ...[...this.#skips].sort(),
       unfinishedLines(modules),
-      tallyLine(modules, errors),
+      ...failures,
+      tallyLine(modules, failures.length),
     ].join('');
     // Print the totals at exit, because vitest and other reporters keep printing until then.
     process.once('exit', () => writeSync(1, `\n${lines}\n`));
