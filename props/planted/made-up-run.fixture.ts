@@ -18,7 +18,12 @@ export interface MadeUpRun {
 }
 
 /** Returns the first violation of one property in a made-up run. */
-export function violationIn({ always, eventually }: Properties, name: string, run: MadeUpRun): string | undefined {
+export function violationIn(properties: Properties, name: string, run: MadeUpRun): string | undefined {
+  return verdictOn(properties, name, run).violation;
+}
+
+/** Returns the first violation of one property in a made-up run, and what the property excused. */
+export function verdictOn({ always, eventually }: Properties, name: string, run: MadeUpRun) {
   const { seen = [], states = {}, requests = [], to = 'c1/client', params = {} } = run;
   const end = endAt(60_000);
   const setup: Setup = {
@@ -27,12 +32,13 @@ export function violationIn({ always, eventually }: Properties, name: string, ru
   };
   const shared = new SharedObservers();
   const monitor = { ...always, ...eventually }[name]!(setup, shared);
+  const verdict = (violation: string | undefined) => ({ violation, exemptions: monitor.exemptionCounts?.() });
   for (const observed of seen) {
     const record = { ...recordOf(observed), actor: 'coordinator' };
     const { type } = record.observation;
     for (const observer of shared.observersOf(type)) observer.observe(record);
     const violation = watchesType(monitor, type) ? monitor.observe?.(record) : undefined;
-    if (violation !== undefined) return violation;
+    if (violation !== undefined) return verdict(violation);
   }
-  return monitor.end?.({ ...end, setup, state: (node, actor) => states[`${node}/${actor}`] });
+  return verdict(monitor.end?.({ ...end, setup, state: (node, actor) => states[`${node}/${actor}`] }));
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { registersConverge } from '../gossip/convergence.js';
-import { violationIn } from '../planted/made-up-run.fixture.js';
+import { verdictOn, violationIn } from '../planted/made-up-run.fixture.js';
 import { withListProperties } from '../scheduler/clients/listings.js';
 import { schedulerFeaturesScenario } from '../scenarios/scheduler/features.js';
 import type { Observed } from '../scheduler/observations.fixture.js';
@@ -42,8 +42,8 @@ test('registers-converge allows an expired tombstone to be gone before its remov
 test('quotas-are-listed-as-set does not expect the quotas of a page that failed', () => {
   const setQuota = { member: 'n1', askedMs: 0, request: { type: 'set-quota', namespace: 'm', quota: { open: 1 } } };
   const list = { member: 'n1', askedMs: 200, request: { type: 'quotas' } };
-  const violationAfter = (...pages: object[]) =>
-    violationIn(withListProperties({}, true), 'quotas-are-listed-as-set', {
+  const verdictAfter = (...pages: object[]) =>
+    verdictOn(withListProperties({}, true), 'quotas-are-listed-as-set', {
       to: 'n1/operator',
       requests: [setQuota, list].map((planned) => ({ type: 'operate', ...planned })),
       seen: [
@@ -53,7 +53,13 @@ test('quotas-are-listed-as-set does not expect the quotas of a page that failed'
     });
   const pageUpTo = (namespace: string) => ({ type: 'quotas', quotas: [{ namespace, quota: {} }], next: namespace });
   const failed = { type: 'scheduler-failed', error: 'unknown' };
-  expect(violationAfter(pageUpTo('a'), failed)).toBeUndefined();
-  expect(violationAfter(pageUpTo('z'), failed)).toContain('the quota of m');
-  expect(violationAfter(pageUpTo('a'), { type: 'quotas', quotas: [] })).toContain('the quota of m');
+  expect(verdictAfter(pageUpTo('a'), failed)).toEqual({
+    violation: undefined,
+    exemptions: { 'missing page': { checked: 0, excused: 1 } },
+  });
+  expect(verdictAfter(pageUpTo('z'), failed).violation).toContain('the quota of m');
+  expect(verdictAfter(pageUpTo('a'), { type: 'quotas', quotas: [] })).toEqual({
+    violation: expect.stringContaining('the quota of m'),
+    exemptions: { 'missing page': { checked: 1, excused: 0 } },
+  });
 });

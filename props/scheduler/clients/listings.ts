@@ -20,9 +20,10 @@ function pagesOf<Type extends SchedulerAnswer['type']>({ answers }: Operation, t
   return answers.filter((answer): answer is Extract<SchedulerAnswer, { type: Type }> => answer.type === type);
 }
 
-function hasLastPage({ answers }: Operation): boolean {
+/** A list may omit entries if one of its pages failed or never arrived. Call this once per list. */
+function excusesMissingPage({ answers }: Operation, { excuses }: Evidence): boolean {
   const last = answers.at(-1);
-  return last !== undefined && last.type !== 'scheduler-failed' && !('next' in last);
+  return excuses('missing page', last === undefined || last.type === 'scheduler-failed' || 'next' in last);
 }
 
 function isInNamespace(id: string, namespace: string | undefined): boolean {
@@ -92,7 +93,7 @@ const listsAreComplete = ofEachResponse('list', (operation, evidence) => {
   // A list without a `state` filter returns at most `limit` unfinished runs, and its later pages contain only finished
   // runs. If that limit was reached, only the runs that had already finished must be listed.
   const isCutShort = request.state === undefined && pages[0]?.open.length === request.limit;
-  if (misreported !== undefined || !hasLastPage(operation)) return misreported;
+  if (misreported !== undefined || excusesMissingPage(operation, evidence)) return misreported;
   const ids = new Set(listed.map(({ executionId }) => executionId));
   const missing = evidence.runs
     .all()
@@ -120,8 +121,10 @@ function scheduleAfter(
 }
 
 /** The list of schedules reflects all acknowledged commands. */
-const schedulesAreListedAsChanged = ofEachResponse('schedules', (operation, { setup, operations }) => {
+const schedulesAreListedAsChanged = ofEachResponse('schedules', (operation, evidence) => {
+  const { setup, operations } = evidence;
   const { request } = operation;
+  const lacksPage = excusesMissingPage(operation, evidence);
   const pages = pagesOf(operation, 'schedules');
   const listed = pages.flatMap(({ schedules }) => schedules);
   const ids = listed.map(({ task }) => task.id);
@@ -137,7 +140,7 @@ const schedulesAreListedAsChanged = ofEachResponse('schedules', (operation, { se
         false,
         (write) => scheduleAfter(taskId, write).exists,
       ).includes(false);
-      return mayBeAbsent || !hasLastPage(operation) ? undefined : `omits ${taskId}`;
+      return mayBeAbsent || lacksPage ? undefined : `omits ${taskId}`;
     }
     const exists = (write: Operation): boolean | undefined => scheduleAfter(taskId, { ...write, answers: [] }).exists;
     if (!possibleValues(operation, operations, false, exists).includes(true))
@@ -149,12 +152,12 @@ const schedulesAreListedAsChanged = ofEachResponse('schedules', (operation, { se
 });
 
 /** The list of quotas reflects all acknowledged commands. */
-const quotasAreListedAsSet = ofEachResponse('quotas', (operation, { operations }) => {
+const quotasAreListedAsSet = ofEachResponse('quotas', (operation, evidence) => {
+  const { operations } = evidence;
   const { namespace: only, after = '' } = operation.request;
   const pages = pagesOf(operation, 'quotas');
   const listed = pages.flatMap(({ quotas }) => quotas);
-  // Set if a later page failed or never arrived.
-  const listedUpTo = pages.at(-1)?.next;
+  const listedUpTo = excusesMissingPage(operation, evidence) ? pages.at(-1)?.next : undefined;
   const namespaces = new Set(
     operations.flatMap(({ request }) => (request.type === 'set-quota' ? [request.namespace] : [])),
   );

@@ -1,6 +1,7 @@
 import { observationReader, type ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../../scheduler/index.js';
 import type { EndOfRun, Monitor, Observer, Setup, Shared } from '../../../sim/index.js';
+import { withExemptions, type Excuses } from '../../exemptions.js';
 import { firstViolation, RunLog } from '../run-log.js';
 import type { OperatorObservation } from '../workloads/operator.js';
 
@@ -71,6 +72,7 @@ export interface Evidence {
   readonly end: EndOfRun;
   readonly runs: RunLog;
   readonly operations: readonly Operation[];
+  readonly excuses: Excuses;
 }
 
 /** Builds a property that checks every successfully served request of one type, at the end of the simulation. */
@@ -92,15 +94,15 @@ export function ofEachOperation(
 ): (setup: Setup, shared: Shared) => Monitor {
   return (setup, shared) => {
     const [runs, log] = [shared.the(RunLog), shared.the(OperationLog)];
-    return {
+    return withExemptions((excuses) => ({
       end(end) {
         const operations = log.all(setup);
         return firstViolation(operations, (operation) => {
-          const violation = check(operation, { setup, end, runs, operations });
+          const violation = check(operation, { setup, end, runs, operations, excuses });
           return violation && `${describe(operation.request)} at ${operation.askedMs} ms ${violation}`;
         });
       },
-    };
+    }));
   };
 }
 
