@@ -1,9 +1,11 @@
 import { readStore, type Outcome } from '../../protocols/recipes/client/client.js';
 import type { ReplyTo } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
+import { attemptsSpent } from '../model/execution/hand-over.js';
 import type { Execution } from '../model/execution/records.js';
 import type { AttemptResult } from '../model/executors/work.js';
 import { LIMITS } from '../model/limits.js';
+import { allowsRetry } from '../model/retry/backoff.js';
 import { jsonLength, storedValue, type StoredValue } from '../model/values/value-types.js';
 import { SESSION_LIMITS } from '../remote-client/limits.js';
 import type { RemoteProgress, RemoteResult, StoredResult, WorkerRequest } from '../remote-client/protocol.js';
@@ -81,10 +83,14 @@ export function report(
  * Without the cluster time, `attemptTimeMs` estimates that time from the assignment, which may be much older than this
  * member's start. A worker that is stopping cannot wait.
  */
-function mustDefer({ runner, closing }: Session, { hold }: AssignedAttempt, result: RemoteResult): boolean {
+function mustDefer({ runner, closing }: Session, { hold, execution }: AssignedAttempt, result: RemoteResult): boolean {
   if (runner.epochMs !== null || runner.isDraining || closing !== null || hold !== undefined) return false;
-  const { ok, snoozeMs, durable } = result;
-  return durable === undefined ? !ok || snoozeMs !== undefined : durable.kind === 'paused';
+  const { ok, snoozeMs, durable, outcome, classes = [] } = result;
+  if (durable !== undefined) return durable.kind === 'paused';
+  // A lost durable run has a backoff even after its last attempt.
+  if (snoozeMs !== undefined || outcome === 'lost') return true;
+  // A final failure must not wait: if the worker died meanwhile, the attempt would count as lost and could be retried.
+  return !ok && allowsRetry(execution.task.retry, attemptsSpent(execution), classes);
 }
 
 /** Finishes the attempts whose results no longer need to wait. */

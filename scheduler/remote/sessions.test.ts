@@ -4,6 +4,7 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
+import { DEFAULT_RETRY } from '../model/task.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import type { SessionHandle, WorkerResponse } from '../remote-client/protocol.js';
@@ -140,9 +141,9 @@ test.each([12, 13, 14])(
 );
 
 /** Returns a member whose worker has started an attempt, and the report that ends the attempt with `result`. */
-function withReport(result: object, member = new Member(14)) {
+function withReport(result: object, member = new Member(14), task: object = {}) {
   const handle = member.open();
-  member.submit('durable' in result ? { durable: true } : {});
+  member.submit('durable' in result ? { durable: true } : task);
   const { commands } = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
   const id = { executionId: 'mail=1', fencingToken: commands[0].work.fencingToken };
   return { member, id, report: { type: 'report', ...handle, results: [{ ...id, ...result }], wantsOutcomes: true } };
@@ -219,7 +220,7 @@ test('repeated reports of one run get their responses in order', () => {
 });
 
 /** Like `withReport`, but the member's `sessions` actor does not know the cluster time until `learnTime` is called. */
-function withoutClusterTime(result: object) {
+function withoutClusterTime(result: object, task: object = {}) {
   const held: Message[] = [];
   let knowsTime = false;
   const member = new Member(14, {}, raftCoordinator, (actor) =>
@@ -228,7 +229,7 @@ function withoutClusterTime(result: object) {
       else handle(context);
     }),
   );
-  const { report, id } = withReport(result, member);
+  const { report, id } = withReport(result, member, task);
   const sendReport = (fields: object = {}): void => {
     member.node.tell(
       'n1/sessions',
@@ -264,10 +265,16 @@ test.each([
 
 test.each([
   [{ ok: true }, 'succeeded'],
+  [{ ok: false, classes: [PERMANENT_FAILURE] }, 'failed'],
   [{ ok: false, durable: { kind: 'cancelled' } }, 'cancelled'],
 ])('a member stores the result %j before it knows the cluster time', (result, outcome) => {
   const { member, report } = withoutClusterTime(result);
   expect(member.request(report)).toMatchObject({ type: 'reported', stored: [{ outcome }] });
+});
+
+test("a member stores the failure of a run's last attempt before it knows the cluster time", () => {
+  const { member, report } = withoutClusterTime({ ok: false }, { retry: { ...DEFAULT_RETRY, maxAttempts: 1 } });
+  expect(member.request(report)).toMatchObject({ stored: [{ outcome: 'failed', state: 'FAILED' }] });
 });
 
 test('a deferred result is final: older progress and another result change nothing', () => {

@@ -11,6 +11,11 @@ export type RetryAdvice = {
   readonly retryAfterMs?: number;
 };
 
+/** Whether the policy retries `attempt` (counted from 1) after a failure of these classes. */
+export function allowsRetry(retry: Retry, attempt: number, classes: readonly string[]): boolean {
+  return attempt < retry.maxAttempts && retryTimeOf(retry, classes) !== 'never';
+}
+
 /** The delay before retrying `attempt` (counted from 1), or undefined if there is no retry. */
 export function untilRetryMs(
   retry: Retry,
@@ -18,9 +23,8 @@ export function untilRetryMs(
   { classes = [], retryAfterMs = 0 }: RetryAdvice,
   random: Random,
 ): number | undefined {
-  const time = retryTimeOf(retry, classes);
-  if (attempt >= retry.maxAttempts || time === 'never') return undefined;
-  const delayMs = time === 'atOnce' ? 0 : retryDelayMs(retry, attempt, random);
+  if (!allowsRetry(retry, attempt, classes)) return undefined;
+  const delayMs = retryTimeOf(retry, classes) === 'atOnce' ? 0 : retryDelayMs(retry, attempt, random);
   return Math.max(delayMs, Math.min(Math.ceil(retryAfterMs), LIMITS.backoffMs));
 }
 
