@@ -111,11 +111,13 @@ export class Judge {
 
   private countExemptions({ property, kind, monitor }: Watched): void {
     if (monitor.exemptionCounts === undefined) return;
-    const invalid = (returned: string): TypeError =>
-      new TypeError(
+    const invalid = (returned: string): TypeError => {
+      const message =
         `exemptionCounts() returned ${returned}; return two whole numbers under the name of each exemption, ` +
-          'as in { crash: { checked: 9, excused: 1 } }',
-      );
+        'as in { crash: { checked: 9, excused: 1 } }';
+      // The stack would point to this file instead of the user's property.
+      return Object.assign(new TypeError(message), { stack: '' });
+    };
     const byName = monitor.exemptionCounts();
     if (typeof byName !== 'object' || byName === null) throw invalid(JSON.stringify(byName));
     for (const [name, counts] of Object.entries(byName)) {

@@ -70,6 +70,7 @@ describe('exemptions', () => {
   ])('must not be %j', async (counts, message) => {
     const { failure } = await run(counting(() => counts));
     expect(failure?.result.violations[0]?.message).toContain(message);
+    expect(failure?.result.violations[0]?.message).toMatch(/excused: 1 } }$/);
   });
 });
 
