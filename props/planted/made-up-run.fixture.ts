@@ -1,6 +1,6 @@
 import type { PlainObject } from '../../runtime/schema/data.js';
 import { endAt, recordOf, type Observed } from '../scheduler/observations.fixture.js';
-import type { Properties } from '../../sim/properties/property.js';
+import type { Monitor, Properties } from '../../sim/properties/property.js';
 import { SharedObservers, watchesType } from '../../sim/properties/shared-observers.js';
 import type { Setup } from '../../sim/setup.js';
 
@@ -17,13 +17,18 @@ export interface MadeUpRun {
   readonly params?: string;
 }
 
+export interface Verdict {
+  readonly violation: string | undefined;
+  readonly exemptions: ReturnType<NonNullable<Monitor['exemptionCounts']>> | undefined;
+}
+
 /** Returns the first violation of one property in a made-up run. */
 export function violationIn(properties: Properties, name: string, run: MadeUpRun): string | undefined {
   return verdictOn(properties, name, run).violation;
 }
 
 /** Returns the first violation of one property in a made-up run, and what the property excused. */
-export function verdictOn({ always, eventually }: Properties, name: string, run: MadeUpRun) {
+export function verdictOn({ always, eventually }: Properties, name: string, run: MadeUpRun): Verdict {
   const { seen = [], states = {}, requests = [], to = 'c1/client', params = {} } = run;
   const end = endAt(60_000);
   const setup: Setup = {
@@ -32,7 +37,7 @@ export function verdictOn({ always, eventually }: Properties, name: string, run:
   };
   const shared = new SharedObservers();
   const monitor = { ...always, ...eventually }[name]!(setup, shared);
-  const verdict = (violation: string | undefined) => ({ violation, exemptions: monitor.exemptionCounts?.() });
+  const verdict = (violation: string | undefined): Verdict => ({ violation, exemptions: monitor.exemptionCounts?.() });
   for (const observed of seen) {
     const record = { ...recordOf(observed), actor: 'coordinator' };
     const { type } = record.observation;

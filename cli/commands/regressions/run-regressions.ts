@@ -166,7 +166,7 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
     regression: { name, broke, ...(planted === undefined ? {} : { planted }), ...(hits && { hits }) },
   });
   output.print(`kept      ${target}`);
-  output.print('A fix can move the faults to other work. Put the bug back once, and check that this regression fails.');
+  output.print('A fix can move the faults to other work. Check that this regression still fails without your fix.');
   return EXIT.fine;
 }
 
