@@ -1,5 +1,12 @@
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
-import { isVoter, membersOf, RAFT_ACTOR, type Configuration, type RaftState } from '../../protocols/raft/index.js';
+import {
+  isQuorum,
+  isVoter,
+  membersOf,
+  RAFT_ACTOR,
+  type Configuration,
+  type RaftState,
+} from '../../protocols/raft/index.js';
 import type { Journal } from './workloads/journal.js';
 import { withExemptions } from '../exemptions.js';
 
@@ -17,24 +24,25 @@ export function journals(end: EndOfRun): Map<string, readonly string[]> {
   return found;
 }
 
-/** The ids of acknowledged appends. */
 class Acknowledged {
-  readonly ids = new Set<string>();
+  /** The log index of each acknowledged append, by id. */
+  readonly indexes = new Map<string, number>();
 
   observe(observation: { readonly type: string; readonly [field: string]: unknown }): void {
     if (observation.type === 'client-completed' && observation['kind'] === 'append') {
-      this.ids.add(String(observation['id']));
+      this.indexes.set(String(observation['id']), Number(observation['index']));
     }
   }
 }
 
 /**
- * Checks that an acknowledged append is never lost: it is in the journal of the member that has applied the most
- * entries.
+ * Checks that an acknowledged append is never lost: it is in the longest journal of a healthy member. A restarted member
+ * applies its log again only when a leader tells it the commit index. Until then, the append must be in a healthy
+ * member's log, provided that the healthy members form a quorum.
  */
 export function acknowledgedSurvives(): Monitor {
   const acknowledged = new Acknowledged();
-  return {
+  return withExemptions((excuses) => ({
     watches: ['client-completed'],
     observe({ observation }) {
       acknowledged.observe(observation);
@@ -44,10 +52,19 @@ export function acknowledgedSurvives(): Monitor {
       let longest: readonly string[] = [];
       for (const ids of journals(end).values()) if (ids.length > longest.length) longest = ids;
       const present = new Set(longest);
-      for (const id of acknowledged.ids) if (!present.has(id)) return `${id} was acknowledged, but is lost`;
+      const states = statesOf(end).map(({ state }) => state);
+      const applied = Math.max(0, ...states.map((state) => state.applied));
+      const voting = states.filter(({ identity }) => identity.isKnown).map(({ self }) => self);
+      const hasQuorum = isQuorum(finalConfiguration(end), (node) => voting.includes(node));
+      for (const [id, index] of acknowledged.indexes) {
+        const isUnapplied = index > applied;
+        if (excuses('no quorum', isUnapplied && !hasQuorum) || present.has(id)) continue;
+        if (isUnapplied && states.some(({ log }) => log.entries[index - log.firstIndex]?.command === id)) continue;
+        return `${id} was acknowledged, but is lost`;
+      }
       return undefined;
     },
-  };
+  }));
 }
 
 function statesOf(end: EndOfRun): { readonly node: string; readonly state: RaftState }[] {
@@ -80,7 +97,8 @@ export function coreConverges(): Monitor {
       for (const node of end.core) {
         if (!members.includes(node)) continue;
         const ids = new Set(found.get(node));
-        for (const id of acknowledged.ids) if (!ids.has(id)) return `${node} is missing ${id} at the end of the run`;
+        for (const id of acknowledged.indexes.keys())
+          if (!ids.has(id)) return `${node} is missing ${id} at the end of the run`;
       }
       return undefined;
     },
