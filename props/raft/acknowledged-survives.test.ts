@@ -3,19 +3,24 @@ import { configurationOf } from '../../protocols/raft/index.js';
 import { violationIn } from '../planted/made-up-run.fixture.js';
 import { acknowledgedSurvives } from './clients.js';
 
-/** Runs the property after the append `a` was acknowledged at index 2. Both healthy members have the same state. */
-function violationWith(voters: string[], applied: number, commands: (string | null)[], ids: string[] = []) {
+const logOf = (commands: (string | null)[], term = 1) => ({
+  firstIndex: 1,
+  entries: commands.map((command) => ({ term, command })),
+});
+
+/** Runs the property after the append `a` was acknowledged at index 2. The healthy members are n1 and n2. */
+function violationWith(voters: string[], applied: number, commands: (string | null)[], ids: string[] = [], n2 = {}) {
   const state = {
     applied,
     commit: applied,
     configuration: configurationOf(voters),
     identity: { isKnown: true },
-    log: { firstIndex: 1, entries: commands.map((command) => ({ command })) },
+    log: logOf(commands),
     replica: { machine: { ids } },
   };
   return violationIn({ always: { acknowledgedSurvives } }, 'acknowledgedSurvives', {
     seen: [['c1', 0, 'client-completed', { id: 'a', kind: 'append', index: 2 }]],
-    states: { 'n1/raft': { ...state, self: 'n1' }, 'n2/raft': { ...state, self: 'n2' } },
+    states: { 'n1/raft': { ...state, self: 'n1' }, 'n2/raft': { ...state, self: 'n2', ...n2 } },
   });
 }
 
@@ -32,6 +37,11 @@ test('an append that a restarted quorum has not applied yet must be in a log, at
   expect(violationWith(THREE, 0, [null, 'a'])).toBeUndefined();
   expect(violationWith(THREE, 0, [null])).toContain('is lost');
   expect(violationWith(THREE, 0, [null, 'b', 'a'])).toContain('is lost');
+});
+
+test('only the most up-to-date log counts, because no other member can become leader', () => {
+  expect(violationWith(THREE, 0, [null, 'a'], [], { log: logOf([null]) })).toBeUndefined();
+  expect(violationWith(THREE, 0, [null, 'a', 'c'], [], { log: logOf([null, 'b'], 2) })).toContain('is lost');
 });
 
 test('a minority may never have received an append', () => {

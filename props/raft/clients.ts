@@ -2,6 +2,8 @@ import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import {
   isQuorum,
   isVoter,
+  lastIndex,
+  lastTerm,
   membersOf,
   RAFT_ACTOR,
   type Configuration,
@@ -37,8 +39,8 @@ class Acknowledged {
 
 /**
  * Checks that an acknowledged append is never lost: it is in the longest journal of a healthy member. A restarted member
- * applies its log again only when a leader tells it the commit index. Until then, the append must be in a healthy
- * member's log, provided that the healthy members form a quorum.
+ * applies its log again only when a leader tells it the commit index. Until then, the append must be in the most
+ * up-to-date log of a healthy member, provided that the healthy members form a quorum.
  */
 export function acknowledgedSurvives(): Monitor {
   const acknowledged = new Acknowledged();
@@ -56,10 +58,13 @@ export function acknowledgedSurvives(): Monitor {
       const applied = Math.max(0, ...states.map((state) => state.applied));
       const voting = states.filter(({ identity }) => identity.isKnown).map(({ self }) => self);
       const hasQuorum = isQuorum(finalConfiguration(end), (node) => voting.includes(node));
+      const [newest] = states
+        .map(({ log }) => log)
+        .sort((a, b) => lastTerm(b) - lastTerm(a) || lastIndex(b) - lastIndex(a));
       for (const [id, index] of acknowledged.indexes) {
         const isUnapplied = index > applied;
         if (excuses('no quorum', isUnapplied && !hasQuorum) || present.has(id)) continue;
-        if (isUnapplied && states.some(({ log }) => log.entries[index - log.firstIndex]?.command === id)) continue;
+        if (isUnapplied && newest?.entries[index - newest.firstIndex]?.command === id) continue;
         return `${id} was acknowledged, but is lost`;
       }
       return undefined;

@@ -89,7 +89,8 @@ function mustDefer({ runner, closing }: Session, { hold, execution }: AssignedAt
   if (durable !== undefined) return durable.kind === 'paused';
   // A lost durable run has a backoff even after its last attempt.
   if (snoozeMs !== undefined || outcome === 'lost') return true;
-  // A final failure must not wait: if the worker died meanwhile, the attempt would count as lost and could be retried.
+  // A failure that the policy does not retry must not wait. If the worker died meanwhile, the attempt would count as
+  // lost, and could be retried.
   return !ok && allowsRetry(execution.task.retry, attemptsSpent(execution), classes);
 }
 
