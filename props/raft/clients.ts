@@ -1,6 +1,6 @@
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
+import { isQuorum } from '../../protocols/raft/configuration/configuration.js';
 import {
-  isQuorum,
   isVoter,
   lastIndex,
   lastTerm,

@@ -1,4 +1,5 @@
-import { isQuorum, RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
+import { isQuorum } from '../../protocols/raft/configuration/configuration.js';
+import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { EndOfRun, Observer, Properties } from '../../sim/index.js';
 import { withExemptions } from '../exemptions.js';

@@ -10,14 +10,7 @@ export {
   takeNumber,
   type ClientSession,
 } from './sessions/client-session.js';
-export {
-  configurationOf,
-  isJoint,
-  isQuorum,
-  isVoter,
-  membersOf,
-  type Configuration,
-} from './configuration/configuration.js';
+export { configurationOf, isJoint, isVoter, membersOf, type Configuration } from './configuration/configuration.js';
 export type { ConfigurationChange } from './configuration/changer.js';
 export { handOver } from './hand-over.js';
 export { RAFT_FAULT_POINTS } from './fault-points.js';
