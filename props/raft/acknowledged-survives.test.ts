@@ -44,6 +44,6 @@ test('only the most up-to-date log counts, because no other member can become le
   expect(violationWith(THREE, 0, [null, 'a', 'c'], [], { log: logOf([null, 'b'], 2) })).toContain('is lost');
 });
 
-test('a minority may never have received an append', () => {
-  expect(violationWith(FIVE, 0, [null])).toBeUndefined();
+test('a missing append is reported even without a quorum', () => {
+  expect(violationWith(FIVE, 0, [null])).toContain('is lost');
 });

@@ -1,5 +1,4 @@
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
-import { isQuorum } from '../../protocols/raft/configuration/configuration.js';
 import {
   isVoter,
   lastIndex,
@@ -40,11 +39,11 @@ class Acknowledged {
 /**
  * Checks that an acknowledged append is never lost: it is in the longest journal of a healthy member. A restarted member
  * applies its log again only when a leader tells it the commit index. Until then, the append must be in the most
- * up-to-date log of a healthy member, provided that the healthy members form a quorum.
+ * up-to-date log of a healthy member.
  */
 export function acknowledgedSurvives(): Monitor {
   const acknowledged = new Acknowledged();
-  return withExemptions((excuses) => ({
+  return {
     watches: ['client-completed'],
     observe({ observation }) {
       acknowledged.observe(observation);
@@ -56,20 +55,17 @@ export function acknowledgedSurvives(): Monitor {
       const present = new Set(longest);
       const states = statesOf(end).map(({ state }) => state);
       const applied = Math.max(0, ...states.map((state) => state.applied));
-      const voting = states.filter(({ identity }) => identity.isKnown).map(({ self }) => self);
-      const hasQuorum = isQuorum(finalConfiguration(end), (node) => voting.includes(node));
       const [newest] = states
         .map(({ log }) => log)
         .sort((a, b) => lastTerm(b) - lastTerm(a) || lastIndex(b) - lastIndex(a));
       for (const [id, index] of acknowledged.indexes) {
-        const isUnapplied = index > applied;
-        if (excuses('no quorum', isUnapplied && !hasQuorum) || present.has(id)) continue;
-        if (isUnapplied && newest?.entries[index - newest.firstIndex]?.command === id) continue;
+        if (present.has(id)) continue;
+        if (index > applied && newest?.entries[index - newest.firstIndex]?.command === id) continue;
         return `${id} was acknowledged, but is lost`;
       }
       return undefined;
     },
-  }));
+  };
 }
 
 function statesOf(end: EndOfRun): { readonly node: string; readonly state: RaftState }[] {

@@ -23,7 +23,6 @@ import {
   storePrograms,
   type StoreNodeParams,
 } from '../lease/index.js';
-import { onceFoundersHaveMet } from '../raft/founders.js';
 
 const FAULT_MS = 15_000;
 const HEAL_MS = 10_000;
@@ -97,7 +96,7 @@ export const leaseReplicatedScenario: Scenario = scenario({
     faultPoints: [...STORAGE_FAULT_POINTS, ...RAFT_FAULT_POINTS, ...LEASE_FAULT_POINTS],
   },
   whyNotOwed,
-  properties: onceFoundersHaveMet(replicatedLeaseProperties),
+  properties: replicatedLeaseProperties,
   sometimesAfterSeeds: 200,
   simulateWork: simulateSlowWrite,
 });

@@ -4,7 +4,6 @@ import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { RAFT_FAULT_POINTS, raftParameters, type RaftParameters } from '../../protocols/raft/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
 import { scenario, smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
-import { onceFoundersHaveMet } from '../raft/founders.js';
 import { journalPrograms, journalProperties, leaderReturns, PROBE } from '../raft/index.js';
 import { drawProtections, isBare, whyUnprotectedClusterMayStall } from './raft-protections.js';
 
@@ -65,10 +64,10 @@ export const raftScenario: Scenario = scenario({
     reactTo: ['raft-became-candidate', 'raft-became-leader', 'raft-voted', 'raft-appended', 'raft-truncated'],
   },
   whyNotOwed: whyUnprotectedClusterMayStall,
-  properties: onceFoundersHaveMet({
+  properties: {
     ...journalProperties,
     eventually: { ...journalProperties.eventually, 'leader-returns': leaderReturns() },
-  }),
+  },
   followEvery: 40,
 });
 

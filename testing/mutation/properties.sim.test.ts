@@ -2,7 +2,6 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { violationIn, type MadeUpRun } from '../../props/planted/made-up-run.fixture.js';
 import { changed, DONE, PENDING, setup, tick, type Observed } from '../../props/scheduler/observations.fixture.js';
-import { configurationOf } from '../../protocols/raft/index.js';
 import { emptyStore } from '../../protocols/store/index.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
 import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../built-in-scenarios.js';
@@ -17,13 +16,7 @@ const seeing = (...seen: Observed[]): MadeUpRun => ({ seen });
 const mirroring = (name: string, entries: Map<string, object>) => ({
   store: { mirrors: new Map([[name, { entries }]]) },
 });
-const replicaAt = (revision: number) => ({
-  self: 'n2',
-  configuration: configurationOf(['n2']),
-  identity: { isKnown: true },
-  applied: 1,
-  replica: { machine: { ...emptyStore(), revision } },
-});
+const replicaAt = (revision: number) => ({ applied: 1, replica: { machine: { ...emptyStore(), revision } } });
 const holding = (counter: number) => ({ replica: { held: new Map([['k', { register: { counter, writer: 'n1' } }]]) } });
 const keys = (...present: string[]) => new Map(present.map((key) => [key, { key, value: 1, modRevision: 1 }]));
 
