@@ -5,6 +5,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { execution, SingleNode, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { endedRunsIn, withEndListed } from '../store/ended-runs.js';
+import { RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { doneKey, endedKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { executionIn } from '../store/stored-execution.js';
@@ -53,6 +54,10 @@ class History extends SingleNode {
     const ending = { compare: [], then: [put(doneKey(id), run)], else: [] };
     this.write((isListed ? withEndListed(ending, run) : ending).then);
   }
+  /** Passes the time after which the leader trusts the timestamps of the runs that it has seen end. */
+  age(): void {
+    this.skipMs(RETRY_WINDOW_MS + 1_000);
+  }
   /** Runs retention, and returns whether it read the runs themselves. */
   prune(minutesLater = 0, leader = 'first'): boolean {
     this.#reads.scans = 0;
@@ -85,6 +90,7 @@ it.each([{ retentionMs: 35 * MINUTE_MS }, { retentionCount: 2 }, { retentionByte
   (options) => {
     const history = new History(options);
     for (const ago of [50, 40, 30, 20]) history.end(`a=${ago}`, ago);
+    history.age();
     expect(history.prune()).toBe(false);
     expect(history.ids()).toEqual(['a=20', 'a=30']);
     expect(history.ids(KEYS.ended)).toEqual(['a=30', 'a=20']);
@@ -95,6 +101,7 @@ it('a listed run with a dedupe key leaves a marker', () => {
   const history = new History({ retentionCount: 1 });
   history.end('a~key', 20);
   history.end('a=1', 10);
+  history.age();
   history.prune();
   const left = history
     .read(KEYS.doneExecutions)
@@ -111,6 +118,7 @@ it('a scan that failed is repeated by the next cleanup', () => {
   const history = new History({ retentionCount: 1 }, () => scanFails);
   history.end('a~key', 20);
   history.end('a=1', 10);
+  history.age();
   scanFails = true;
   expect(history.prune()).toBe(true);
   scanFails = false;
@@ -122,6 +130,7 @@ it('an old index entry does not delete a newer run with the same id', () => {
   history.end('a=1', 40);
   history.write([{ kind: 'delete', key: doneKey('a=1') }]);
   history.end('a=1', 0);
+  history.age();
   history.prune();
   expect(history.ids()).toEqual(['a=1']);
   expect(history.ids(KEYS.ended)).toEqual(['a=1']);
@@ -168,6 +177,8 @@ it('a run that a lagging node did not list is found within an hour', () => {
   const history = new History({ retentionMs: 120 * MINUTE_MS });
   history.end('a=unlisted', 100, false);
   history.prune(60);
+  history.age();
+  history.prune(62);
   expect(history.ids()).toEqual([]);
 });
 
@@ -176,6 +187,7 @@ it.each(['the archive has read them', 'the archive has not responded for 30 s'])
   (until) => {
     const history = new History({ retentionMs: 35 * MINUTE_MS, hasArchive: true });
     for (const ago of [50, 40, 30]) history.end(`a=${ago}`, ago);
+    history.age();
     const [, { modRevision }] = history.read(KEYS.doneExecutions);
     history.prune();
     expect(history.ids()).toHaveLength(3);
@@ -190,6 +202,7 @@ it.each(['the archive has read them', 'the archive has not responded for 30 s'])
 it('runs whose markers would exceed dedupeKeyCount are deleted without one', () => {
   const history = new History({ retentionCount: 1, dedupeKeyCount: 2 });
   for (const ago of [50, 40, 30, 20, 10]) history.end(`a~${ago}`, ago);
+  history.age();
   history.prune();
   expect(history.ids()).toEqual(['a~10', 'a~20', 'a~30']);
   expect(history.markersWritten).toBe(2);
@@ -197,8 +210,11 @@ it('runs whose markers would exceed dedupeKeyCount are deleted without one', () 
 
 it('runs beyond the count limit are deleted as they turn a minute old, without a periodic cleanup', () => {
   const history = new History({ retentionCount: 10 });
-  for (let n = 0; n < 300; n++) history.end(`a=${n}`, 0.9 - n / 1_200);
-  const counts = [6_000, 3_000, 3_000].map((ms) => (history.passMs(ms, 10), history.ids().length));
+  for (let n = 0; n < 300; n++) {
+    history.end(`a=${n}`, -n / 1_200);
+    history.passMs(50, 10);
+  }
+  const counts = [45_000, 3_000, 3_000].map((ms) => (history.passMs(ms, 10), history.ids().length));
   // Twenty runs a second reach that age, and a pass comes at least once a second.
   for (const at of [1, 2]) expect(Math.abs(counts[at - 1] - counts[at] - 60)).toBeLessThanOrEqual(21);
 });
@@ -245,6 +261,7 @@ describe('with 20,000 expired runs, listed 20 to an entry', () => {
       const listing = put(endedKey(finishedMs, ids[0]!), ids.map((id) => `1 ${id}\n`).join(''));
       history.write([...ids.map((id) => put(doneKey(id), '')), listing]);
     }
+    history.age();
     history.requestPrune();
     const counts = [history.runsDeleted];
     while (history.runsDeleted < 20_000 && counts.length < 1_000) {
@@ -292,6 +309,7 @@ it.each([{ retentionMs: 30 * MINUTE_MS }, { retentionCount: 1 }, { retentionByte
     expect(executionIn(history.read(doneKey(step.executionId))[0]!)?.value.result).toBe(step.result);
     history.write([{ kind: 'delete', key: openKey('saga=1') }]);
     history.end('a=2', -30);
+    history.age();
     history.prune(35, 'second');
     expect([history.ids(), history.ids(KEYS.ended)]).toEqual([['a=2'], ['a=2']]);
   },

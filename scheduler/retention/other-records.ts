@@ -1,5 +1,5 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
+import { expiringKeyIn } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
 import { isReceiptKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged } from '../store/operations.js';
@@ -9,15 +9,6 @@ import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
 import { noteExpiry, type Round } from './round.js';
 import type { RetentionState } from './state.js';
-
-/** Call with the revision of each page and the monotonic time, before looking for expired records in the page. */
-export function noteRevision({ options, ages }: RetentionState, revision: number, nowMs: number): void {
-  const { recent } = ages;
-  // A sole node trusts the timestamps that it finds. Otherwise a short-lived process would never delete a receipt.
-  ages.oldRevision ??= options.isSole === true ? revision : 0;
-  if (revision !== recent.at(-1)?.revision) recent.push({ revision, seenMs: nowMs });
-  while (recent[0] && nowMs - recent[0].seenMs >= RETRY_WINDOW_MS) ages.oldRevision = recent.shift()!.revision;
-}
 
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
 export function removalOfOther(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {

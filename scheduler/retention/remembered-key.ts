@@ -98,9 +98,13 @@ function rememberedForMs(executionId: string, { dedupeKeyMs, retentionLeastMs }:
   return isToBeRemembered(executionId) ? Math.max(dedupeKeyMs, retentionLeastMs) : retentionLeastMs;
 }
 
-/** Whether a record stands for a run that ended within `retentionLeastMs`. No limit on markers applies to it. */
-export function isRecentReceipt(record: Execution, options: SchedulerOptions, nowMs: number): boolean {
+/**
+ * Whether a record stands for a run that ended within `retentionLeastMs`. No limit on markers applies to it.
+ * @param seenMs When the planner saw the run end (cluster time).
+ */
+export function isRecentReceipt(record: Execution, options: SchedulerOptions, nowMs: number, seenMs: number): boolean {
   if (!isRememberedKey(record)) return false;
+  if (seenMs >= nowMs - options.retentionLeastMs) return true;
   const endedMs = forgottenMs(record) - rememberedForMs(record.executionId, options);
   // A marker that was written under a longer `dedupeKeyMs` seems to have ended days from now.
   return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + OLD_BUILDS_KEEP_MS / 2;

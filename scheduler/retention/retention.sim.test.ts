@@ -152,9 +152,8 @@ it('runs are deleted without waiting for a long scan of ticks, and that scan fin
   // Scanning all these tick records takes over a second, so several of these requests arrive during one scan.
   const askEvery100Ms = (times: number): void => upTo(times).forEach(() => archive.removeOld(undefined, NOW_MS, 100));
   askEvery100Ms(4);
-  archive.end([2000]);
-  askEvery100Ms(4);
-  expect(archive.left).toEqual(upTo(50));
+  archive.removeOld(undefined, NOW_MS + 960.5 * MINUTE_MS, 400);
+  expect(archive.left).toEqual(upTo(40));
   const last = tickKey('a', young.length, 1);
   expect(archive.read(last)).toHaveLength(1);
   askEvery100Ms(12);

@@ -4,6 +4,7 @@ import { newStoreClient } from '../../protocols/recipes/client/client.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
 import { newReminder, remindPlanner, startReminder, storeChanged } from './reminder.js';
+import { newRevisionAges } from './revision-ages.js';
 import { RECORDS } from './round.js';
 import {
   retentionMessages,
@@ -31,7 +32,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     trim: newTrim(),
     lastScan: null,
     reminder: newReminder(),
-    ages: { oldRevision: null, recent: [] },
+    ages: newRevisionAges(),
     pruned: { revision: 0, endedMs: 0 },
   }),
   on: {

@@ -17,7 +17,8 @@ import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
 import { noteExpiry, type Records, type Round } from './round.js';
 import { observed } from '../observations.js';
-import { ifUnchanged, noteRevision, removalOfOther } from './other-records.js';
+import { ifUnchanged, removalOfOther } from './other-records.js';
+import { endSeenMs, noteRevision } from './revision-ages.js';
 import {
   ARCHIVE_TIMEOUT_MS,
   type Cleanup,
@@ -249,7 +250,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   }
   const { entries, rest } = consumePage(reading, settled.results);
   round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
-  if (of === 'others') noteRevision(state, settled.revision, context.nowMs());
+  noteRevision(state, round.guard, settled.revision, context.nowMs());
   const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
   round.changes = round.changes.concat(entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
   round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);
@@ -265,15 +266,16 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
   const { key } = entry;
   const execution = opaqueExecutionIn(entry)?.value;
   if (execution === undefined) return undefined;
-  if (isRecentReceipt(execution, options, round.nowMs)) {
+  const seenMs = round.nowMs + endSeenMs(state.ages, entry.createRevision) - round.startedMs;
+  if (isRecentReceipt(execution, options, round.nowMs, seenMs)) {
     round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
     return void noteExpiry(round, round.scanDueMs);
   }
-  const left = leftOf(options, round, execution);
+  const endedMs = Math.max(execution.finishedMs, seenMs);
+  const left = leftOf(options, round, execution, endedMs);
   if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
-  else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, retainedBytesOf(left));
-  if (left !== undefined)
-    noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
+  else if (left !== undefined) addToSample(round.kept.executionsMs, endedMs, retainedBytesOf(left));
+  if (left !== undefined) noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : endedMs + options.retentionMs);
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
   else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
   if (left === execution) return round.listed && listingOf(state, round.listed, entry, execution);
@@ -295,9 +297,14 @@ export function notePruned(state: RetentionState, endRevision: number, finishedM
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */
-function leftOf(options: SchedulerOptions, { nowMs, from }: Round, execution: Execution): Execution | undefined {
+function leftOf(
+  options: SchedulerOptions,
+  { nowMs, from }: Round,
+  execution: Execution,
+  endedMs: number,
+): Execution | undefined {
   const isKey = isRememberedKey(execution);
-  if (!isKey && execution.finishedMs >= from.executionsMs) return execution;
+  if (!isKey && endedMs >= from.executionsMs) return execution;
   if (!isKey && !isToBeRemembered(execution.executionId)) return undefined;
   const key = isKey ? execution : rememberedKey(execution, options.dedupeKeyMs);
   return forgottenMs(key) >= nowMs && key.finishedMs >= from.keysMs ? key : undefined;

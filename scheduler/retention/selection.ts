@@ -28,12 +28,14 @@ const MEASURE_AFTER_SHARE = 1 / 32;
  * @param usage Null below cluster version 13. No run is then replaced with a receipt, which an older node might delete
  * too early.
  * @param expiredMs The runs that ended before this time have reached the age limit.
+ * @param seenMsOf Returns when the planner saw an entry's runs end (cluster time). A run counts as no older than that.
  */
 export function selectRemovals(
   runs: FinishedRuns,
   options: SchedulerOptions,
   usage: StoreUsage | null,
   { nowMs, expiredMs }: { readonly nowMs: number; readonly expiredMs: number },
+  seenMsOf: (entry: KeyValue) => number,
 ): Removal[] {
   const { retentionCount, retentionLeastMs, dedupeKeyCount, isSole } = options;
   const removals: Removal[] = [];
@@ -47,7 +49,8 @@ export function selectRemovals(
     const isForNextPass = left.count <= pacedCount && left.count > retentionCount + COUNT_SLACK;
     const isExcess = neededBytes > 0 || (isSurplus && !isForNextPass);
     const staysForUndo = listed.sagas.length === count && listed.sagas.every((id) => runs.openSagas.has(id));
-    if (finishedMs < expiredMs || (isExcess && finishedMs < nowMs - retentionLeastMs)) {
+    const keptFromMs = isExcess ? Math.max(expiredMs, nowMs - retentionLeastMs) : expiredMs;
+    if (Math.max(finishedMs, seenMsOf(entry)) < keptFromMs) {
       // With enough later keys, these markers would be the first to exceed `dedupeKeyCount`.
       const needsMarkers = keyedCount > 0 && left.keyedCount - keyedCount < dedupeKeyCount + retentionCount;
       removals.push({ entry, action: needsMarkers ? 'mark' : 'delete' });
@@ -59,7 +62,8 @@ export function selectRemovals(
       }
     } else if (canOffload(left, options, usage) && (isSole === true || finishedMs < nowMs - PEERS_READ_MS)) {
       if (largeBytes > 0) removals.push({ entry, action: 'offload' });
-    } else break;
+    } else if (finishedMs < keptFromMs) continue;
+    else break;
     addTotals(left, listed, -1);
   }
   return removals;

@@ -4,6 +4,7 @@ import { compareType, coordinatorAnswers, type Compare } from '../../protocols/c
 import { storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import type { SchedulerOptions } from '../options.js';
 import type { Reminder } from './reminder.js';
+import type { RevisionAges } from './revision-ages.js';
 import { RECORDS, type Records, type Round } from './round.js';
 import type { PrunedRuns } from '../store/pruned-runs.js';
 import { timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
@@ -90,14 +91,6 @@ export interface Trim {
   isArchiveBehind: boolean;
   /** Whether runs have left dedupe markers since the last scan, which limits their number. */
   hasNewMarkers: boolean;
-}
-
-/** Measures the age of store revisions with the monotonic clock. */
-interface RevisionAges {
-  /** Writes up to this revision count as older than `RETRY_WINDOW_MS`. Null before the first scan. */
-  oldRevision: number | null;
-  /** The later revisions that scans have seen, oldest first. */
-  readonly recent: { readonly revision: number; readonly seenMs: number }[];
 }
 
 export interface RetentionState extends KnowsTime {

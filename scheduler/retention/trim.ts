@@ -1,6 +1,7 @@
 import {
   clusterVersionOf,
   type Compare,
+  type KeyValue,
   type Operation,
   type OperationResult,
   type StoreUsage,
@@ -23,6 +24,7 @@ import { foundIn, put } from '../store/operations.js';
 import { applyChange, endRevisionOf, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
+import { endSeenMs, noteRevision } from './revision-ages.js';
 import { notePruned, scanForUnlisted, scanIfDue } from './scan.js';
 import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
 import {
@@ -67,8 +69,10 @@ export function followIndex(context: RetentionContext, state: RetentionState, gu
 }
 
 export function indexChanged(context: RetentionContext, state: RetentionState, changes: readonly Change[]): void {
-  const { pass, runs } = state.trim;
+  const { guard, pass, runs } = state.trim;
   for (const change of changes) applyChange(runs, change);
+  const revision = Math.max(runs.newestRevision, state.store.mirrors.get(INDEX_MIRROR)?.revision ?? 0);
+  if (guard !== null) noteRevision(state, guard, revision, context.nowMs());
   if (pass === null) planPass(context, state, BUSY_PAUSE_MS, true);
   else if (pass.awaitedRevision > 0 && changes.some(isNewRequest)) limitArchiveWait(context, state, pass);
 }
@@ -124,6 +128,7 @@ export function trimSettled(
   assert(pass !== null, 'a pass exists while its store requests are in flight');
   if (settled.kind === 'lost' && plainEqual(trim.guard, pass.guard)) trim.guard = null;
   pass.hasFailed ||= settled.kind !== 'done';
+  if (settled.kind === 'done') noteRevision(state, pass.guard, settled.revision, context.nowMs());
   if (continuation.kind === 'usage')
     return settled.kind === 'done' ? select(context, state, pass, settled.results) : endPass(context, state, pass);
   if (continuation.kind === 'runs' && settled.kind === 'done')
@@ -144,7 +149,9 @@ function select(
   const nowMs = clusterMs(context, state);
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
   pass.makesRoom = isSpaceWanted(state);
-  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }).reverse();
+  const seenMsOf = (entry: KeyValue): number =>
+    nowMs + endSeenMs(state.ages, endRevisionOf(trim.runs, entry)) - context.nowMs();
+  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }, seenMsOf).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
     options.hasArchive === true &&

@@ -1,0 +1,103 @@
+import { describe, expect, test } from 'vitest';
+import { gossipCoordinator } from '../../protocols/gossip/index.js';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { Message } from '../../runtime/schema/data.js';
+import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
+import { execution, SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
+import { withEndListed } from '../store/ended-runs.js';
+import { doneKey, KEYS, lastPartOf } from '../store/keys.js';
+import { isAbsent, put } from '../store/operations.js';
+import { WholeNode } from '../whole-node.fixture.js';
+import { receiptOf } from './remembered-key.js';
+import { RETENTION_ACTOR } from './requests.js';
+import { retention } from './retention.js';
+import { endSeenMs, newRevisionAges, noteRevision } from './revision-ages.js';
+
+const DAY_MS = 86_400_000;
+const idsIn = (node: SingleNode): string[] => node.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
+
+test.each([
+  [{}, 120_000],
+  [{ retentionMs: 40_000 }, 40_000],
+  [{ retentionCount: 1 }, 60_000],
+])('with %o, a resent submission is recognised for %i ms after the clocks jump forward', (limits, keptMs) => {
+  let aheadMs = 0;
+  const options = { pruneEveryMs: 5_000, ...limits };
+  const node = new WholeNode(undefined, options, (actor) => withClockAhead(actor, () => aheadMs));
+  const submit = (submissionId: string): unknown => node.request({ type: 'submit', submissionId, task: taskOf('a') });
+  for (const id of ['1', '2']) {
+    submit(id);
+    node.request({ type: 'cancel', executionId: `a=${id}` });
+  }
+  expect(idsIn(node)).toEqual(['a=1', 'a=2']);
+  aheadMs = 2 * DAY_MS;
+  node.skipMs(keptMs - 2_000);
+  expect(submit('1')).toMatchObject({ executionId: 'a=1', isDuplicate: true });
+  node.skipMs(15_000);
+  expect(idsIn(node)).not.toContain('a=1');
+});
+
+describe.each([
+  ['the index', raftCoordinator, true],
+  ['scans', raftCoordinator, false],
+  ['scans on gossip', gossipCoordinator, false],
+])('when runs are removed through %s', (_, coordinator, readsIndex) => {
+  const NOW_MS = 100 * DAY_MS;
+  const options = { ...DEFAULT_SCHEDULER_OPTIONS, retentionMs: 100_000 };
+
+  function start() {
+    const node = new SingleNode(coordinator, { name: RETENTION_ACTOR, definition: retention, params: options });
+    let elapsedMs = 0;
+    const end = (id: string, ageMs: number, isReceipt = false): void => {
+      const run = execution(id, 'SUCCEEDED', 1, NOW_MS + elapsedMs - ageMs);
+      const ending = { compare: [], then: [put(doneKey(id), isReceipt ? receiptOf(run, options, 13) : run)], else: [] };
+      node.write((readsIndex ? withEndListed(ending, run) : ending).then);
+    };
+    const pruneForMs = (forMs: number, leader = 'first'): void => {
+      for (const untilMs = elapsedMs + forMs; elapsedMs < untilMs; elapsedMs += 5_000) {
+        const request = { type: 'remove-old', guard: isAbsent(leader), nowMs: NOW_MS + elapsedMs, readsIndex };
+        node.node.tell(`n1/${RETENTION_ACTOR}`, request as Message);
+        node.skipMs(5_000);
+      }
+    };
+    return { node, end, pruneForMs };
+  }
+
+  test('a run from a node whose clock is behind is kept, and does not delay the removal of older runs', () => {
+    const { node, end, pruneForMs } = start();
+    end('a=older', 50_000);
+    pruneForMs(5_000);
+    end('a=behind', DAY_MS);
+    pruneForMs(95_000);
+    expect(idsIn(node)).toEqual(['a=behind']);
+    pruneForMs(15_000);
+    expect(idsIn(node)).toEqual([]);
+  });
+
+  test('the receipt of such a run is kept for retentionLeastMs', () => {
+    const { node, end, pruneForMs } = start();
+    pruneForMs(5_000);
+    end('a=behind', DAY_MS, true);
+    pruneForMs(55_000);
+    expect(idsIn(node)).toEqual(['a=behind']);
+    pruneForMs(60_000);
+    expect(idsIn(node)).toEqual([]);
+  });
+
+  test('a planner trusts the timestamps of runs that ended before its election', () => {
+    const { node, end, pruneForMs } = start();
+    pruneForMs(5_000);
+    end('a=1', DAY_MS);
+    pruneForMs(5_000, 'second');
+    expect(idsIn(node)).toEqual([]);
+  });
+});
+
+test('the ages of any number of revisions take bounded memory, and are never overestimated', () => {
+  const state = { options: {}, ages: newRevisionAges() };
+  for (let revision = 0; revision <= 300_000; revision++) noteRevision(state, isAbsent('first'), revision, revision);
+  expect(state.ages.recent).toHaveLength(1_200);
+  const revisions = [180_000, 180_001, 250_000, 250_001, 300_000];
+  const seenMs = revisions.map((revision) => endSeenMs(state.ages, revision));
+  expect(seenMs).toEqual([-Infinity, 180_100, 250_000, 250_100, 300_000]);
+});
