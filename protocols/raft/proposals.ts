@@ -1,5 +1,6 @@
 import type { Question } from '../../runtime/actor/actor.js';
 import type { ReplyTo } from '../../runtime/actor/context.js';
+import { assert } from '../../runtime/assert.js';
 import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import { digestedBytes } from './log/digest.js';
 import { appendEntries } from './log/durability.js';
@@ -262,6 +263,10 @@ export function onForwardTimedOut(turn: RaftTurn, question: Question): void {
 function releaseForward(state: RaftState, tag: ForwardTag): void {
   state.forwardedCount--;
   if (tag.kind === 'propose') state.forwardedBytes -= tag.bytes;
+  assert(
+    state.forwardedCount > 0 || state.forwardedBytes === 0,
+    'forwardedBytes must be 0 when no request is in flight',
+  );
 }
 
 export function failProposal(
