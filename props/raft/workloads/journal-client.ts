@@ -34,8 +34,8 @@ export interface JournalClientParameters {
   /**
    * If true, the client behaves as if it had an open connection. It starts with the member that last completed an
    * operation, and stays there for many attempts. It switches if the member times out, or if the group does not
-   * recognise the member's disk. If false, the client starts with a random member and switches after every failure.
-   * Default: false.
+   * recognise the member's disk. If false, the client starts with a random member and switches after every failure
+   * except `over-quota`. Default: false.
    */
   readonly isLoyal?: boolean;
   /**
@@ -91,7 +91,7 @@ export const journalClient: Actor<ClientState, ClientMessage, JournalClientParam
     'transfer-failed': () => undefined,
     'propose-failed': (context, state, failure) => onProposeFailed(context, state, String(context.answerTag), failure),
     'read-failed': (context, state, { reason }) =>
-      tryLater(context, state, String(context.answerTag), reason !== 'disk-unknown'),
+      tryLater(context, state, String(context.answerTag), state.isLoyal && reason !== 'disk-unknown'),
   },
   signals: {
     askTimedOut: (context, state, question: Question) => onTimedOut(context, state, String(question.tag)),
@@ -158,13 +158,12 @@ function register(context: ClientContext, state: ClientState): void {
 
 /**
  * Schedules a retry after a random backoff.
- * @param mayStay True if a client with `isLoyal` may retry on the same member. False if that member timed out or cannot
- * serve requests.
+ * @param mayStay True to retry on the same member, except after every `STICKY_ATTEMPTS` attempts.
  */
 function tryLater(context: ClientContext, state: ClientState, id: string, mayStay: boolean): void {
   const operation = state.open.get(id);
   if (operation === undefined) return;
-  const stays = state.isLoyal && mayStay && operation.attempts % STICKY_ATTEMPTS !== 0;
+  const stays = mayStay && operation.attempts % STICKY_ATTEMPTS !== 0;
   // To retry on the same member, cancel out the increment that `attempt` will make.
   if (stays) operation.member += state.members.length - 1;
   else if (operation.member === state.favourite) state.favourite = (state.favourite + 1) % state.members.length;
@@ -193,12 +192,14 @@ function onProposeFailed(
   const operation = state.open.get(id);
   if (operation === undefined) return;
   if (failure.reason !== 'session-expired') {
-    return tryLater(context, state, id, failure.reason !== 'disk-unknown');
+    // The other members forward to the same leader, or are down, so they cannot help with backpressure.
+    const isBusy = failure.reason === 'over-quota';
+    return tryLater(context, state, id, isBusy || (state.isLoyal && failure.reason !== 'disk-unknown'));
   }
   if (!loseSession(state, operation, failure.requestId)) return;
   context.observe({ type: 'client-session-expired', id, error: failure.error });
   // `invalid` means that the append was definitely not applied, so retrying it in a new session cannot duplicate it.
-  if (failure.error === 'invalid') return tryLater(context, state, id, true);
+  if (failure.error === 'invalid') return tryLater(context, state, id, state.isLoyal);
   close(context, state, id);
   context.observe({ type: 'client-abandoned', id, kind: operation.kind, attempts: operation.attempts });
 }
