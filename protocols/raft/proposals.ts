@@ -203,6 +203,10 @@ function joinWaiting(turn: RaftTurn, waiting: ReplyTo[], requestId: string, repl
 function forward(turn: RaftTurn, message: Request, bytes: number, replyTo: ReplyTo): void {
   const { context, state } = turn;
   const { requestId } = message;
+  assert(
+    state.forwardedCount > 0 || state.forwardedBytes === 0,
+    'forwardedBytes must be 0 when no request is in flight',
+  );
   const refusal = whyNotForward(state, message, bytes);
   if (refusal !== undefined) return failProposal(turn, replyTo, requestId, { error: 'unavailable', ...refusal });
   state.forwardedCount++;
@@ -263,10 +267,6 @@ export function onForwardTimedOut(turn: RaftTurn, question: Question): void {
 function releaseForward(state: RaftState, tag: ForwardTag): void {
   state.forwardedCount--;
   if (tag.kind === 'propose') state.forwardedBytes -= tag.bytes;
-  assert(
-    state.forwardedCount > 0 || state.forwardedBytes === 0,
-    'forwardedBytes must be 0 when no request is in flight',
-  );
 }
 
 export function failProposal(
