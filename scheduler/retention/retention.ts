@@ -4,7 +4,7 @@ import { newStoreClient } from '../../protocols/recipes/client/client.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
 import { newReminder, remindPlanner, startReminder, storeChanged } from './reminder.js';
-import { newRevisionAges } from './revision-ages.js';
+import { newRevisionAges, noteLeadership } from './revision-ages.js';
 import { RECORDS } from './round.js';
 import {
   retentionMessages,
@@ -47,6 +47,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
       if (remindsPlanner === true) startReminder(context, state, isIdle ? RECORDS.length : 0);
       const cleanup = { guard, nowMs, startedMs: context.nowMs(), includesRollouts };
       state.epochMs = nowMs - cleanup.startedMs;
+      noteLeadership(state.ages, guard);
       if (readsIndex && state.options.assigns) {
         state.trim.cleanup = cleanup;
         followIndex(context, state, guard);

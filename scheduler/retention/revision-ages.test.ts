@@ -45,8 +45,9 @@ describe.each([
   const NOW_MS = 100 * DAY_MS;
   const options = { ...DEFAULT_SCHEDULER_OPTIONS, retentionMs: 100_000 };
 
-  function start() {
-    const node = new SingleNode(coordinator, { name: RETENTION_ACTOR, definition: retention, params: options });
+  function start(limits = {}) {
+    const params = { ...options, ...limits };
+    const node = new SingleNode(coordinator, { name: RETENTION_ACTOR, definition: retention, params });
     let elapsedMs = 0;
     const end = (id: string, ageMs: number, isReceipt = false): void => {
       const run = execution(id, 'SUCCEEDED', 1, NOW_MS + elapsedMs - ageMs);
@@ -74,7 +75,23 @@ describe.each([
     expect(idsIn(node)).toEqual([]);
   });
 
-  test('the receipt of such a run is kept for retentionLeastMs', () => {
+  test.each([0, 50_000, 3_600_000])('exactly retentionCount runs remain of a burst that seems %i ms old', (ageMs) => {
+    const { node, end, pruneForMs } = start({ retentionCount: 10, retentionMs: DAY_MS });
+    pruneForMs(5_000);
+    for (let n = 10; n < 30; n++) end(`a=${n}`, ageMs + 30 - n);
+    const newest = idsIn(node).slice(10);
+    pruneForMs(55_000);
+    expect(idsIn(node)).toHaveLength(20);
+    for (const forMs of [15_000, 300_000]) {
+      pruneForMs(forMs);
+      expect(idsIn(node)).toEqual(newest);
+    }
+    // A new planner reads the runs themselves.
+    pruneForMs(10_000, 'second');
+    expect(idsIn(node)).toEqual(newest);
+  });
+
+  test('the receipt of a run from a node whose clock is behind is kept for retentionLeastMs', () => {
     const { node, end, pruneForMs } = start();
     pruneForMs(5_000);
     end('a=behind', DAY_MS, true);
@@ -95,7 +112,7 @@ describe.each([
 
 test('the ages of any number of revisions take bounded memory, and are never overestimated', () => {
   const state = { options: {}, ages: newRevisionAges() };
-  for (let revision = 0; revision <= 300_000; revision++) noteRevision(state, isAbsent('first'), revision, revision);
+  for (let revision = 0; revision <= 300_000; revision++) noteRevision(state, revision, revision);
   expect(state.ages.recent).toHaveLength(1_200);
   const revisions = [180_000, 180_001, 250_000, 250_001, 300_000];
   const seenMs = revisions.map((revision) => endSeenMs(state.ages, revision));

@@ -11,28 +11,33 @@ export interface RevisionAges {
   oldRevision: number | null;
   /** The later revisions and when they were first seen, oldest first. */
   readonly recent: { revision: number; readonly seenMs: number }[];
-  /** The planner's leadership condition, and the first revision that was noted under it. */
-  leadership: { readonly guard: Compare; readonly firstRevision: number } | null;
+  /** The planner's leadership condition. */
+  guard: Compare | null;
+  /** The first revision that was noted under `guard`. */
+  firstRevision: number | null;
 }
 
-/** Times are rounded up to this, which limits the length of `recent`. */
+/** Times are rounded up to a multiple of this value, which limits the length of `recent`. */
 const RESOLUTION_MS = 100;
 
 export function newRevisionAges(): RevisionAges {
-  return { oldRevision: null, recent: [], leadership: null };
+  return { oldRevision: null, recent: [], guard: null, firstRevision: null };
+}
+
+export function noteLeadership(ages: RevisionAges, guard: Compare): void {
+  if (!plainEqual(ages.guard, guard)) [ages.guard, ages.firstRevision] = [guard, null];
 }
 
 /** Call with the revision of a read or a change, before looking for expired records in it. `nowMs` is monotonic. */
 export function noteRevision(
   { options, ages }: { readonly options: { readonly isSole?: boolean }; readonly ages: RevisionAges },
-  guard: Compare,
   revision: number,
   nowMs: number,
 ): void {
   const { recent } = ages;
   // A sole node trusts the timestamps that it finds. Otherwise a short-lived process would never delete a receipt.
   ages.oldRevision ??= options.isSole === true ? revision : 0;
-  if (!plainEqual(ages.leadership?.guard ?? null, guard)) ages.leadership = { guard, firstRevision: revision };
+  ages.firstRevision ??= revision;
   const [last, seenMs] = [recent.at(-1), Math.ceil(nowMs / RESOLUTION_MS) * RESOLUTION_MS];
   if (last?.seenMs === seenMs) last.revision = Math.max(last.revision, revision);
   else if (last === undefined || revision > last.revision) recent.push({ revision, seenMs });
@@ -41,11 +46,11 @@ export function noteRevision(
 
 /**
  * Returns the monotonic time at which the planner saw the run that ended at `revision`. Returns -Infinity if only the
- * run's timestamp counts, because it ended more than `RETRY_WINDOW_MS` ago or before the planner's election. Otherwise
- * each election would stop the removal of runs, however full the store is.
+ * run's timestamp counts, because it ended more than `RETRY_WINDOW_MS` ago or before the planner's election. If the runs
+ * of earlier planners counted as new, each election would pause their removal, even in a full store.
  */
-export function endSeenMs({ oldRevision, recent, leadership }: RevisionAges, revision: number): number {
-  if (revision <= Math.max(oldRevision ?? 0, leadership?.firstRevision ?? Infinity)) return -Infinity;
+export function endSeenMs({ oldRevision, recent, firstRevision }: RevisionAges, revision: number): number {
+  if (revision <= Math.max(oldRevision ?? 0, firstRevision ?? Infinity)) return -Infinity;
   let [low, high] = [0, recent.length - 1];
   while (low < high) {
     const middle = (low + high) >> 1;

@@ -250,7 +250,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   }
   const { entries, rest } = consumePage(reading, settled.results);
   round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
-  noteRevision(state, round.guard, settled.revision, context.nowMs());
+  noteRevision(state, settled.revision, context.nowMs());
   const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
   round.changes = round.changes.concat(entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
   round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);
@@ -271,11 +271,15 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
     round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
     return void noteExpiry(round, round.scanDueMs);
   }
-  const endedMs = Math.max(execution.finishedMs, seenMs);
-  const left = leftOf(options, round, execution, endedMs);
-  if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
-  else if (left !== undefined) addToSample(round.kept.executionsMs, endedMs, retainedBytesOf(left));
-  if (left !== undefined) noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : endedMs + options.retentionMs);
+  const leftByTimestamp = leftOf(options, round, execution);
+  const mustWait = leftByTimestamp !== execution && isSeenTooRecently(state, round, execution, seenMs);
+  const left = mustWait ? execution : leftByTimestamp;
+  // In the sample, a waiting run would count as surplus and restart the scan.
+  if (mustWait) noteExpiry(round, round.nowMs);
+  else if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
+  else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, retainedBytesOf(left));
+  if (left !== undefined)
+    noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
   else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
   if (left === execution) return round.listed && listingOf(state, round.listed, entry, execution);
@@ -296,15 +300,17 @@ export function notePruned(state: RetentionState, endRevision: number, finishedM
   state.pruned = { revision: Math.max(revision, endRevision), endedMs: Math.max(endedMs, finishedMs) };
 }
 
+/** Whether a run that has expired by its timestamp would be kept if it had ended at `seenMs`. */
+function isSeenTooRecently(state: RetentionState, { nowMs }: Round, run: Execution, seenMs: number): boolean {
+  const { retentionMs, retentionLeastMs } = state.options;
+  const keptMs = run.finishedMs < state.roomFromMs ? Math.min(retentionMs, retentionLeastMs) : retentionMs;
+  return !isRememberedKey(run) && seenMs >= nowMs - keptMs;
+}
+
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */
-function leftOf(
-  options: SchedulerOptions,
-  { nowMs, from }: Round,
-  execution: Execution,
-  endedMs: number,
-): Execution | undefined {
+function leftOf(options: SchedulerOptions, { nowMs, from }: Round, execution: Execution): Execution | undefined {
   const isKey = isRememberedKey(execution);
-  if (!isKey && endedMs >= from.executionsMs) return execution;
+  if (!isKey && execution.finishedMs >= from.executionsMs) return execution;
   if (!isKey && !isToBeRemembered(execution.executionId)) return undefined;
   const key = isKey ? execution : rememberedKey(execution, options.dedupeKeyMs);
   return forgottenMs(key) >= nowMs && key.finishedMs >= from.keysMs ? key : undefined;

@@ -28,7 +28,8 @@ const MEASURE_AFTER_SHARE = 1 / 32;
  * @param usage Null below cluster version 13. No run is then replaced with a receipt, which an older node might delete
  * too early.
  * @param expiredMs The runs that ended before this time have reached the age limit.
- * @param seenMsOf Returns when the planner saw an entry's runs end (cluster time). A run counts as no older than that.
+ * @param seenMsOf Returns when the planner saw an entry's runs end (cluster time). Their age is measured from
+ * that time if it is later than `finishedMs`.
  */
 export function selectRemovals(
   runs: FinishedRuns,
@@ -62,8 +63,10 @@ export function selectRemovals(
       }
     } else if (canOffload(left, options, usage) && (isSole === true || finishedMs < nowMs - PEERS_READ_MS)) {
       if (largeBytes > 0) removals.push({ entry, action: 'offload' });
-    } else if (finishedMs < keptFromMs) continue;
-    else break;
+    } else if (finishedMs < keptFromMs) {
+      // These runs stay although they look old, and must not delay the removal of the runs behind them.
+      continue;
+    } else break;
     addTotals(left, listed, -1);
   }
   return removals;

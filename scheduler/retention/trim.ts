@@ -24,7 +24,7 @@ import { foundIn, put } from '../store/operations.js';
 import { applyChange, endRevisionOf, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
-import { endSeenMs, noteRevision } from './revision-ages.js';
+import { endSeenMs, noteLeadership, noteRevision } from './revision-ages.js';
 import { notePruned, scanForUnlisted, scanIfDue } from './scan.js';
 import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
 import {
@@ -63,16 +63,17 @@ export function newTrim(): Trim {
 }
 
 export function followIndex(context: RetentionContext, state: RetentionState, guard: Compare): void {
+  noteLeadership(state.ages, guard);
   state.trim.guard = guard;
   if (state.store.mirrors.has(INDEX_MIRROR)) startPass(context, state);
   else openMirror(context, state.store, INDEX_MIRROR, KEYS.ended, { resyncMs: RESYNC_MS });
 }
 
 export function indexChanged(context: RetentionContext, state: RetentionState, changes: readonly Change[]): void {
-  const { guard, pass, runs } = state.trim;
+  const { pass, runs } = state.trim;
   for (const change of changes) applyChange(runs, change);
   const revision = Math.max(runs.newestRevision, state.store.mirrors.get(INDEX_MIRROR)?.revision ?? 0);
-  if (guard !== null) noteRevision(state, guard, revision, context.nowMs());
+  noteRevision(state, revision, context.nowMs());
   if (pass === null) planPass(context, state, BUSY_PAUSE_MS, true);
   else if (pass.awaitedRevision > 0 && changes.some(isNewRequest)) limitArchiveWait(context, state, pass);
 }
@@ -128,7 +129,7 @@ export function trimSettled(
   assert(pass !== null, 'a pass exists while its store requests are in flight');
   if (settled.kind === 'lost' && plainEqual(trim.guard, pass.guard)) trim.guard = null;
   pass.hasFailed ||= settled.kind !== 'done';
-  if (settled.kind === 'done') noteRevision(state, pass.guard, settled.revision, context.nowMs());
+  if (settled.kind === 'done') noteRevision(state, settled.revision, context.nowMs());
   if (continuation.kind === 'usage')
     return settled.kind === 'done' ? select(context, state, pass, settled.results) : endPass(context, state, pass);
   if (continuation.kind === 'runs' && settled.kind === 'done')
