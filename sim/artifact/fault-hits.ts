@@ -6,7 +6,8 @@ import type { RunResult, TraceRecord } from '../run.js';
 
 /**
  * What each injected fault hit, by the fault's name. Saved regressions store these strings, so their form is fixed:
- * - `TYPE from NODE to NODE`: a message that the fault dropped, or that was sent on its links or to its nodes while it lasted.
+ * - `TYPE from NODE to NODE`: a message that the fault dropped or copied. For a fault that does neither, any message
+ *   that was sent on its links or to its nodes while it lasted.
  * - `NODE after ACTOR: TYPE`: the last turn of a node before the fault.
  * - `NODE after observing TYPE`: the last observation of that node.
  *
@@ -14,8 +15,13 @@ import type { RunResult, TraceRecord } from '../run.js';
  */
 export type FaultHits = Readonly<Record<string, readonly string[]>>;
 
+/** These faults choose some messages at random, and leave the others unchanged. */
+const DROPPING_FAULTS: ReadonlySet<string> = new Set(['drop', 'corrupt', 'partition-partial']);
+const COPYING_FAULTS: ReadonlySet<string> = new Set(['duplicate', 'replay']);
+
 interface Injection {
   readonly name: string;
+  readonly fault: string;
   readonly target: ResolvedTarget;
   readonly fromUs: number;
   untilUs: number;
@@ -29,6 +35,7 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
   const injections = new Map<string, Injection>();
   const lastTurns = new Map<string, string>();
   const lastObservations = new Map<string, string>();
+  const delivered = new Set<string>();
   const inject = ({ name, fault, atUs, triggeredBy }: TraceRecord & { readonly kind: 'fault' }): void => {
     const planned = plan.faults.find((one) => one.name === name);
     if (planned === undefined) return;
@@ -39,7 +46,7 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
       if (lastTurns.has(id)) hits.add(`${id} after ${lastTurns.get(id)}`);
       if (lastObservations.has(id)) hits.add(`${id} after observing ${lastObservations.get(id)}`);
     }
-    injections.set(name, { name, target, fromUs: atUs, untilUs: entry.lasts ? Infinity : atUs, hits });
+    injections.set(name, { name, fault, target, fromUs: atUs, untilUs: entry.lasts ? Infinity : atUs, hits });
   };
   for (const record of trace) {
     if (record.kind === 'step') lastTurns.set(record.node, record.what);
@@ -48,11 +55,16 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
       if (record.record.actor !== '') lastObservations.set(record.record.node, record.record.observation.type);
     } else if (record.kind !== 'fault') {
       const [from, to] = [nodeOf(record.from), nodeOf(record.to)];
-      for (const { name, target, fromUs, untilUs, hits } of injections.values()) {
+      const message = `${record.type} ${record.from} ${record.to} ${record.causeStep} ${record.sentAtUs}`;
+      const isCopy = delivered.has(message);
+      if (record.kind === 'delivery') delivered.add(message);
+      for (const { name, fault, target, fromUs, untilUs, hits } of injections.values()) {
+        const mayAffect = COPYING_FAULTS.has(fault) ? isCopy : !DROPPING_FAULTS.has(fault);
         const isHit =
           record.kind === 'lost'
             ? record.by === name
-            : record.sentAtUs >= fromUs &&
+            : mayAffect &&
+              record.sentAtUs >= fromUs &&
               record.sentAtUs < untilUs &&
               covers(target, indexes.get(from), indexes.get(to));
         if (isHit) hits.add(`${record.type} from ${from} to ${to}`);

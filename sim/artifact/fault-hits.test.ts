@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { actor } from '../../runtime/actor/actor.js';
+import { messages } from '../../runtime/schema/schema.js';
+import { scenario } from '../index.js';
+import { noCalendar } from '../world/probe.fixture.js';
+import { runInline } from '../world/run-inline.js';
+import { faultHitsOf } from './fault-hits.js';
+
+const payer = actor(messages('payer', { send: {}, pay: {} }), {
+  init: () => ({}),
+  on: { send: (context) => context.send('b/payer', { type: 'pay' }), pay: () => undefined },
+});
+
+const onePayment = scenario({
+  name: 'one-payment',
+  programs: { server: () => [{ name: 'payer', definition: payer, params: null }] },
+  setup: () => ({
+    nodes: ['a', 'b'].map((id) => ({ id, program: 'server', params: null, role: 'server' })),
+    workload: [{ atMs: 200, to: 'a/payer', message: { type: 'send' } }],
+  }),
+  faultMs: 1_000,
+  healMs: 1_000,
+  faults: { faults: [] },
+  properties: {},
+});
+
+test.each([
+  ['drop', {}],
+  ['corrupt', {}],
+  ['partition-partial', {}],
+  ['duplicate', {}],
+  ['replay', { minMs: 900, maxMs: 900 }],
+])('%s does not hit a message that it lets through unchanged', (fault, params) => {
+  const hitsWith = (ppm: number) => {
+    const target = { kind: 'links', from: ['a'], to: ['b'] };
+    const faults = [{ name: 'outage', fault, at: { ms: 100 }, forMs: 800, target, params: { ppm, ...params } }];
+    return faultHitsOf(runInline(onePayment, { seed: 1, plan: { faults } }, { calendar: noCalendar, keepTrace: true }))
+      .outage;
+  };
+  expect(hitsWith(1_000_000)).toEqual(['pay from a to b']);
+  expect(hitsWith(1)).toEqual([]);
+});
