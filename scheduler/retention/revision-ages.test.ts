@@ -91,6 +91,19 @@ describe.each([
     expect(idsIn(node)).toEqual(newest);
   });
 
+  test.each([3_600_000, 2 * DAY_MS])(
+    'new runs that seem %i ms old do not displace the runs within the limit',
+    (ageMs) => {
+      const { node, end, pruneForMs } = start({ retentionCount: 10, retentionMs: DAY_MS });
+      for (let n = 10; n < 20; n++) end(`a=${n}`, 20 - n);
+      const kept = idsIn(node);
+      pruneForMs(200_000);
+      for (let n = 10; n < 20; n++) end(`b=${n}`, ageMs - n);
+      pruneForMs(200_000);
+      expect(idsIn(node)).toEqual(kept);
+    },
+  );
+
   test('the receipt of a run from a node whose clock is behind is kept for retentionLeastMs', () => {
     const { node, end, pruneForMs } = start();
     pruneForMs(5_000);

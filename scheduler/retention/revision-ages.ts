@@ -46,7 +46,7 @@ export function noteRevision(
 
 /**
  * Returns the monotonic time at which the planner saw the run that ended at `revision`. Returns -Infinity if only the
- * run's timestamp counts, because it ended more than `RETRY_WINDOW_MS` ago or before the planner's election. If the runs
+ * run's timestamp counts, because it ended more than `RETRY_WINDOW_MS` ago or before `firstRevision`. If the runs
  * of earlier planners counted as new, each election would pause their removal, even in a full store.
  */
 export function endSeenMs({ oldRevision, recent, firstRevision }: RevisionAges, revision: number): number {

@@ -63,10 +63,8 @@ export function selectRemovals(
       }
     } else if (canOffload(left, options, usage) && (isSole === true || finishedMs < nowMs - PEERS_READ_MS)) {
       if (largeBytes > 0) removals.push({ entry, action: 'offload' });
-    } else if (finishedMs < keptFromMs) {
-      // These runs stay although they look old, and must not delay the removal of the runs behind them.
-      continue;
-    } else break;
+    } else if (finishedMs >= keptFromMs) break;
+    // Runs that wait for their measured age leave later, so they must not displace the runs behind them.
     addTotals(left, listed, -1);
   }
   return removals;
