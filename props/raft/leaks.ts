@@ -12,7 +12,7 @@ const QUIET_MS = 3_500;
 
 /**
  * Members enforce request limits with counters. This property checks that the counters return to zero once clients have
- * been idle for a while. Only requests that arrived late may be counted. If the leader's log is fully committed, no
+ * been idle for a while. Only delayed requests in flight may be counted. If the leader's log is fully committed, no
  * uncommitted bytes or pending proposals may remain counted. A leaking counter would eventually make the member
  * reject all requests.
  */

@@ -6,8 +6,7 @@ import type { RunResult, TraceRecord } from '../run.js';
 
 /**
  * What each injected fault hit, by the fault's name. Saved regressions store these strings, so their form is fixed:
- * - `TYPE from NODE to NODE`: a message that the fault dropped or copied. For a fault that does neither, any message
- *   that was sent on its links or to its nodes while it lasted.
+ * - `TYPE from NODE to NODE`: a message that the fault dropped, or may have affected on its links or nodes while it lasted.
  * - `NODE after ACTOR: TYPE`: the last turn of a node before the fault.
  * - `NODE after observing TYPE`: the last observation of that node.
  *
@@ -15,8 +14,9 @@ import type { RunResult, TraceRecord } from '../run.js';
  */
 export type FaultHits = Readonly<Record<string, readonly string[]>>;
 
-/** These faults choose some messages at random, and leave the others unchanged. */
+/** A message that these faults deliver is no hit, because they drop only a random part of the traffic. */
 const DROPPING_FAULTS: ReadonlySet<string> = new Set(['drop', 'corrupt', 'partition-partial']);
+/** For these faults, only a repeated message is a hit. */
 const COPYING_FAULTS: ReadonlySet<string> = new Set(['duplicate', 'replay']);
 
 interface Injection {
