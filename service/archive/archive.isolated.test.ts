@@ -18,7 +18,7 @@ const WAIT = { timeout: 60_000, interval: 100 };
 const DAY_MS = 86_400_000;
 afterEach(() => void vi.restoreAllMocks());
 
-/** The store keeps finished runs for one day. */
+/** The store keeps finished runs for one day. Only a planner that did not see a run end believes the new time immediately. */
 function skipTwoDays(): void {
   const now = Date.now;
   vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * DAY_MS);
@@ -87,13 +87,16 @@ async function configure(folder: string, names: readonly string[], settings = {}
 it('a member that was down copies the runs that the store has deleted, and their logs, from a peer', async () => {
   const folder = temporaryFolder();
   await configure(folder, ['n1', 'n2', 'n3']);
-  const [n1, n2, n3] = await Promise.all(['n1', 'n2', 'n3'].map((name) => startMember(folder, name)));
+  const start = (...names: string[]) => Promise.all(names.map((name) => startMember(folder, name)));
+  const [n1, n2, n3] = await start('n1', 'n2', 'n3');
   await expect.poll(() => n1!.ask({ verb: 'status' }), WAIT).toMatchObject({ version: 14 });
   await n3!.stop();
   await n1!.finish('missed');
+  await Promise.all([n1!.stop(), n2!.stop()]);
   skipTwoDays();
+  const peers = await start('n1', 'n2');
   await expect
-    .poll(async () => (await Promise.all([n1!, n2!].map((node) => node.prune('noop=missed'))))[0], WAIT)
+    .poll(async () => (await Promise.all(peers.map((node) => node.prune('noop=missed'))))[0], WAIT)
     .toBe(true);
   const back = await startMember(folder, 'n3');
   await expect.poll(() => back.history(), WAIT).toEqual({ ids: ['noop=missed'], gaps: undefined });
@@ -105,9 +108,11 @@ it('a backup restores the archive, and an archive that was deleted reports its g
   const folder = temporaryFolder();
   await configure(folder, ['n1']);
   await configure(folder, ['m1']);
-  const node = await startMember(folder, 'n1');
-  await node.finish('old');
+  const before = await startMember(folder, 'n1');
+  await before.finish('old');
+  await before.stop();
   skipTwoDays();
+  const node = await startMember(folder, 'n1');
   await expect.poll(() => node.prune('noop=old'), WAIT).toBe(true);
   await node.ask({ verb: 'backup', file: join(folder, 'a.backup') });
 
