@@ -7,8 +7,7 @@ import { decode, decodeCursor, tickType } from '../model/execution/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
-import { noteExpiry, type Round } from './round.js';
-import type { RetentionState } from './state.js';
+import { noteExpiry, type RetentionState, type Round } from './state.js';
 
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
 export function removalOfOther(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {

@@ -5,8 +5,8 @@ import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/r
 import type { SchedulerOptions } from '../options.js';
 import { newReminder, remindPlanner, startReminder, storeChanged } from './reminder.js';
 import { newRevisionAges, noteLeadership } from './revision-ages.js';
-import { RECORDS } from './round.js';
 import {
+  RECORDS,
   retentionMessages,
   type RetentionContext,
   type RetentionContinuation,

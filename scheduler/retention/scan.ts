@@ -15,15 +15,17 @@ import { scanFinished } from './reminder.js';
 import { endedRunOf, isNeededForUndo, retainedBytesOf } from '../store/ended-runs.js';
 import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
-import { noteExpiry, type Records, type Round } from './round.js';
 import { observed } from '../observations.js';
 import { ifUnchanged, removalOfOther } from './other-records.js';
 import { endSeenMs, noteRevision } from './revision-ages.js';
 import {
   ARCHIVE_TIMEOUT_MS,
+  noteExpiry,
   type Cleanup,
+  type Records,
   type RetentionContext,
   type RetentionState,
+  type Round,
   type ScanContinuation,
 } from './state.js';
 import { oldestOf } from './finished-runs.js';

@@ -6,9 +6,8 @@ import { endedKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { ifUnchanged } from './other-records.js';
 import { isRememberedKey } from './remembered-key.js';
-import type { IndexSnapshot } from './round.js';
 import { INDEX_BYTES_PER_BYTE } from './selection.js';
-import { INDEX_MIRROR, type RetentionState } from './state.js';
+import { INDEX_MIRROR, type IndexSnapshot, type RetentionState } from './state.js';
 
 /*
  * Only listed runs give way to new work, and a run that ended before cluster version 12 is not listed. A scan therefore
