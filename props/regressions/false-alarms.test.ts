@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { registersConverge } from '../gossip/convergence.js';
 import { verdictOn, violationIn } from '../planted/made-up-run.fixture.js';
 import { withListProperties } from '../scheduler/clients/listings.js';
+import { mayBeRemoved } from '../scheduler/clients/responses.js';
 import { schedulerFeaturesScenario } from '../scenarios/scheduler/features.js';
 import type { Observed } from '../scheduler/observations.fixture.js';
 
@@ -79,4 +80,11 @@ test('quotas-are-listed-as-set does not expect the quotas of a page that failed'
     violation: expect.stringContaining('the quota of m'),
     exemptions: { 'missing page': { checked: 1, excused: 0 } },
   });
+});
+
+test('a stale attempt that starts after its run has ended does not extend the time for which the run must be kept', () => {
+  const setup = { nodes: [{ params: { options: { scheduler: { retentionMs: 12_000, retentionLeastMs: 12_000 } } } }] };
+  const run = { states: [{ state: 'SUCCEEDED', seenMs: 6_000 }], works: [{ startedMs: 5_900 }, { startedMs: 9_700 }] };
+  const evidence = { setup, runs: { clockOffsetMs: { min: 0, max: 0 } } };
+  expect([16_000, 18_500].map((atMs) => mayBeRemoved(run, atMs, evidence))).toEqual([false, true]);
 });

@@ -94,7 +94,8 @@ export function mayBeRemoved(run: LoggedRun, atMs: number, { setup, runs }: Evid
   const last = run.states.at(-1);
   if (last === undefined || !isTerminal(last.state)) return false;
   const errorMs = clockErrorMs(runs);
-  const endedMs = run.works.at(-1)?.startedMs ?? 0;
+  // A paused worker can start a stale attempt after the run has ended.
+  const endedMs = run.works.findLast(({ startedMs }) => startedMs <= last.seenMs)?.startedMs ?? 0;
   if (atMs - endedMs + errorMs >= retentionMs) return true;
   if (atMs - endedMs + errorMs < retentionLeastMs) return false;
   const mayBeNewer = ({ states }: LoggedRun): boolean => (states.at(-1)?.seenMs ?? Infinity) + errorMs >= endedMs;
