@@ -6,9 +6,7 @@ import { nothingIsLeftOver } from './leaks.js';
 test.each([
   ['a replayed request that is in flight', { replay: 1 }, 1, false],
   ['a leak while a replayed request is in flight', { replay: 1 }, 2, true],
-  ['a request from the queue of a slow link that is in flight', { bandwidth: 1 }, 1, false],
-  ['a leak while such a request is in flight', { bandwidth: 1 }, 2, true],
-  ['a request in flight without either fault', {}, 1, true],
+  ['a request in flight without a replay fault', {}, 1, true],
   ['a leak of bytes alone', {}, 0, true],
 ])('nothing-is-left-over checks %s', (_name, faults, forwardedCount, isViolated) => {
   const end = {
@@ -21,5 +19,5 @@ test.each([
   };
   const monitor = nothingIsLeftOver();
   expect(monitor.end!(end as unknown as EndOfRun) !== undefined).toBe(isViolated);
-  if (!isViolated) expect(monitor.exemptionCounts!()['late request in flight']).toEqual({ checked: 0, excused: 1 });
+  if (!isViolated) expect(monitor.exemptionCounts!()['replayed request in flight']).toEqual({ checked: 0, excused: 1 });
 });

@@ -6,13 +6,13 @@ import { withExemptions, type Excuses } from '../exemptions.js';
 
 /**
  * The check runs only if clients have been idle for this long at the end of the run. By then, every request forwarded
- * to the leader has been answered or has timed out, unless the network has delivered it late.
+ * to the leader has been answered or has timed out, unless the network has replayed it.
  */
 const QUIET_MS = 3_500;
 
 /**
  * Members enforce request limits with counters. This property checks that the counters return to zero once clients have
- * been idle for a while. Only delayed requests in flight may be counted. If the leader's log is fully committed, no
+ * been idle for a while. Only replayed requests in flight may be counted. If the leader's log is fully committed, no
  * uncommitted bytes or pending proposals may remain counted. A leaking counter would eventually make the member
  * reject all requests.
  */
@@ -28,7 +28,7 @@ export function nothingIsLeftOver(): Monitor {
       if (excuses('clients still active', end.simulatedMs - lastMs < QUIET_MS)) return undefined;
       for (const node of end.core) {
         const state = end.state(node, RAFT_ACTOR) as RaftState | undefined;
-        const left = state === undefined ? undefined : findLeftOver(state, lateInFlight(end, node), excuses);
+        const left = state === undefined ? undefined : findLeftOver(state, replayedInFlight(end, node), excuses);
         if (left !== undefined) return `${node} ${left}, although clients have been idle for ${QUIET_MS} ms`;
       }
       return undefined;
@@ -36,9 +36,9 @@ export function nothingIsLeftOver(): Monitor {
   }));
 }
 
-/** Counts the node's forwarded requests in flight after a fault that can deliver old requests until the run ends. */
-function lateInFlight(end: EndOfRun, node: NodeId): number {
-  if (!end.faults['replay'] && !end.faults['bandwidth']) return 0;
+/** Counts the node's forwarded requests in flight after a `replay` fault, which can deliver old requests until the run ends. */
+function replayedInFlight(end: EndOfRun, node: NodeId): number {
+  if (!end.faults['replay']) return 0;
   const forwards = new Set(end.nodes.map((leader) => describeAsk(RAFT_ACTOR, addressOf(leader, RAFT_ACTOR))));
   return (end.waits?.(node) ?? []).filter((wait) => forwards.has(wait)).length;
 }
@@ -46,7 +46,7 @@ function lateInFlight(end: EndOfRun, node: NodeId): number {
 function findLeftOver(state: RaftState, inFlight: number, excuses: Excuses): string | undefined {
   const { forwardedCount, forwardedBytes, role, commit, log, uncommittedBytes, proposals } = state;
   if (forwardedCount !== inFlight) return `still counts ${forwardedCount} forwarded requests instead of ${inFlight}`;
-  if (!excuses('late request in flight', inFlight > 0) && forwardedBytes !== 0)
+  if (!excuses('replayed request in flight', inFlight > 0) && forwardedBytes !== 0)
     return `still counts ${forwardedBytes} forwarded bytes`;
   if (role !== 'leader' || commit < lastIndex(log)) return undefined;
   if (uncommittedBytes !== 0) return `still counts ${uncommittedBytes} uncommitted bytes`;

@@ -28,23 +28,6 @@ test.each([
   expect(violationAfter(100)).toBeDefined();
 });
 
-test('retries-within-budget counts the attempt after a failure as a retry, but not the attempt after a hand-over', () => {
-  const limit = { key: 'k', retryBudget: { percent: 0, floor: 1, perMs: 1_000 } };
-  const violationAfter = (outcome: string, attempt = 2) =>
-    violationIn(schedulerFeaturesScenario.properties, 'retries-within-budget', {
-      requests: [{ type: 'submit', task: { id: 't', limit } }],
-      seen: [
-        ['n1', 0, 'dispatcher-active', { token: 1 }],
-        retry(0),
-        ['n2', 5_000, 'execution-changed', { executionId: 't=2', state: 'PENDING', attempt: 1, outcome }],
-        ['n1', 5_000, 'paced-start-sent', { executionId: 't=2', attempt, sentMs: 100 }],
-      ],
-    });
-  expect(violationAfter('handed-over')).toBeUndefined();
-  expect(violationAfter('failed')).toBeDefined();
-  expect(violationAfter('handed-over', 3)).toBeDefined();
-});
-
 test('registers-converge allows an expired tombstone to be gone before its removal is reported', () => {
   const violationWith = (registerTombstoneMs: number) => {
     const holding = (held: object) => ({ options: { registerTombstoneMs }, replica: { held: new Map(Object.entries(held)) } });

@@ -1,7 +1,6 @@
 import { taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { withExemptions } from '../../exemptions.js';
 import { watching } from '../../watching.js';
 import { leastTrueMs } from './rates.js';
 import { tasksOf } from '../workloads/workload.js';
@@ -9,35 +8,25 @@ import { tasksOf } from '../workloads/workload.js';
 /**
  * Checks retry budgets. A budget always allows `floor` retries every `perMs`. Any further retries must stay within
  * `percent` of the number of first attempts, counted across dispatcher failovers. Assignments by a deposed dispatcher
- * are ignored, because the store rejects them. The attempt after a hand-over is not a retry. A separate test checks that
- * old first attempts stop counting.
+ * are ignored, because the store rejects them. A separate test checks that old first attempts stop counting.
  */
 export function retriesWithinBudget(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const accounts = new Map<string, { readonly started: Set<string>; onCredit: number; floor?: Sending }>();
   const tokens = new Map<string, number>();
-  const restarts = new Set<string>();
-  return withExemptions((excuses) =>
-    watching(['dispatcher-active', 'execution-changed', 'paced-start-sent'], (fact, { node, atUs }) => {
-      if (fact.type === 'dispatcher-active') return void tokens.set(node, fact.token);
-      if (fact.type === 'execution-changed') {
-        const isHandedOver = fact.state === 'PENDING' && fact.outcome === 'handed-over';
-        return void (isHandedOver && restarts.add(`${fact.executionId} ${fact.attempt + 1}`));
-      }
-      const { key = '', retryBudget: budget } = tasks.get(taskIdOf(fact.executionId))?.limit ?? {};
-      if (budget === undefined || tokens.get(node) !== Math.max(...tokens.values())) return undefined;
-      const account = accounts.get(key) ?? { started: new Set(), onCredit: 0 };
-      accounts.set(key, account);
-      const sending = { token: tokens.get(node), ownMs: fact.sentMs, observedMs: atUs / 1000 };
-      if (fact.attempt === 1) account.started.add(fact.executionId);
-      else if (excuses('restart after a hand-over', restarts.has(`${fact.executionId} ${fact.attempt}`)))
-        return undefined;
-      else if (msBetween(account.floor, sending) >= leastTrueMs(budget.perMs / budget.floor)) account.floor = sending;
-      else account.onCredit++;
-      if (100 * account.onCredit <= budget.percent * account.started.size) return undefined;
-      return `${key} has had ${account.onCredit} retries beyond its floor, more than ${budget.percent} % of ${account.started.size} first attempts`;
-    }),
-  );
+  return watching(['dispatcher-active', 'paced-start-sent'], (fact, { node, atUs }) => {
+    if (fact.type === 'dispatcher-active') return void tokens.set(node, fact.token);
+    const { key = '', retryBudget: budget } = tasks.get(taskIdOf(fact.executionId))?.limit ?? {};
+    if (budget === undefined || tokens.get(node) !== Math.max(...tokens.values())) return undefined;
+    const account = accounts.get(key) ?? { started: new Set(), onCredit: 0 };
+    accounts.set(key, account);
+    const sending = { token: tokens.get(node), ownMs: fact.sentMs, observedMs: atUs / 1000 };
+    if (fact.attempt === 1) account.started.add(fact.executionId);
+    else if (msBetween(account.floor, sending) >= leastTrueMs(budget.perMs / budget.floor)) account.floor = sending;
+    else account.onCredit++;
+    if (100 * account.onCredit <= budget.percent * account.started.size) return undefined;
+    return `${key} has had ${account.onCredit} retries beyond its floor, more than ${budget.percent} % of ${account.started.size} first attempts`;
+  });
 }
 
 interface Sending {
