@@ -176,9 +176,9 @@ it('runs from before the index wait for the archive once, up to the revision at 
 it('a run that a lagging node did not list is found within an hour', () => {
   const history = new History({ retentionMs: 120 * MINUTE_MS });
   history.end('a=unlisted', 100, false);
-  history.prune(60);
+  history.prune();
   history.age();
-  history.prune(62);
+  history.prune(60);
   expect(history.ids()).toEqual([]);
 });
 
