@@ -276,7 +276,7 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
   const leftByTimestamp = leftOf(options, round, execution);
   const mustWait = leftByTimestamp !== execution && isSeenTooRecently(state, round, execution, seenMs);
   const left = mustWait ? execution : leftByTimestamp;
-  // In the sample, a waiting run would count as surplus and restart the scan.
+  // A run whose removal is delayed stays out of the age sample. It would count as surplus there, and restart the scan.
   if (mustWait) noteExpiry(round, round.nowMs);
   else if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
   else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, retainedBytesOf(left));

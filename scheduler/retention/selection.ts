@@ -64,7 +64,7 @@ export function selectRemovals(
     } else if (canOffload(left, options, usage) && (isSole === true || finishedMs < nowMs - PEERS_READ_MS)) {
       if (largeBytes > 0) removals.push({ entry, action: 'offload' });
     } else if (finishedMs >= keptFromMs) break;
-    // Runs that wait for their measured age leave later, so they must not displace the runs behind them.
+    // A run whose removal is only delayed counts as removed. Otherwise a newer run would be deleted in its place.
     addTotals(left, listed, -1);
   }
   return removals;

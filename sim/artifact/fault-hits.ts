@@ -14,7 +14,7 @@ import type { RunResult, TraceRecord } from '../run.js';
  */
 export type FaultHits = Readonly<Record<string, readonly string[]>>;
 
-/** A message that these faults deliver is no hit, because they drop only a random part of the traffic. */
+/** These faults drop a random part of the traffic, so only a lost message counts as a hit. */
 const DROPPING_FAULTS: ReadonlySet<string> = new Set(['drop', 'corrupt', 'partition-partial']);
 /** For these faults, only a repeated message is a hit. */
 const COPYING_FAULTS: ReadonlySet<string> = new Set(['duplicate', 'replay']);
