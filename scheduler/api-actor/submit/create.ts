@@ -28,7 +28,6 @@ import {
 } from '../../dispatcher/reservation/api-side.js';
 import { knownPausesOf } from '../../store/paused-tasks.js';
 import { signalExisting } from '../durable/signals.js';
-import { hasRoom } from '../../capacity/gate.js';
 
 export function validateSubmissionId(submissionId: string): string | undefined {
   return isSubmissionKey(submissionId) ? undefined : `submissionId: use ${KEY_FORM}`;
@@ -44,13 +43,7 @@ export function createWithSlotIfFree(context: ApiContext, state: ApiState, submi
     return createQueued(context, state, { ...submission, execution: { ...submission.execution, hasOwnQueue: true } });
   }
   const first = task.orderKey === undefined ? submission : goFirst(state, submission);
-  // The dispatcher applies the capacity gate only to runs that it takes from the store.
-  if (
-    first === undefined ||
-    first.signal !== undefined ||
-    !hasRoom(state.store, 'start') ||
-    !awaitSlot(context, state, first)
-  )
+  if (first === undefined || first.signal !== undefined || !awaitSlot(context, state, first))
     createWithoutSlot(context, state, first ?? submission);
 }
 

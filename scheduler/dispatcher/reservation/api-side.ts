@@ -4,6 +4,7 @@ import type { Question } from '../../../runtime/actor/actor.js';
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
+import { hasRoom } from '../../capacity/gate.js';
 import { clusterMs, type KnowsTime } from '../../clock/cluster-time-user.js';
 import type { Execution } from '../../model/execution/records.js';
 import { DEFAULT_PRIORITY } from '../../model/fields.js';
@@ -91,7 +92,7 @@ export type Create<S> = (submission: S, slot?: Slot) => void;
 /** Buffers a submission until the dispatcher responds. Returns false if the run must be queued in the store instead. */
 export function awaitSlot<S extends Submission>(context: ApiContext, state: ApiState<S>, continuation: S): boolean {
   const { task } = continuation.execution;
-  const line = mayAskFor(state, task) ? lineOf(state, task) : undefined;
+  const line = mayAskFor(state, task) && mayBypassGate(state) ? lineOf(state, task) : undefined;
   if (line === undefined || context.nowMs() < line.noneUntilMs) return false;
   const count = line.wanted.push({ continuation, untilMs: context.nowMs() + IN_LINE_MS });
   if (count === 1) context.setTimer('slots', 0, { type: 'ask-for-slots' });
@@ -105,6 +106,11 @@ export function awaitSlot<S extends Submission>(context: ApiContext, state: ApiS
 export function wouldBeSetAside(state: ApiState, task: TaskDefinition): boolean {
   if ((task.limit ?? task.orderKey) !== undefined || !mayAskFor(state, task)) return false;
   return lineOf(state, task).setAsideTypes.includes(workTypeOf(task.executor));
+}
+
+/** The dispatcher applies the capacity gate only to runs that it takes from the store. */
+function mayBypassGate({ store }: ApiState): boolean {
+  return hasRoom(store, 'start');
 }
 
 function mayAskFor({ options, store }: ApiState, task: TaskDefinition): boolean {
@@ -186,7 +192,7 @@ export function slotsAnswered<S extends Submission>(
     ? Math.min(REQUEST_SIZE_MAX, Math.max(REQUEST_SIZE_MIN, 2 * answered.length))
     : REQUEST_SIZE_MAX;
   const isOverdue = wanted[0] !== undefined && wanted[0].untilMs <= context.nowMs();
-  if (isOverdue) queueAll(line, context.nowMs(), create);
+  if (isOverdue || !mayBypassGate(state)) queueAll(line, context.nowMs(), create);
   else askInLine(context, state, line);
 }
 

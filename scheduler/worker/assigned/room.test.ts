@@ -303,3 +303,30 @@ it('an append counts after the worker has looked for records that a restore remo
   member.call(a, { kind: 'read' });
   expect(member.call(a, { ...STEP, canYield: true })()).toMatchObject({ shortage: { mustYield: true } });
 });
+
+it('submissions that wait in memory for a slot stop starting once the store is full', () => {
+  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
+  const retry = { ...MAIL.retry, maxAttempts: 2, initialMs: 60_000, maxMs: 60_000 };
+  const failRunning = (): void => {
+    for (const { workId } of member.node.works.splice(0))
+      member.node.node.workDone(workId, { ok: false, error: 'x'.repeat(2_000), mayHaveHappened: false });
+    member.passMs(5);
+  };
+  // Submissions wait in memory only while slots are being freed.
+  member.send('first');
+  member.endOldestWork();
+  for (let count = 0; count < 30; count++)
+    member.node.tell('n1/scheduler', {
+      type: 'submit',
+      submissionId: `${count}`,
+      task: { ...MAIL, retry },
+    } as SchedulerRequest);
+  member.passMs(5);
+  member.write([put('ballast', LARGE.repeat(6))]);
+  for (let count = 0; count < 30; count++) failRunning();
+  expect(member.claimed).toBeLessThan(8);
+  member.write([{ kind: 'delete', key: 'ballast' }]);
+  member.passMs(1_000, 20);
+  for (let count = 0; count < 30; count++) failRunning();
+  expect(member.claimed).toBe(31);
+});
