@@ -31,7 +31,7 @@ import { openMirror } from '../../protocols/recipes/client/mirror.js';
 import { put } from '../store/operations.js';
 import { clockType, decode } from '../model/execution/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
-import { clusterTimeUsers, timeRequests, type TimeUpdate } from './cluster-time-user.js';
+import { clusterTimeUsers, timeRequests, type RevisionUpdate, type TimeUpdate } from './cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 
 const clockTimers = messages('clock', { 'publish-now': {}, 'check-for-sleep': {} });
@@ -145,7 +145,11 @@ function wake(context: ClockContext, state: ClockState): void {
 }
 
 function onStore(context: ClockContext, state: ClockState, event: StoreEvent): void {
-  if (event.kind === 'settled' && event.settled.kind === 'done') state.uncommittedSinceMs = null;
+  if (event.kind === 'settled' && event.settled.kind === 'done') {
+    state.uncommittedSinceMs = null;
+    const { revision } = event.settled;
+    context.send(addressOf<RevisionUpdate>(context.node, 'retention'), { type: 'store-revision', revision });
+  }
   if (event.kind !== 'changed') return;
   for (const { key, before, after } of event.changes) {
     const node = lastPartOf(key);

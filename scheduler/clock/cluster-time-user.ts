@@ -22,6 +22,10 @@ export const timeUpdates = messages('time-news', {
 });
 export type TimeUpdate = MessageOf<typeof timeUpdates>;
 
+/** The clock actor writes to the store regularly, and sends each write's revision to the local retention actor. */
+export const revisionUpdates = messages('revision-update', { 'store-revision': { revision: t.int } });
+export type RevisionUpdate = MessageOf<typeof revisionUpdates>;
+
 /** An actor sends this request on startup to get the current cluster time. */
 export const timeRequests = messages('time-request', { 'tell-time': {} });
 export type TimeRequest = MessageOf<typeof timeRequests>;

@@ -140,6 +140,7 @@ it('runs from before the index are read on every pass until they are gone', () =
   const history = new History({ retentionMs: 30 * MINUTE_MS });
   history.end('a=old', 28, false);
   history.end('a=new', 0);
+  history.age();
   expect([history.prune(0, 'second'), history.prune(1, 'second'), history.prune(3, 'second')]).toEqual([
     true,
     true,
@@ -305,6 +306,7 @@ it.each([{ retentionMs: 30 * MINUTE_MS }, { retentionCount: 1 }, { retentionByte
     const then = [put(openKey('saga=1'), ''), put(doneKey(step.executionId), step)];
     history.write(withEndListed({ compare: [], then, else: [] }, step, true).then);
     history.end('a=1', 10);
+    history.age();
     expect(history.prune(0, 'second')).toBe(true);
     expect(executionIn(history.read(doneKey(step.executionId))[0]!)?.value.result).toBe(step.result);
     history.write([{ kind: 'delete', key: openKey('saga=1') }]);

@@ -1,5 +1,5 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import { expiringKeyIn } from '../store/expiring-key.js';
+import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
 import { isReceiptKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged } from '../store/operations.js';
@@ -7,6 +7,7 @@ import { decode, decodeCursor, tickType } from '../model/execution/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
+import { firstSeenMs } from './revision-ages.js';
 import { noteExpiry, type RetentionState, type Round } from './state.js';
 
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
@@ -17,16 +18,29 @@ export function removalOfOther(state: RetentionState, round: Round, entry: KeyVa
   // Keep the record of a removed schedule this long. It blocks late duplicates of the registration, and must outlive
   // the schedule's tick records.
   const keptMs = Math.max(options.dedupeKeyMs, options.retentionMs);
-  if (key.startsWith(KEYS.schedules)) return removalOfEnded(round, entry, keptMs);
+  if (key.startsWith(KEYS.schedules)) return removalOfEnded(state, round, entry, keptMs);
   if (key.startsWith(KEYS.rollouts)) {
     if (round.scheduledRollouts.has(lastPartOf(key))) return undefined;
     noteExpiry(round, rolloutExpiryMs(entry, keptMs));
     return changeOfIdleRollout(entry, round.nowMs, keptMs);
   }
   const tick = decode(tickType, entry)?.value;
-  if (tick !== undefined) noteExpiry(round, tick.recordedMs + options.retentionMs);
-  const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
+  const isOld = tick !== undefined && hasExpired(state, round, entry, tick.recordedMs, options.retentionMs);
   return isOld ? { kind: 'delete', key } : undefined;
+}
+
+/** Whether a record is older than `keptMs`, both by its timestamp and by the monotonic clock. If not, notes its expiry. */
+function hasExpired(
+  { ages }: RetentionState,
+  round: Round,
+  entry: KeyValue,
+  writtenMs: number,
+  keptMs: number,
+): boolean {
+  const seenMs = round.nowMs + firstSeenMs(ages, entry.modRevision) - round.startedMs;
+  const expiryMs = Math.max(writtenMs + keptMs, seenMs + Math.min(keptMs, RETRY_WINDOW_MS));
+  noteExpiry(round, expiryMs);
+  return expiryMs < round.nowMs;
 }
 
 function removalOfExpired({ options, ages }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
@@ -43,12 +57,11 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   return ifUnchanged(entry, removals, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
 }
 
-function removalOfEnded(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
+function removalOfEnded(state: RetentionState, round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
   const cursor = decodeCursor(entry)?.value;
   if (cursor === undefined) return undefined;
   if (cursor.task.rollout !== undefined && !isEnded(cursor)) round.scheduledRollouts.add(cursor.task.rollout.name);
-  noteExpiry(round, endedMsOf(cursor) + keptMs);
-  if (endedMsOf(cursor) >= round.nowMs - keptMs) return undefined;
+  if (!hasExpired(state, round, entry, endedMsOf(cursor), keptMs)) return undefined;
   return ifUnchanged(entry, [removalOf(entry), ...deleteResults(cursor.task.id)]);
 }
 

@@ -4,7 +4,7 @@ import { newStoreClient } from '../../protocols/recipes/client/client.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
 import { newReminder, remindPlanner, startReminder, storeChanged } from './reminder.js';
-import { newRevisionAges, noteLeadership } from './revision-ages.js';
+import { newRevisionAges, noteRevision } from './revision-ages.js';
 import {
   RECORDS,
   retentionMessages,
@@ -40,6 +40,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
+    'store-revision': (context, state, { revision }) => noteRevision(state, revision, context.nowMs()),
     'follow-index': (context, state, { guard }) => followIndex(context, state, guard),
     'trim-now': startPass,
     'remove-old'(context, state, { guard, nowMs, includesRollouts = false, readsIndex = false, remindsPlanner }) {
@@ -47,7 +48,6 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
       if (remindsPlanner === true) startReminder(context, state, isIdle ? RECORDS.length : 0);
       const cleanup = { guard, nowMs, startedMs: context.nowMs(), includesRollouts };
       state.epochMs = nowMs - cleanup.startedMs;
-      noteLeadership(state.ages, guard);
       if (readsIndex && state.options.assigns) {
         state.trim.cleanup = cleanup;
         followIndex(context, state, guard);

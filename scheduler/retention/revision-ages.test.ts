@@ -2,16 +2,19 @@ import { describe, expect, test } from 'vitest';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
+import { clock } from '../clock/clock.js';
+import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { execution, SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
 import { withEndListed } from '../store/ended-runs.js';
-import { doneKey, KEYS, lastPartOf } from '../store/keys.js';
+import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
+import { endedSchedule, newSchedule } from '../store/schedule.js';
 import { WholeNode } from '../whole-node.fixture.js';
 import { receiptOf } from './remembered-key.js';
 import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
-import { endSeenMs, newRevisionAges, noteRevision } from './revision-ages.js';
+import { firstSeenMs, newRevisionAges, noteRevision } from './revision-ages.js';
 
 const DAY_MS = 86_400_000;
 const idsIn = (node: SingleNode): string[] => node.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
@@ -43,11 +46,12 @@ describe.each([
   ['scans on gossip', gossipCoordinator, false],
 ])('when runs are removed through %s', (_, coordinator, readsIndex) => {
   const NOW_MS = 100 * DAY_MS;
-  const options = { ...DEFAULT_SCHEDULER_OPTIONS, retentionMs: 100_000 };
+  const options = { ...DEFAULT_SCHEDULER_OPTIONS, retentionMs: 100_000, assigns: coordinator === raftCoordinator };
 
-  function start(limits = {}) {
+  function start(limits = {}, hasClock = false) {
     const params = { ...options, ...limits };
-    const node = new SingleNode(coordinator, { name: RETENTION_ACTOR, definition: retention, params });
+    const clocks = hasClock ? [{ name: CLOCK_ACTOR, definition: clock, params }] : [];
+    const node = new SingleNode(coordinator, { name: RETENTION_ACTOR, definition: retention, params }, ...clocks);
     let elapsedMs = 0;
     const end = (id: string, ageMs: number, isReceipt = false): void => {
       const run = execution(id, 'SUCCEEDED', 1, NOW_MS + elapsedMs - ageMs);
@@ -66,8 +70,8 @@ describe.each([
 
   test('a run from a node whose clock is behind is kept, and does not delay the removal of older runs', () => {
     const { node, end, pruneForMs } = start();
-    end('a=older', 50_000);
-    pruneForMs(5_000);
+    end('a=older', 0);
+    pruneForMs(55_000);
     end('a=behind', DAY_MS);
     pruneForMs(95_000);
     expect(idsIn(node)).toEqual(['a=behind']);
@@ -114,12 +118,51 @@ describe.each([
     expect(idsIn(node)).toEqual([]);
   });
 
-  test('a planner trusts the timestamps of runs that ended before its election', () => {
+  test('a tick and a removed schedule from a node whose clock is behind are kept', () => {
+    const { node, pruneForMs } = start({ dedupeKeyMs: 100_000 });
+    const cron = {
+      kind: 'cron',
+      expression: '* * * * *',
+      timeZone: 'UTC',
+      misfire: 'skip',
+      misfireGraceMs: 0,
+      overlap: 'skip',
+    } as const;
+    const removed = { ...endedSchedule(newSchedule(taskOf('a', cron), 1, 's'), 2), replaced: null };
+    const tick = { taskId: 'a', generation: 1, nominalMs: 1, outcome: 'ran', executionId: '', plannerToken: 1 };
+    pruneForMs(200_000);
+    node.write([put(scheduleKey('a'), removed), put(tickKey('a', 1, 1), { ...tick, recordedMs: 1 })]);
+    const counts = (): number[] => [KEYS.schedules, KEYS.ticks].map((prefix) => node.read(prefix).length);
+    pruneForMs(95_000);
+    expect(counts()).toEqual([1, 1]);
+    pruneForMs(15_000);
+    expect(counts()).toEqual([0, 0]);
+  });
+
+  test('a planner that has just started keeps the runs that it finds, because they may have just ended', () => {
     const { node, end, pruneForMs } = start();
-    pruneForMs(5_000);
     end('a=1', DAY_MS);
-    pruneForMs(5_000, 'second');
+    pruneForMs(95_000);
+    expect(idsIn(node)).toEqual(['a=1']);
+    pruneForMs(15_000);
     expect(idsIn(node)).toEqual([]);
+  });
+
+  test('a node without peers trusts the timestamps of the runs that it finds', () => {
+    const { node, end, pruneForMs } = start({ isSole: true });
+    end('a=1', DAY_MS);
+    pruneForMs(5_000);
+    expect(idsIn(node)).toEqual([]);
+  });
+
+  test('a new planner knows the age of the runs that ended before its election', () => {
+    const { node, end, pruneForMs } = start({}, true);
+    end('a=old', DAY_MS);
+    node.skipMs(105_000);
+    end('a=behind', DAY_MS);
+    node.skipMs(5_000);
+    pruneForMs(5_000);
+    expect(idsIn(node)).toEqual(['a=behind']);
   });
 });
 
@@ -128,6 +171,6 @@ test('the ages of any number of revisions take bounded memory, and are never ove
   for (let revision = 0; revision <= 300_000; revision++) noteRevision(state, revision, revision);
   expect(state.ages.recent).toHaveLength(1_200);
   const revisions = [180_000, 180_001, 250_000, 250_001, 300_000];
-  const seenMs = revisions.map((revision) => endSeenMs(state.ages, revision));
+  const seenMs = revisions.map((revision) => firstSeenMs(state.ages, revision));
   expect(seenMs).toEqual([-Infinity, 180_100, 250_000, 250_100, 300_000]);
 });

@@ -8,7 +8,7 @@ import type { RevisionAges } from './revision-ages.js';
 import type { Reading } from '../store/pages.js';
 import type { AgeSample } from './age-sample.js';
 import type { PrunedRuns } from '../store/pruned-runs.js';
-import { timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
+import { revisionUpdates, timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { FinishedRuns } from './finished-runs.js';
 import type { Removal } from './selection.js';
 
@@ -48,6 +48,7 @@ export const retentionMessages = combineMessages(
   retentionRequests,
   messages('retention', { 'read-on': { of: t.oneOf(...RECORDS) }, 'remind-planner': {}, 'trim-now': {} }),
   timeUpdates,
+  revisionUpdates,
   coordinatorAnswers,
   storeTimers,
 );
