@@ -129,7 +129,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
     },
     signals: {
       askTimedOut: (context, state, question) => storeTimedOut(context, state, question, onStore),
-      stopping: election.leave,
+      stopping: election.resign,
     },
   },
 );

@@ -61,8 +61,8 @@ export interface Election<State, C> {
   };
   /** Starts campaigning, unless the actor is already the leader or a candidate. */
   readonly join: (context: C, state: State) => void;
-  /** Steps down or withdraws the campaign, so that the next leader does not have to wait for the lease to expire. */
-  readonly leave: (context: C, state: State) => void;
+  /** Steps down, so that the next leader does not have to wait for the lease to expire. */
+  readonly resign: (context: C, state: State) => void;
   /** Steps down and campaigns again, immediately or after `delayMs`. */
   readonly rejoin: (context: C, state: State, delayMs?: number) => void;
 }
@@ -119,11 +119,7 @@ export function leaderElection<State extends Candidate, C extends ElectionContex
     join(context, state) {
       if (!context.hasTimer('campaign')) campaign(context, state);
     },
-    leave(context, state) {
-      // The coordinator would otherwise elect the stopped actor, and no other member could lead while this node is up.
-      if (context.hasTimer('campaign')) sendToCoordinator(context, { type: 'resign', election: role.key, token: 0 });
-      resign(context, state);
-    },
+    resign,
     rejoin(context, state, delayMs) {
       resign(context, state);
       if (delayMs === undefined) campaign(context, state);

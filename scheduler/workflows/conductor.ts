@@ -88,7 +88,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
       if (!onCancelResponse(context, state, question.tag, false)) storeTimedOut(context, state, question, onStore);
       else if (state.store.maySleep === true) reviewIfLeader(context, state);
     },
-    stopping: election.leave,
+    stopping: election.resign,
   },
 });
 

@@ -1,4 +1,10 @@
-import type { CoordinatorAnswer, CoordinatorError, CoordinatorRequest } from '../../coordinator/index.js';
+import type { AnyAddress } from '../../../runtime/actor/address.js';
+import {
+  watchClient,
+  type CoordinatorAnswer,
+  type CoordinatorError,
+  type CoordinatorRequest,
+} from '../../coordinator/index.js';
 import { boundsInto, operationsInto, resultsOutOf, transactionInto, type StoreCommand } from '../../store/index.js';
 import type { LeaseAnswer, LeaseRequest } from '../client-messages.js';
 import type { StoreAnswer, StoreRequest } from '../messages.js';
@@ -209,6 +215,7 @@ export function watchForClient(
   }
   if (fromRevision < 0)
     return failAll(context, [reply], watchId, 'invalid', `fromRevision: ${fromRevision} is negative`);
+  watchClient(context, client);
   const owner = { for: 'client', client, watchId, reply } as const;
   const filter = boundsInto(member.options.namespace, asked);
   const id = startWatch(context, member, filter, fromRevision, owner, progress);
@@ -222,6 +229,11 @@ export function reportProgress(context: MemberContext, member: Member, watchId: 
   if (watch === undefined) return;
   watch.isProgressWanted = true;
   scheduleRound(context, member);
+}
+
+export function stopWatchesOf(context: MemberContext, member: Member, client: AnyAddress): void {
+  for (const { id, owner } of member.watches.values())
+    if (owner.for === 'client' && owner.client === client) stopWatch(context, member, id);
 }
 
 export function unwatchForClient(context: MemberContext, member: Member, watchId: string): void {

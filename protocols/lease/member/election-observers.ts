@@ -1,5 +1,5 @@
 import type { AnyAddress } from '../../../runtime/actor/address.js';
-import type { KeyValue, OperationResult, WatchEvent } from '../../coordinator/index.js';
+import { watchClient, type KeyValue, type OperationResult, type WatchEvent } from '../../coordinator/index.js';
 import type { LeaseAnswer } from '../client-messages.js';
 import type { MemberObservation } from '../observations.js';
 import { failAll } from './client-requests.js';
@@ -34,14 +34,23 @@ export function observeElection(context: MemberContext, member: Member, election
     watchId: '',
   };
   member.observers.set(observer.serial, observer);
+  watchClient(context, client);
   readCandidates(context, member, observer);
 }
 
 export function unobserveElection(context: MemberContext, member: Member, election: string): void {
   const observer = findObserver(member, context.sender, election);
-  if (observer === undefined) return;
-  stopWatch(context, member, observer.watchId);
-  member.observers.delete(observer.serial);
+  if (observer !== undefined) stopObserver(context, member, observer);
+}
+
+export function stopObserversOf(context: MemberContext, member: Member, client: AnyAddress): void {
+  for (const observer of member.observers.values())
+    if (observer.client === client) stopObserver(context, member, observer);
+}
+
+function stopObserver(context: MemberContext, member: Member, { watchId, serial }: ElectionObserver): void {
+  stopWatch(context, member, watchId);
+  member.observers.delete(serial);
 }
 
 function findObserver(member: Member, client: AnyAddress, election: string): ElectionObserver | undefined {

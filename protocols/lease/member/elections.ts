@@ -1,11 +1,13 @@
 import type { AnyAddress } from '../../../runtime/actor/address.js';
-import type {
-  Compare,
-  CoordinatorAnswer,
-  KeyValue,
-  Operation,
-  OperationResult,
-  WatchEvent,
+import type { ReplyTo } from '../../../runtime/actor/context.js';
+import {
+  watchClient,
+  type Compare,
+  type CoordinatorAnswer,
+  type KeyValue,
+  type Operation,
+  type OperationResult,
+  type WatchEvent,
 } from '../../coordinator/index.js';
 import { compareOutOf, type Outcome } from '../../store/index.js';
 import type { LeaseAnswer } from '../client-messages.js';
@@ -54,6 +56,7 @@ export function campaign(
   } else if (existing === undefined) {
     const candidacy = newCandidacy(election, client, candidate, isTry);
     member.candidacies.set(election, candidacy);
+    watchClient(context, client);
     enter(context, member, candidacy);
   } else if (existing.phase === 'elected') {
     notifyElected(context, member, existing);
@@ -327,18 +330,24 @@ export function resign(context: MemberContext, member: Member, election: string,
   const candidacy = member.candidacies.get(election);
   const isPresent =
     candidacy !== undefined && (candidacy.phase === 'elected' ? token === candidacy.token : token === 0);
-  if (!isPresent || candidacy.client !== context.sender) {
-    context.answer<CoordinatorAnswer>(reply, { type: 'resigned', election });
-    return;
-  }
+  if (isPresent && candidacy.client === context.sender) withdraw(context, member, candidacy, [reply]);
+  else context.answer<CoordinatorAnswer>(reply, { type: 'resigned', election });
+}
+
+/** Withdraws all candidacies of a terminated client. The member's session would otherwise keep them alive. */
+export function withdrawClient(context: MemberContext, member: Member, client: AnyAddress): void {
+  for (const candidacy of member.candidacies.values())
+    if (candidacy.client === client) withdraw(context, member, candidacy, []);
+}
+
+function withdraw(context: MemberContext, member: Member, candidacy: Candidacy, replies: ReplyTo[]): void {
+  const { election, token } = candidacy;
   stopWatch(context, member, candidacy.watchId);
   member.candidacies.delete(election);
   if (candidacy.phase === 'elected') observe(context, { type: 'resigned', election, token });
-  if (candidacy.token > 0 && liveSession(member)?.leaseId === candidacy.leaseId) {
-    deleteOwnKey(context, member, candidacy, [reply]);
-  } else {
-    context.answer<CoordinatorAnswer>(reply, { type: 'resigned', election });
-  }
+  if (token > 0 && liveSession(member)?.leaseId === candidacy.leaseId)
+    deleteOwnKey(context, member, candidacy, replies);
+  else for (const reply of replies) context.answer<CoordinatorAnswer>(reply, { type: 'resigned', election });
 }
 
 /**
@@ -348,7 +357,7 @@ function deleteOwnKey(
   context: MemberContext,
   member: Member,
   candidacy: { readonly election: string; readonly key: string; readonly token: number },
-  replies: ReturnType<MemberContext['replyTo']>[],
+  replies: ReplyTo[],
 ): void {
   const { election, key } = candidacy;
   const compare = [guardOf(candidacy)];

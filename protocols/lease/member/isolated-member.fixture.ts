@@ -1,3 +1,4 @@
+import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
 import type { CoordinatorAnswer, CoordinatorRequest, KeyValue } from '../../coordinator/index.js';
 import type { LeaseRequest } from '../client-messages.js';
@@ -11,9 +12,14 @@ const PARAMS = { stores: ['s'], members: ['n1', 'n2'], options: { sessionTtlMs: 
 export class IsolatedMember {
   readonly node: HandDrivenNode;
 
-  constructor(options: object = {}, stores: readonly string[] = PARAMS.stores, members = PARAMS.members) {
+  constructor(
+    options: object = {},
+    stores: readonly string[] = PARAMS.stores,
+    members = PARAMS.members,
+    clients: readonly ActorSpec[] = [],
+  ) {
     const params = { ...PARAMS, stores, members, options: { ...PARAMS.options, ...options } };
-    this.node = new HandDrivenNode([{ name: 'coordinator', definition: leaseMember, params }]);
+    this.node = new HandDrivenNode([{ name: 'coordinator', definition: leaseMember, params }, ...clients]);
   }
 
   get state(): Member {

@@ -14,6 +14,7 @@ import {
   handleChangeOutcome,
   handleKeepAliveResponse,
   handleClientRead,
+  stopWatchesOf,
   unwatchForClient,
   watchForClient,
 } from './client-requests.js';
@@ -22,12 +23,14 @@ import {
   observeElection,
   handleObserverRead,
   handleObserverEvents,
+  stopObserversOf,
   unobserveElection,
 } from './election-observers.js';
 import {
   campaign,
   refreshQueue,
   resign,
+  withdrawClient,
   handleLeadershipCheck,
   handleEntryOutcome,
   handleQueueRefresh,
@@ -91,6 +94,12 @@ export const leaseMember: Actor<Member, MemberMessage, MemberParams> = actor(mem
     ...onTimers(),
   },
   signals: {
+    terminated(context, member, client) {
+      withdrawClient(context, member, client);
+      stopObserversOf(context, member, client);
+      stopWatchesOf(context, member, client);
+      member.membership.listeners.delete(client);
+    },
     stopping(context, member) {
       const session = liveSession(member);
       if (session === undefined) return;

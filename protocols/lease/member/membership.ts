@@ -1,5 +1,5 @@
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
-import type { CoordinatorAnswer, OperationResult, WatchEvent } from '../../coordinator/index.js';
+import { watchClient, type CoordinatorAnswer, type OperationResult, type WatchEvent } from '../../coordinator/index.js';
 import type { Outcome } from '../../store/index.js';
 import { memberKey, memberOfKey, membersPrefix } from './keys.js';
 import { executeOwn, readOwn } from './requests.js';
@@ -113,6 +113,7 @@ function repairOwnKey(
 export function watchMembers(context: MemberContext, member: Member, client: AnyAddress): void {
   const { membership } = member;
   membership.listeners.add(client);
+  watchClient(context, client);
   if (membership.alive === undefined) membership.asked.push(context.replyTo());
   else context.reply(membersAnswer(member));
 }

@@ -97,7 +97,7 @@ export const planner: Actor<PlannerState, PlannerMessage, SchedulerOptions & Pla
   },
   signals: {
     askTimedOut: (context, state, question) => storeTimedOut(context, state, question, onStore),
-    stopping: election.leave,
+    stopping: election.resign,
   },
 });
 
