@@ -169,6 +169,8 @@ export type TraceRecord =
       readonly type: string;
       readonly causeStep: number;
       readonly sentAtUs: number;
+      /** The sending node's number for the message. A duplicate has the number of its original. */
+      readonly sequence?: number;
     }
   | {
       /**

@@ -8,11 +8,17 @@ import { faultHitsOf } from './fault-hits.js';
 
 const payer = actor(messages('payer', { send: {}, pay: {} }), {
   init: () => ({}),
-  on: { send: (context) => context.send('b/payer', { type: 'pay' }), pay: () => undefined },
+  on: {
+    // The second message of a turn is not a copy of the first.
+    send(context) {
+      for (let count = 0; count < 2; count++) context.send('b/payer', { type: 'pay' });
+    },
+    pay: () => undefined,
+  },
 });
 
-const onePayment = scenario({
-  name: 'one-payment',
+const twoPayments = scenario({
+  name: 'two-payments',
   programs: { server: () => [{ name: 'payer', definition: payer, params: null }] },
   setup: () => ({
     nodes: ['a', 'b'].map((id) => ({ id, program: 'server', params: null, role: 'server' })),
@@ -34,7 +40,7 @@ test.each([
   const hitsWith = (ppm: number) => {
     const target = { kind: 'links', from: ['a'], to: ['b'] };
     const faults = [{ name: 'outage', fault, at: { ms: 100 }, forMs: 800, target, params: { ppm, ...params } }];
-    return faultHitsOf(runInline(onePayment, { seed: 1, plan: { faults } }, { calendar: noCalendar, keepTrace: true }))
+    return faultHitsOf(runInline(twoPayments, { seed: 1, plan: { faults } }, { calendar: noCalendar, keepTrace: true }))
       .outage;
   };
   expect(hitsWith(1_000_000)).toEqual(['pay from a to b']);

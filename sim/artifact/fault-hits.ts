@@ -35,6 +35,7 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
   const injections = new Map<string, Injection>();
   const lastTurns = new Map<string, string>();
   const lastObservations = new Map<string, string>();
+  const makesCopies = plan.faults.some(({ fault }) => COPYING_FAULTS.has(fault));
   const delivered = new Set<string>();
   const inject = ({ name, fault, atUs, triggeredBy }: TraceRecord & { readonly kind: 'fault' }): void => {
     const planned = plan.faults.find((one) => one.name === name);
@@ -55,9 +56,10 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
       if (record.record.actor !== '') lastObservations.set(record.record.node, record.record.observation.type);
     } else if (record.kind !== 'fault') {
       const [from, to] = [nodeOf(record.from), nodeOf(record.to)];
-      const message = `${record.type} ${record.from} ${record.to} ${record.causeStep} ${record.sentAtUs}`;
-      const isCopy = delivered.has(message);
-      if (record.kind === 'delivery') delivered.add(message);
+      const isCopy =
+        makesCopies &&
+        record.kind === 'delivery' &&
+        delivered.size === delivered.add(`${from} ${record.sentAtUs} ${record.sequence}`).size;
       for (const { name, fault, target, fromUs, untilUs, hits } of injections.values()) {
         const mayAffect = COPYING_FAULTS.has(fault) ? isCopy : !DROPPING_FAULTS.has(fault);
         const isHit =

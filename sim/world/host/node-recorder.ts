@@ -47,9 +47,10 @@ export class NodeRecorder {
     world.chains.word(index, envelope.sequence);
     if (world.settings.deepFingerprint === true) world.chains.plain(index, envelope.message as Message & Plain);
     if (world.trace === undefined) return;
-    const { from, to, message, causeStep } = envelope;
+    const { from, to, message, causeStep, sequence } = envelope;
     const at = this.at(step);
-    world.trace.add(at.atUs, index, { kind: 'delivery', ...at, from, to, type: message.type, causeStep, sentAtUs });
+    const sent = { from, to, type: message.type, causeStep, sentAtUs, sequence };
+    world.trace.add(at.atUs, index, { kind: 'delivery', ...at, ...sent });
   }
 
   /** Reports a delivered message to the faults that it may trigger. */
