@@ -7,7 +7,7 @@ import { decode, decodeCursor, tickType } from '../model/execution/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
-import { firstSeenMs } from './revision-ages.js';
+import { writtenMsOf } from './revision-ages.js';
 import { noteExpiry, type RetentionState, type Round } from './state.js';
 
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
@@ -34,11 +34,11 @@ function hasExpired(
   { ages }: RetentionState,
   round: Round,
   entry: KeyValue,
-  writtenMs: number,
+  timestampMs: number,
   keptMs: number,
 ): boolean {
-  const seenMs = round.nowMs + firstSeenMs(ages, entry.modRevision) - round.startedMs;
-  const expiryMs = Math.max(writtenMs + keptMs, seenMs + Math.min(keptMs, RETRY_WINDOW_MS));
+  const seenMs = round.nowMs + writtenMsOf(ages, entry.modRevision) - round.startedMs;
+  const expiryMs = Math.max(timestampMs + keptMs, seenMs + Math.min(keptMs, RETRY_WINDOW_MS));
   noteExpiry(round, expiryMs);
   return expiryMs < round.nowMs;
 }

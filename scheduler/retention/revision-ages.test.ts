@@ -14,7 +14,7 @@ import { WholeNode } from '../whole-node.fixture.js';
 import { receiptOf } from './remembered-key.js';
 import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
-import { firstSeenMs, newRevisionAges, noteRevision } from './revision-ages.js';
+import { writtenMsOf, newRevisionAges, noteRevision } from './revision-ages.js';
 
 const DAY_MS = 86_400_000;
 const idsIn = (node: SingleNode): string[] => node.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
@@ -70,8 +70,8 @@ describe.each([
 
   test('a run from a node whose clock is behind is kept, and does not delay the removal of older runs', () => {
     const { node, end, pruneForMs } = start();
-    end('a=older', 0);
-    pruneForMs(55_000);
+    end('a=older', 50_000);
+    pruneForMs(5_000);
     end('a=behind', DAY_MS);
     pruneForMs(95_000);
     expect(idsIn(node)).toEqual(['a=behind']);
@@ -139,24 +139,25 @@ describe.each([
     expect(counts()).toEqual([0, 0]);
   });
 
-  test('a planner that has just started keeps the runs that it finds, because they may have just ended', () => {
+  test('a member trusts the timestamps of the runs that it finds at startup', () => {
     const { node, end, pruneForMs } = start();
     end('a=1', DAY_MS);
-    pruneForMs(95_000);
-    expect(idsIn(node)).toEqual(['a=1']);
-    pruneForMs(15_000);
+    pruneForMs(5_000);
     expect(idsIn(node)).toEqual([]);
   });
 
-  test('a node without peers trusts the timestamps of the runs that it finds', () => {
-    const { node, end, pruneForMs } = start({ isSole: true });
-    end('a=1', DAY_MS);
+  test('a member that was cut off from the store does not keep the runs of that time longer', () => {
+    const { node, end, pruneForMs } = start();
+    pruneForMs(5_000);
+    end('a=1', 200_000);
+    node.skipMs(110_000);
     pruneForMs(5_000);
     expect(idsIn(node)).toEqual([]);
   });
 
   test('a new planner knows the age of the runs that ended before its election', () => {
     const { node, end, pruneForMs } = start({}, true);
+    node.skipMs(5_000);
     end('a=old', DAY_MS);
     node.skipMs(105_000);
     end('a=behind', DAY_MS);
@@ -167,10 +168,10 @@ describe.each([
 });
 
 test('the ages of any number of revisions take bounded memory, and are never overestimated', () => {
-  const state = { options: {}, ages: newRevisionAges() };
+  const state = { options: DEFAULT_SCHEDULER_OPTIONS, ages: newRevisionAges() };
   for (let revision = 0; revision <= 300_000; revision++) noteRevision(state, revision, revision);
   expect(state.ages.recent).toHaveLength(1_200);
   const revisions = [180_000, 180_001, 250_000, 250_001, 300_000];
-  const seenMs = revisions.map((revision) => firstSeenMs(state.ages, revision));
+  const seenMs = revisions.map((revision) => writtenMsOf(state.ages, revision));
   expect(seenMs).toEqual([-Infinity, 180_100, 250_000, 250_100, 300_000]);
 });

@@ -17,7 +17,7 @@ import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
 import { observed } from '../observations.js';
 import { ifUnchanged, removalOfOther } from './other-records.js';
-import { firstSeenMs, noteRevision } from './revision-ages.js';
+import { writtenMsOf, noteRevision } from './revision-ages.js';
 import {
   ARCHIVE_TIMEOUT_MS,
   noteExpiry,
@@ -268,7 +268,7 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
   const { key } = entry;
   const execution = opaqueExecutionIn(entry)?.value;
   if (execution === undefined) return undefined;
-  const seenMs = round.nowMs + firstSeenMs(state.ages, entry.createRevision) - round.startedMs;
+  const seenMs = round.nowMs + writtenMsOf(state.ages, entry.createRevision) - round.startedMs;
   if (isRecentReceipt(execution, options, round.nowMs, seenMs)) {
     round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
     return void noteExpiry(round, round.scanDueMs);

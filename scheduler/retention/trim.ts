@@ -24,7 +24,7 @@ import { foundIn, put } from '../store/operations.js';
 import { applyChange, endRevisionOf, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
-import { firstSeenMs, noteRevision } from './revision-ages.js';
+import { writtenMsOf, noteRevision } from './revision-ages.js';
 import { notePruned, scanForUnlisted, scanIfDue } from './scan.js';
 import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
 import {
@@ -150,7 +150,7 @@ function select(
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
   pass.makesRoom = isSpaceWanted(state);
   const seenMsOf = (entry: KeyValue): number =>
-    nowMs + firstSeenMs(state.ages, endRevisionOf(trim.runs, entry)) - context.nowMs();
+    nowMs + writtenMsOf(state.ages, endRevisionOf(trim.runs, entry)) - context.nowMs();
   pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }, seenMsOf).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
