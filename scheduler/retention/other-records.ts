@@ -37,8 +37,8 @@ function hasExpired(
   timestampMs: number,
   keptMs: number,
 ): boolean {
-  const seenMs = round.nowMs + writtenMsOf(ages, entry.modRevision) - round.startedMs;
-  const expiryMs = Math.max(timestampMs + keptMs, seenMs + Math.min(keptMs, RETRY_WINDOW_MS));
+  const measuredMs = round.nowMs + writtenMsOf(ages, entry.modRevision) - round.startedMs;
+  const expiryMs = Math.max(timestampMs + keptMs, measuredMs + Math.min(keptMs, RETRY_WINDOW_MS));
   noteExpiry(round, expiryMs);
   return expiryMs < round.nowMs;
 }

@@ -100,11 +100,16 @@ function rememberedForMs(executionId: string, { dedupeKeyMs, retentionLeastMs }:
 
 /**
  * Whether a record stands for a run that ended within `retentionLeastMs`. No limit on markers applies to it.
- * @param seenMs When the planner saw the run end (cluster time).
+ * @param measuredMs When the run ended, measured with the monotonic clock (cluster time).
  */
-export function isRecentReceipt(record: Execution, options: SchedulerOptions, nowMs: number, seenMs: number): boolean {
+export function isRecentReceipt(
+  record: Execution,
+  options: SchedulerOptions,
+  nowMs: number,
+  measuredMs: number,
+): boolean {
   if (!isRememberedKey(record)) return false;
-  if (seenMs >= nowMs - options.retentionLeastMs) return true;
+  if (measuredMs >= nowMs - options.retentionLeastMs) return true;
   const endedMs = forgottenMs(record) - rememberedForMs(record.executionId, options);
   // A marker that was written under a longer `dedupeKeyMs` seems to have ended days from now.
   return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + OLD_BUILDS_KEEP_MS / 2;

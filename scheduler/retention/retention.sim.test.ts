@@ -18,6 +18,8 @@ import { retention } from './retention.js';
 
 const NOW_MS = 10_000_000;
 const MINUTE_MS = 60_000;
+/** A node without peers trusts the timestamps of the records that it finds, so these tests can write old ones. */
+const WITHOUT_PEERS = { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true };
 
 class Archive extends SingleNode {
   constructor(
@@ -27,7 +29,7 @@ class Archive extends SingleNode {
     dedupeKeyCount = 1000,
     retentionBytes = 1e9,
   ) {
-    const params = { ...DEFAULT_SCHEDULER_OPTIONS, retentionMs, retentionCount, retentionBytes, dedupeKeyCount };
+    const params = { ...WITHOUT_PEERS, retentionMs, retentionCount, retentionBytes, dedupeKeyCount };
     super(
       coordinator,
       { name: RETENTION_ACTOR, definition: retention, params },
@@ -213,7 +215,7 @@ it('the cutoff for the newest records is exact for small counts and close for la
 
 it('on gossip, deletes a schedule that was removed long ago without blocking other deletions', () => {
   const params = {
-    ...DEFAULT_SCHEDULER_OPTIONS,
+    ...WITHOUT_PEERS,
     assigns: false,
     retentionMs: 60 * MINUTE_MS,
     retentionCount: 2,

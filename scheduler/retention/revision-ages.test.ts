@@ -70,8 +70,8 @@ describe.each([
 
   test('a run from a node whose clock is behind is kept, and does not delay the removal of older runs', () => {
     const { node, end, pruneForMs } = start();
-    end('a=older', 50_000);
-    pruneForMs(5_000);
+    end('a=older', 0);
+    pruneForMs(55_000);
     end('a=behind', DAY_MS);
     pruneForMs(95_000);
     expect(idsIn(node)).toEqual(['a=behind']);
@@ -139,20 +139,23 @@ describe.each([
     expect(counts()).toEqual([0, 0]);
   });
 
-  test('a member trusts the timestamps of the runs that it finds at startup', () => {
-    const { node, end, pruneForMs } = start();
+  test('a node without peers trusts the timestamps of the runs that it finds at startup', () => {
+    const { node, end, pruneForMs } = start({ isSole: true });
     end('a=1', DAY_MS);
     pruneForMs(5_000);
     expect(idsIn(node)).toEqual([]);
   });
 
-  test('a member that was cut off from the store does not keep the runs of that time longer', () => {
-    const { node, end, pruneForMs } = start();
-    pruneForMs(5_000);
-    end('a=1', 200_000);
-    node.skipMs(110_000);
-    pruneForMs(5_000);
-    expect(idsIn(node)).toEqual([]);
+  test.each(['a restart', 'an outage'])('after %s, surplus runs stay for half of retentionLeastMs', (event) => {
+    const { node, end, pruneForMs } = start({ retentionCount: 1, retentionMs: DAY_MS });
+    if (event === 'an outage') pruneForMs(5_000);
+    node.skipMs(130_000);
+    end('a=1', 600_000);
+    end('a=2', 500_000);
+    pruneForMs(30_000);
+    expect(idsIn(node)).toEqual(['a=1', 'a=2']);
+    pruneForMs(10_000);
+    expect(idsIn(node)).toEqual(['a=2']);
   });
 
   test('a new planner knows the age of the runs that ended before its election', () => {
@@ -167,7 +170,7 @@ describe.each([
   });
 });
 
-test('the ages of any number of revisions take bounded memory, and are never overestimated', () => {
+test('the ages of any number of revisions take bounded memory, and are rounded down', () => {
   const state = { options: DEFAULT_SCHEDULER_OPTIONS, ages: newRevisionAges() };
   for (let revision = 0; revision <= 300_000; revision++) noteRevision(state, revision, revision);
   expect(state.ages.recent).toHaveLength(1_200);

@@ -9,7 +9,7 @@ import { RETRY_WINDOW_MS } from '../store/expiring-key.js';
 export interface RevisionAges {
   /** Writes up to this revision count as older than `RETRY_WINDOW_MS`. Null until the first revision is noted. */
   oldRevision: number | null;
-  /** The later revisions, oldest first. `seenMs` is when they were first noted. See `writtenMsOf` for `writtenMs`. */
+  /** The later revisions, oldest first. `seenMs` is when they were first noted. See `estimateWrite` for `writtenMs`. */
   readonly recent: { revision: number; readonly seenMs: number; readonly writtenMs: number | null }[];
   /** When a revision was last noted. */
   notedMs: number | null;
@@ -22,7 +22,10 @@ export function newRevisionAges(): RevisionAges {
   return { oldRevision: null, recent: [], notedMs: null };
 }
 
-/** Call with the revision of a read or a change, before looking for expired records in it. `nowMs` is monotonic. */
+/**
+ * Call with the revision of a response, before looking for expired records in it. The revision of a watch may be out of
+ * date, and would hide an outage. `nowMs` is monotonic.
+ */
 export function noteRevision(
   { options, ages }: { readonly options: SchedulerOptions; readonly ages: RevisionAges },
   revision: number,
@@ -32,9 +35,7 @@ export function noteRevision(
   // A sole node trusts the timestamps that it finds. Otherwise a short-lived process would never delete a receipt.
   ages.oldRevision ??= options.isSole === true ? revision : 0;
   const [last, seenMs] = [recent.at(-1), Math.ceil(nowMs / RESOLUTION_MS) * RESOLUTION_MS];
-  // An idle sole node notes nothing, but it cannot miss a write.
-  const gapMaxMs = options.isSole === true ? Infinity : options.clockEveryMs;
-  const writtenMs = notedMs === null ? null : Math.min(seenMs, notedMs + gapMaxMs);
+  const writtenMs = estimateWrite(options, notedMs, seenMs);
   ages.notedMs = seenMs;
   if (last?.seenMs === seenMs && last.writtenMs === writtenMs) last.revision = Math.max(last.revision, revision);
   else if (last === undefined || revision > last.revision) recent.push({ revision, seenMs, writtenMs });
@@ -42,9 +43,20 @@ export function noteRevision(
 }
 
 /**
- * Estimates the monotonic time at which `revision` was written. Returns -Infinity if it was written before this member
- * started or more than `RETRY_WINDOW_MS` ago. A write that the member missed during an outage counts from the start of
- * the outage. Otherwise each restart and outage would pause the removal of records, even in a full store.
+ * After a restart or an outage, a member cannot tell which writes are new. Counting all of them as new would pause the
+ * removal of runs for `retentionLeastMs`, even in a full store. Counting them as old would leave the new ones
+ * unprotected. So they count as at most half of `retentionLeastMs` old.
+ */
+function estimateWrite(options: SchedulerOptions, notedMs: number | null, seenMs: number): number | null {
+  // An idle sole node notes nothing, but it cannot miss a write.
+  if (options.isSole === true) return notedMs === null ? null : seenMs;
+  const outageStartMs = (notedMs ?? -Infinity) + 1.5 * options.clockEveryMs;
+  return Math.min(seenMs, Math.max(outageStartMs, seenMs - options.retentionLeastMs / 2));
+}
+
+/**
+ * Returns the estimated monotonic time at which `revision` was written. Returns -Infinity if only the record's timestamp
+ * counts, because the revision was first seen more than `RETRY_WINDOW_MS` ago.
  */
 export function writtenMsOf({ oldRevision, recent }: RevisionAges, revision: number): number {
   if (revision <= (oldRevision ?? 0)) return -Infinity;

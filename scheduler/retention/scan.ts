@@ -268,13 +268,13 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
   const { key } = entry;
   const execution = opaqueExecutionIn(entry)?.value;
   if (execution === undefined) return undefined;
-  const seenMs = round.nowMs + writtenMsOf(state.ages, entry.createRevision) - round.startedMs;
-  if (isRecentReceipt(execution, options, round.nowMs, seenMs)) {
+  const measuredMs = round.nowMs + writtenMsOf(state.ages, entry.createRevision) - round.startedMs;
+  if (isRecentReceipt(execution, options, round.nowMs, measuredMs)) {
     round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
     return void noteExpiry(round, round.scanDueMs);
   }
   const leftByTimestamp = leftOf(options, round, execution);
-  const mustWait = leftByTimestamp !== execution && isSeenTooRecently(state, round, execution, seenMs);
+  const mustWait = leftByTimestamp !== execution && isTooRecent(state, round, execution, measuredMs);
   const left = mustWait ? execution : leftByTimestamp;
   // A run whose removal is delayed stays out of the age sample. It would count as surplus there, and restart the scan.
   if (mustWait) noteExpiry(round, round.nowMs);
@@ -302,11 +302,11 @@ export function notePruned(state: RetentionState, endRevision: number, finishedM
   state.pruned = { revision: Math.max(revision, endRevision), endedMs: Math.max(endedMs, finishedMs) };
 }
 
-/** Whether a run that has expired by its timestamp would be kept if it had ended at `seenMs`. */
-function isSeenTooRecently(state: RetentionState, { nowMs }: Round, run: Execution, seenMs: number): boolean {
+/** Whether a run that has expired by its timestamp would be kept if it had ended at `measuredMs`. */
+function isTooRecent(state: RetentionState, { nowMs }: Round, run: Execution, measuredMs: number): boolean {
   const { retentionMs, retentionLeastMs } = state.options;
   const keptMs = run.finishedMs < state.roomFromMs ? Math.min(retentionMs, retentionLeastMs) : retentionMs;
-  return !isRememberedKey(run) && seenMs >= nowMs - keptMs;
+  return !isRememberedKey(run) && measuredMs >= nowMs - keptMs;
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */

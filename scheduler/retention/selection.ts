@@ -28,7 +28,7 @@ const MEASURE_AFTER_SHARE = 1 / 32;
  * @param usage Null below cluster version 13. No run is then replaced with a receipt, which an older node might delete
  * too early.
  * @param expiredMs The runs that ended before this time have reached the age limit.
- * @param seenMsOf Returns when the planner saw an entry's runs end (cluster time). Their age is measured from
+ * @param measuredMsOf Returns when an entry's runs ended, measured with the monotonic clock (cluster time). Their age is measured from
  * that time if it is later than `finishedMs`.
  */
 export function selectRemovals(
@@ -36,7 +36,7 @@ export function selectRemovals(
   options: SchedulerOptions,
   usage: StoreUsage | null,
   { nowMs, expiredMs }: { readonly nowMs: number; readonly expiredMs: number },
-  seenMsOf: (entry: KeyValue) => number,
+  measuredMsOf: (entry: KeyValue) => number,
 ): Removal[] {
   const { retentionCount, retentionLeastMs, dedupeKeyCount, isSole } = options;
   const removals: Removal[] = [];
@@ -51,7 +51,7 @@ export function selectRemovals(
     const isExcess = neededBytes > 0 || (isSurplus && !isForNextPass);
     const staysForUndo = listed.sagas.length === count && listed.sagas.every((id) => runs.openSagas.has(id));
     const keptFromMs = isExcess ? Math.max(expiredMs, nowMs - retentionLeastMs) : expiredMs;
-    if (Math.max(finishedMs, seenMsOf(entry)) < keptFromMs) {
+    if (Math.max(finishedMs, measuredMsOf(entry)) < keptFromMs) {
       // With enough later keys, these markers would be the first to exceed `dedupeKeyCount`.
       const needsMarkers = keyedCount > 0 && left.keyedCount - keyedCount < dedupeKeyCount + retentionCount;
       removals.push({ entry, action: needsMarkers ? 'mark' : 'delete' });

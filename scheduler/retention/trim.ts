@@ -71,8 +71,6 @@ export function followIndex(context: RetentionContext, state: RetentionState, gu
 export function indexChanged(context: RetentionContext, state: RetentionState, changes: readonly Change[]): void {
   const { pass, runs } = state.trim;
   for (const change of changes) applyChange(runs, change);
-  const revision = Math.max(runs.newestRevision, state.store.mirrors.get(INDEX_MIRROR)?.revision ?? 0);
-  noteRevision(state, revision, context.nowMs());
   if (pass === null) planPass(context, state, BUSY_PAUSE_MS, true);
   else if (pass.awaitedRevision > 0 && changes.some(isNewRequest)) limitArchiveWait(context, state, pass);
 }
@@ -149,9 +147,9 @@ function select(
   const nowMs = clusterMs(context, state);
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
   pass.makesRoom = isSpaceWanted(state);
-  const seenMsOf = (entry: KeyValue): number =>
+  const measuredMsOf = (entry: KeyValue): number =>
     nowMs + writtenMsOf(state.ages, endRevisionOf(trim.runs, entry)) - context.nowMs();
-  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }, seenMsOf).reverse();
+  pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }, measuredMsOf).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
     options.hasArchive === true &&

@@ -108,7 +108,10 @@ export function wouldBeSetAside(state: ApiState, task: TaskDefinition): boolean 
   return lineOf(state, task).setAsideTypes.includes(workTypeOf(task.executor));
 }
 
-/** The dispatcher applies the capacity gate only to runs that it takes from the store. */
+/**
+ * The dispatcher applies the capacity gate only to runs that it takes from the store. Slots that it has already granted
+ * are still used, so the runs that bypass a closed gate are limited by the free slots.
+ */
 function mayBypassGate({ store }: ApiState): boolean {
   return hasRoom(store, 'start');
 }
