@@ -339,3 +339,21 @@ test('skips ticks older than the retention period unless they must run, and reco
     }),
   );
 });
+
+test('skips the old ticks that would only be coalesced, and creates the same runs', () => {
+  const situations = fc.record({ lateMs: fc.nat(200_000), retentionMs: fc.nat(100_000) });
+  const overlaps = fc.constantFrom('replace', 'cancel-running', 'queue-one');
+  fc.assert(
+    fc.property(overlaps, fc.boolean(), situations, (overlap, isOpen, { lateMs, retentionMs }) => {
+      const nowMs = START_MS + lateMs;
+      const cursor = newSchedule(taskOf({ misfire: 'run-all', misfireGraceMs: 0, overlap }), START_MS, 's');
+      const isLastOpen = isOpen || overlap === 'queue-one';
+      const whole = plan(cursor, nowMs, { isLastOpen });
+      const kept = plan(cursor, nowMs, { isLastOpen, retentionMs });
+      const isKept = ({ nominalMs, outcome }: Tick): boolean => outcome === 'ran' || nominalMs >= nowMs - retentionMs;
+      expect(kept?.ticks ?? []).toEqual(whole?.ticks.filter(isKept) ?? []);
+      expect(kept?.executions ?? []).toEqual(whole?.executions ?? []);
+      expect(nextDueMs(kept?.cursor ?? cursor, calendar)).toBe(nextDueMs(whole?.cursor ?? cursor, calendar));
+    }),
+  );
+});

@@ -141,13 +141,14 @@ function isLastOfBackfill({ task, lastExecutionId, backfill }: Cursor): boolean 
  * Fast-forwards a schedule that is behind by more than the retention period. Recording such old ticks is pointless,
  * because retention would delete them immediately. Ticks that must run are never skipped.
  */
-function withoutForgotten({ cursor, nowMs, calendar, retentionMs }: PlanInput): Cursor {
+function withoutForgotten({ cursor, nowMs, calendar, retentionMs, isLastOpen }: PlanInput): Cursor {
   const { misfire, misfireGraceMs, misfireWindowMs, overlap, jitterMs = 0 } = cronOf(cursor);
-  if (misfire === 'run-all' && misfireWindowMs === undefined) return cursor;
+  const runsAll = misfire === 'run-all' && misfireWindowMs === undefined;
+  if (runsAll && !coalescesTicks(policiesOf(cursor), isLastOpen)) return cursor;
   const lastLateMs = nowMs - jitterMs - Math.max(retentionMs, misfireGraceMs, misfireWindowMs ?? 0) - 1;
   const firstMs = nextTickOf(calendar, cronOf(cursor), cursor.throughMs);
   if (firstMs === undefined || firstMs > lastLateMs) return cursor;
-  const isRunOnce = (misfire === 'run-once' && misfireWindowMs === undefined) || overlap === 'queue-one';
+  const isRunOnce = runsAll || (misfire === 'run-once' && misfireWindowMs === undefined) || overlap === 'queue-one';
   const startMs = isRunOnce
     ? Math.min(lastLateMs, lastTickUpTo(calendar, cronOf(cursor), firstMs, nowMs) - 1)
     : lastLateMs;
@@ -186,6 +187,11 @@ export function isReplacing({ overlap }: CronSchedule): boolean {
   return overlap === 'replace' || overlap === 'cancel-running';
 }
 
+/** Whether only the last of several due ticks runs. The earlier ones are recorded as `coalesced`. */
+function coalescesTicks(schedule: CronSchedule, isLastOpen: boolean): boolean {
+  return isReplacing(schedule) || (schedule.overlap === 'queue-one' && isLastOpen);
+}
+
 /**
  * Decides a tick's outcome. The misfire policy comes before the overlap policy, as only a tick that runs can overlap.
  */
@@ -193,9 +199,7 @@ function outcomeOf(input: PlanInput, dueMs: number, isNextDue: boolean, isLastOp
   const schedule = policiesOf(input.cursor);
   const { misfire, overlap } = schedule;
   if (isDropped(input, dueMs)) return 'skipped-misfire';
-  // When several ticks are due together, these policies run only the last. The earlier ones are recorded as
-  // `coalesced`.
-  const isOneOfMany = isReplacing(schedule) || (overlap === 'queue-one' && isLastOpen);
+  const isOneOfMany = coalescesTicks(schedule, isLastOpen);
   if (isNextDue && (isOneOfMany || (misfire === 'run-once' && isLate(input, dueMs)))) return 'coalesced';
   return overlap === 'skip' && isLastOpen ? 'skipped-overlap' : 'ran';
 }
