@@ -18,10 +18,28 @@ const WAIT = { timeout: 60_000, interval: 100 };
 const DAY_MS = 86_400_000;
 afterEach(() => void vi.restoreAllMocks());
 
-/** The store keeps finished runs for one day. Only a planner that did not see a run end believes the new time immediately. */
+// A configured node ignores fake timers.
+const skipped = vi.hoisted(() => ({ monotonicUs: 0 }));
+vi.mock('../../runtime/node/clock.js', async (importOriginal) => {
+  const clock = (await importOriginal()).systemClock();
+  return { systemClock: () => ({ ...clock, monotonicUs: () => clock.monotonicUs() + skipped.monotonicUs }) };
+});
+
+/** The store keeps finished runs for one day. Only a restarted node without peers believes the new time immediately. */
 function skipTwoDays(): void {
   const now = Date.now;
   vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * DAY_MS);
+}
+
+/**
+ * A member keeps the runs that it finds for two minutes of its monotonic clock, from its first response of the store.
+ * This skips two minutes, and does so again if that response came later.
+ */
+async function skipUntil(isPruned: () => Promise<unknown>): Promise<void> {
+  await vi.waitFor(async () => {
+    skipped.monotonicUs += 121_000_000;
+    await expect.poll(isPruned, { ...WAIT, timeout: 10_000 }).toBe(true);
+  }, WAIT);
 }
 
 async function listed(scheduler: Scheduler, filter?: RunFilter): Promise<readonly string[]> {
@@ -95,9 +113,9 @@ it('a member that was down copies the runs that the store has deleted, and their
   await Promise.all([n1!.stop(), n2!.stop()]);
   skipTwoDays();
   const peers = await start('n1', 'n2');
-  await expect
-    .poll(async () => (await Promise.all(peers.map((node) => node.prune('noop=missed'))))[0], WAIT)
-    .toBe(true);
+  const prune = async () => (await Promise.all(peers.map((node) => node.prune('noop=missed'))))[0];
+  await expect.poll(prune, WAIT).toBe(false);
+  await skipUntil(prune);
   const back = await startMember(folder, 'n3');
   await expect.poll(() => back.history(), WAIT).toEqual({ ids: ['noop=missed'], gaps: undefined });
   expect(back.logged).toEqual(expect.arrayContaining(['archive-gap', 'archive-gap-filled']));
