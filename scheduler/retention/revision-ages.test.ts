@@ -178,3 +178,9 @@ test('the ages of any number of revisions take bounded memory, and are rounded d
   const seenMs = revisions.map((revision) => writtenMsOf(state.ages, revision));
   expect(seenMs).toEqual([-Infinity, 180_100, 250_000, 250_100, 300_000]);
 });
+
+test('a revision that has not been noted yet counts as new', () => {
+  const state = { options: { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true }, ages: newRevisionAges() };
+  for (const nowMs of [0, 200_000]) noteRevision(state, 5, nowMs);
+  expect([5, 6].map((revision) => writtenMsOf(state.ages, revision))).toEqual([-Infinity, 200_000]);
+});

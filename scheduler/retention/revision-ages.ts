@@ -50,21 +50,24 @@ export function noteRevision(
 function estimateWrite(options: SchedulerOptions, notedMs: number | null, seenMs: number): number | null {
   // An idle sole node notes nothing, but it cannot miss a write.
   if (options.isSole === true) return notedMs === null ? null : seenMs;
+  // The clock actor writes every `clockEveryMs`. The factor allows for its jitter and for latency.
   const outageStartMs = (notedMs ?? -Infinity) + 1.5 * options.clockEveryMs;
   return Math.min(seenMs, Math.max(outageStartMs, seenMs - options.retentionLeastMs / 2));
 }
 
 /**
- * Returns the estimated monotonic time at which `revision` was written. Returns -Infinity if only the record's timestamp
- * counts, because the revision was first seen more than `RETRY_WINDOW_MS` ago.
+ * Returns the estimated monotonic time at which `revision` was written. Returns -Infinity if only the record's
+ * timestamp counts: the revision was first seen more than `RETRY_WINDOW_MS` ago, or a sole node found it at startup.
  */
-export function writtenMsOf({ oldRevision, recent }: RevisionAges, revision: number): number {
+export function writtenMsOf({ oldRevision, recent, notedMs }: RevisionAges, revision: number): number {
   if (revision <= (oldRevision ?? 0)) return -Infinity;
+  // A watch can show a write before any response does.
+  if (revision > (recent.at(-1)?.revision ?? 0)) return notedMs ?? -Infinity;
   let [low, high] = [0, recent.length - 1];
   while (low < high) {
     const middle = (low + high) >> 1;
     if (recent[middle]!.revision < revision) low = middle + 1;
     else high = middle;
   }
-  return recent[low]?.writtenMs ?? -Infinity;
+  return recent[low]!.writtenMs ?? -Infinity;
 }

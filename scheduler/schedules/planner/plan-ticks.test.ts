@@ -4,6 +4,7 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, type CronSchedule, type TaskDefinition } from '../../model/task.js';
 import { OVERLAP_POLICIES } from '../../model/fields.js';
 import { claimed } from '../../model/execution/execution.js';
+import { tickExecutionId } from '../../model/execution/ids.js';
 import type { Cursor, Execution, Tick } from '../../model/execution/records.js';
 import { settledRanges, ticksIn } from '../auditor/audit.js';
 import { nextDueMs, planTicks, type Plan } from './plan-ticks.js';
@@ -356,4 +357,14 @@ test('skips the old ticks that would only be coalesced, and creates the same run
       expect(nextDueMs(kept?.cursor ?? cursor, calendar)).toBe(nextDueMs(whole?.cursor ?? cursor, calendar));
     }),
   );
+});
+
+test('old ticks that must all run wait for the run of a backfill, and are not skipped', () => {
+  const endMs = START_MS - 5_000;
+  const backfill = { expression: '* * * * * *', timeZone: 'UTC', generation: 7, throughMs: endMs, endMs };
+  const schedule = newSchedule(taskOf({ misfire: 'run-all', overlap: 'skip' }), START_MS, 's');
+  const cursor = { ...schedule, backfill, lastExecutionId: tickExecutionId('task', endMs, 7) };
+  const nowMs = START_MS + 100_000;
+  const waiting = plan(cursor, nowMs, { isLastOpen: true, retentionMs: 10_000, missedMs: nowMs });
+  expect((waiting?.cursor ?? cursor).throughMs).toBe(START_MS);
 });

@@ -144,7 +144,8 @@ function isLastOfBackfill({ task, lastExecutionId, backfill }: Cursor): boolean 
 function withoutForgotten({ cursor, nowMs, calendar, retentionMs, isLastOpen }: PlanInput): Cursor {
   const { misfire, misfireGraceMs, misfireWindowMs, overlap, jitterMs = 0 } = cronOf(cursor);
   const runsAll = misfire === 'run-all' && misfireWindowMs === undefined;
-  if (runsAll && !coalescesTicks(policiesOf(cursor), isLastOpen)) return cursor;
+  // With `skip`, each missed tick waits for the open run, even if that run belongs to a backfill.
+  if (runsAll && (overlap === 'skip' || !coalescesTicks(policiesOf(cursor), isLastOpen))) return cursor;
   const lastLateMs = nowMs - jitterMs - Math.max(retentionMs, misfireGraceMs, misfireWindowMs ?? 0) - 1;
   const firstMs = nextTickOf(calendar, cronOf(cursor), cursor.throughMs);
   if (firstMs === undefined || firstMs > lastLateMs) return cursor;
