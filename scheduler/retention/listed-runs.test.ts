@@ -49,12 +49,6 @@ class History extends SingleNode {
     // A new leader reads the runs once.
     this.prune();
   }
-  /** Reports the store's revision after each write, as the clock actor does every two seconds. */
-  override write(then: readonly Operation[]): void {
-    super.write(then);
-    const { revision } = this.ask('n1/coordinator', { type: 'read', operations: [] } as Message);
-    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'store-revision', revision } as Message);
-  }
   end(id: string, minutesAgo: number, isListed = true, result: string | null = null, fields: object = {}): void {
     const run = { ...execution(id, 'SUCCEEDED', 1, Math.round(NOW_MS - minutesAgo * MINUTE_MS)), result, ...fields };
     const ending = { compare: [], then: [put(doneKey(id), run)], else: [] };

@@ -14,7 +14,7 @@ import { WholeNode } from '../whole-node.fixture.js';
 import { receiptOf } from './remembered-key.js';
 import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
-import { writtenMsOf, newRevisionAges, noteRevision } from './revision-ages.js';
+import { newRevisionAges, noteRevision, noteWrite, writtenMsOf } from './revision-ages.js';
 
 const DAY_MS = 86_400_000;
 const idsIn = (node: SingleNode): string[] => node.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
@@ -179,8 +179,12 @@ test('the ages of any number of revisions take bounded memory, and are rounded d
   expect(seenMs).toEqual([-Infinity, 180_100, 250_000, 250_100, 300_000]);
 });
 
-test('a revision that has not been noted yet counts as new', () => {
-  const state = { options: { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true }, ages: newRevisionAges() };
-  for (const nowMs of [0, 200_000]) noteRevision(state, 5, nowMs);
-  expect([5, 6].map((revision) => writtenMsOf(state.ages, revision))).toEqual([-Infinity, 200_000]);
+test('a watch dates a write exactly, but its old revision does not hide an outage', () => {
+  const state = { options: DEFAULT_SCHEDULER_OPTIONS, ages: newRevisionAges() };
+  noteRevision(state, 5, 0);
+  noteWrite(state, 6, 500);
+  noteRevision(state, 7, 2_000);
+  noteWrite(state, 8, 100_000);
+  noteRevision(state, 9, 100_000);
+  expect([6, 9].map((revision) => writtenMsOf(state.ages, revision))).toEqual([500, 70_000]);
 });

@@ -11,7 +11,7 @@ export interface RevisionAges {
   oldRevision: number | null;
   /** The later revisions, oldest first. `seenMs` is when they were first noted. See `estimateWrite` for `writtenMs`. */
   readonly recent: { revision: number; readonly seenMs: number; readonly writtenMs: number | null }[];
-  /** When a revision was last noted. */
+  /** When the revision of a response was last noted. */
   notedMs: number | null;
 }
 
@@ -22,24 +22,29 @@ export function newRevisionAges(): RevisionAges {
   return { oldRevision: null, recent: [], notedMs: null };
 }
 
-/**
- * Call with the revision of a response, before looking for expired records in it. The revision of a watch may be out of
- * date, and would hide an outage. `nowMs` is monotonic.
- */
-export function noteRevision(
-  { options, ages }: { readonly options: SchedulerOptions; readonly ages: RevisionAges },
-  revision: number,
-  nowMs: number,
-): void {
-  const { recent, notedMs } = ages;
+type KnowsAges = { readonly options: SchedulerOptions; readonly ages: RevisionAges };
+
+/** Call with the revision of a response, before looking for expired records in it. `nowMs` is monotonic. */
+export function noteRevision(state: KnowsAges, revision: number, nowMs: number): void {
   // A sole node trusts the timestamps that it finds. Otherwise a short-lived process would never delete a receipt.
-  ages.oldRevision ??= options.isSole === true ? revision : 0;
-  const [last, seenMs] = [recent.at(-1), Math.ceil(nowMs / RESOLUTION_MS) * RESOLUTION_MS];
+  state.ages.oldRevision ??= state.options.isSole === true ? revision : 0;
+  noteWrite(state, revision, nowMs);
+  state.ages.notedMs = roundUp(nowMs);
+}
+
+/** Call with a revision from a watch. It may be out of date, so it does not show that an outage has ended. */
+export function noteWrite({ options, ages }: KnowsAges, revision: number, nowMs: number): void {
+  const { recent, notedMs, oldRevision } = ages;
+  if (oldRevision === null) return;
+  const [last, seenMs] = [recent.at(-1), roundUp(nowMs)];
   const writtenMs = estimateWrite(options, notedMs, seenMs);
-  ages.notedMs = seenMs;
   if (last?.seenMs === seenMs && last.writtenMs === writtenMs) last.revision = Math.max(last.revision, revision);
   else if (last === undefined || revision > last.revision) recent.push({ revision, seenMs, writtenMs });
   while (recent[0] && nowMs - recent[0].seenMs >= RETRY_WINDOW_MS) ages.oldRevision = recent.shift()!.revision;
+}
+
+function roundUp(ms: number): number {
+  return Math.ceil(ms / RESOLUTION_MS) * RESOLUTION_MS;
 }
 
 /**
@@ -59,15 +64,13 @@ function estimateWrite(options: SchedulerOptions, notedMs: number | null, seenMs
  * Returns the estimated monotonic time at which `revision` was written. Returns -Infinity if only the record's
  * timestamp counts: the revision was first seen more than `RETRY_WINDOW_MS` ago, or a sole node found it at startup.
  */
-export function writtenMsOf({ oldRevision, recent, notedMs }: RevisionAges, revision: number): number {
+export function writtenMsOf({ oldRevision, recent }: RevisionAges, revision: number): number {
   if (revision <= (oldRevision ?? 0)) return -Infinity;
-  // A watch can show a write before any response does.
-  if (revision > (recent.at(-1)?.revision ?? 0)) return notedMs ?? -Infinity;
   let [low, high] = [0, recent.length - 1];
   while (low < high) {
     const middle = (low + high) >> 1;
     if (recent[middle]!.revision < revision) low = middle + 1;
     else high = middle;
   }
-  return recent[low]!.writtenMs ?? -Infinity;
+  return recent[low]?.writtenMs ?? -Infinity;
 }

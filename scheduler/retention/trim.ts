@@ -24,7 +24,7 @@ import { foundIn, put } from '../store/operations.js';
 import { applyChange, endRevisionOf, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
-import { writtenMsOf, noteRevision } from './revision-ages.js';
+import { noteRevision, noteWrite, writtenMsOf } from './revision-ages.js';
 import { notePruned, scanForUnlisted, scanIfDue } from './scan.js';
 import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
 import {
@@ -71,6 +71,7 @@ export function followIndex(context: RetentionContext, state: RetentionState, gu
 export function indexChanged(context: RetentionContext, state: RetentionState, changes: readonly Change[]): void {
   const { pass, runs } = state.trim;
   for (const change of changes) applyChange(runs, change);
+  noteWrite(state, runs.newestRevision, context.nowMs());
   if (pass === null) planPass(context, state, BUSY_PAUSE_MS, true);
   else if (pass.awaitedRevision > 0 && changes.some(isNewRequest)) limitArchiveWait(context, state, pass);
 }
