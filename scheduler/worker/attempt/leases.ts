@@ -59,6 +59,8 @@ export interface WorkerLease {
   stage: LeaseStage;
   /** Retries of the grant request reuse this id. */
   readonly grantRequestId: string;
+  /** When the first grant request was sent (monotonic). The response to a retry may be for a lease of that age. */
+  readonly requestedMs: number;
   /** True while the coordinator keeps the lease alive without renewals. */
   isPinned?: boolean;
 }
@@ -114,7 +116,8 @@ export function leaseFor(context: LeaseContext, state: HoldsLeases, ttlMs: numbe
   const lease = state.leases.get(ttlMs);
   if (lease !== undefined) return lease.stage === 'held' || lease.stage === 'warned' ? lease : undefined;
   const grantRequestId = `${context.uniqueId()}#1`;
-  const requested: WorkerLease = { ttlMs, leaseId: '', confirmedMs: 0, stage: 'lost', grantRequestId };
+  const requestedMs = context.nowMs();
+  const requested: WorkerLease = { ttlMs, leaseId: '', confirmedMs: 0, stage: 'lost', grantRequestId, requestedMs };
   state.leases.set(ttlMs, requested);
   requestGrant(context, state, requested);
   return undefined;
@@ -209,8 +212,9 @@ export function dropLease(state: HoldsLeases, leaseId: string): void {
   for (const lease of state.leases.values()) if (lease.leaseId === leaseId) loseLease(state, lease);
 }
 
-function requestGrant(context: LeaseContext, state: HoldsLeases, { ttlMs, grantRequestId }: WorkerLease): void {
-  const tag = leaseTag.make({ lease: 'grant', ttlMs, leaseId: '', askedMs: context.nowMs() });
+function requestGrant(context: LeaseContext, state: HoldsLeases, lease: WorkerLease): void {
+  const { ttlMs, grantRequestId, requestedMs } = lease;
+  const tag = leaseTag.make({ lease: 'grant', ttlMs, leaseId: '', askedMs: requestedMs });
   const timeoutMs = state.options.store.askTimeoutMs;
   askCoordinator(context, { type: 'lease-grant', requestId: grantRequestId, ttlMs }, timeoutMs, tag);
   context.setTimer(`lease/${ttlMs}`, timeoutMs, { type: 'lease-due', ttlMs });
