@@ -316,3 +316,19 @@ it.each([{ retentionMs: 30 * MINUTE_MS }, { retentionCount: 1 }, { retentionByte
     expect([history.ids(), history.ids(KEYS.ended)]).toEqual([['a=2'], ['a=2']]);
   },
 );
+
+it('a request for room is served once, although the watch has not shown its deletion yet', () => {
+  let deletions = 0;
+  const lagging = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
+    const [change] = message.then ?? [];
+    if (change?.kind !== 'delete' || change.key !== KEYS.spaceWanted || ++deletions > 10) return handle(context);
+    const results = [{ kind: 'delete', deleted: 1 }];
+    context.reply({ type: 'txn-done', requestId: message.requestId, succeeded: true, revision: 1, results });
+  });
+  const history = new History({}, undefined, lagging);
+  for (const count of [1, 2]) {
+    history.write([put(KEYS.spaceWanted, '')]);
+    history.passMs(200, 5);
+    expect(deletions).toBe(count);
+  }
+});

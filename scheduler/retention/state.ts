@@ -128,6 +128,8 @@ export interface Pass {
   readonly cleanup: Cleanup | null;
   /** True if an API actor waits for the end of this pass. */
   makesRoom: boolean;
+  /** The revision of the request for room that this pass serves, or 0. */
+  requestRevision: number;
   /** The removals that have not been sent yet, newest first. */
   removals: Removal[];
   /** While the pass waits for the archive: the revision that the archive must reach. Otherwise 0. */
@@ -150,6 +152,8 @@ export interface Trim {
   archivedRevision: number;
   /** Whether the archive has failed to confirm the last request. */
   isArchiveBehind: boolean;
+  /** The revision of the last request for room that a pass has served and deleted. */
+  servedRevision: number;
   /** Whether runs have left dedupe markers since the last scan, which limits their number. */
   hasNewMarkers: boolean;
 }

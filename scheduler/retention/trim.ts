@@ -59,7 +59,15 @@ const READ_BYTES = 2 * 1024 * 1024;
 
 export function newTrim(): Trim {
   const archive = { archivedRevision: 0, isArchiveBehind: false };
-  return { guard: null, runs: noFinishedRuns(), pass: null, cleanup: null, hasNewMarkers: false, ...archive };
+  return {
+    guard: null,
+    runs: noFinishedRuns(),
+    pass: null,
+    cleanup: null,
+    servedRevision: 0,
+    hasNewMarkers: false,
+    ...archive,
+  };
 }
 
 export function followIndex(context: RetentionContext, state: RetentionState, guard: Compare): void {
@@ -76,8 +84,17 @@ export function indexChanged(context: RetentionContext, state: RetentionState, c
   else if (pass.awaitedRevision > 0 && changes.some(isNewRequest)) limitArchiveWait(context, state, pass);
 }
 
-function isSpaceWanted({ store }: RetentionState): boolean {
-  return entriesOf(store, INDEX_MIRROR).has(KEYS.spaceWanted);
+/**
+ * Returns the revision of the open request for room, or 0. The watch can still show a request that a pass has deleted.
+ * Serving that request again would never end on a local store, which responds before its watch can advance.
+ */
+function openRequestRevision({ store, trim }: RetentionState): number {
+  const revision = entriesOf(store, INDEX_MIRROR).get(KEYS.spaceWanted)?.modRevision ?? 0;
+  return revision === trim.servedRevision ? 0 : revision;
+}
+
+function isSpaceWanted(state: RetentionState): boolean {
+  return openRequestRevision(state) > 0;
 }
 
 function isNewRequest({ key, before, after }: Change): boolean {
@@ -109,7 +126,7 @@ export function startPass(context: RetentionContext, { store, trim, epochMs }: R
   if (epochMs === null) return context.setTimer(PASS_TIMER, IDLE_PAUSE_MS, { type: 'trim-now' });
   context.cancelTimer(PASS_TIMER);
   const progress = { removals: [], awaitedRevision: 0, batchesInFlight: 0, sentMs: null, hasFailed: false };
-  trim.pass = { guard: trim.guard!, cleanup: trim.cleanup, makesRoom: false, ...progress };
+  trim.pass = { guard: trim.guard!, cleanup: trim.cleanup, makesRoom: false, requestRevision: 0, ...progress };
   trim.cleanup = null;
   trim.runs.addedBytes = 0;
   // The response to any read has the store's usage.
@@ -147,7 +164,8 @@ function select(
   const { options, trim } = state;
   const nowMs = clusterMs(context, state);
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
-  pass.makesRoom = isSpaceWanted(state);
+  pass.requestRevision = openRequestRevision(state);
+  pass.makesRoom = pass.requestRevision > 0;
   const measuredMsOf = (entry: KeyValue): number =>
     nowMs + writtenMsOf(state.ages, endRevisionOf(trim.runs, entry)) - context.nowMs();
   pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }, measuredMsOf).reverse();
@@ -260,14 +278,16 @@ function commit(
   transact(context, store, { compare: [guard], then, else: [] }, { kind: 'trimmed' });
 }
 
-function endPass(context: RetentionContext, state: RetentionState, { cleanup, hasFailed, sentMs }: Pass): void {
+function endPass(context: RetentionContext, state: RetentionState, pass: Pass): void {
   const { trim } = state;
+  const { cleanup, hasFailed, sentMs, requestRevision } = pass;
   trim.pass = null;
   if (trim.guard === null) {
     trim.runs = noFinishedRuns();
     return closeMirror(context, state.store, INDEX_MIRROR);
   }
   if (hasFailed) return context.setTimer(PASS_TIMER, IDLE_PAUSE_MS, { type: 'trim-now' });
+  if (requestRevision > 0) trim.servedRevision = requestRevision;
   suspendResync(context, state.store, INDEX_MIRROR);
   if (cleanup !== null) scanIfDue(context, state, cleanup);
   planPass(context, state, sentMs === null ? IDLE_PAUSE_MS : BUSY_PAUSE_MS, !trim.isArchiveBehind);
