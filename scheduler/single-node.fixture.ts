@@ -6,7 +6,8 @@ import type { Calendar } from '../runtime/ports.js';
 import type { Coordinator, KeyValue, Operation } from '../protocols/coordinator/index.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, type TaskDefinition } from './model/task.js';
 import { newExecution } from './model/execution/execution.js';
-import type { Execution, ExecutionState } from './model/execution/records.js';
+import type { Cursor, Execution, ExecutionState } from './model/execution/records.js';
+import { endedSchedule, newSchedule } from './store/schedule.js';
 
 /** A single-member cluster with selected scheduler actors. The test sends requests from another node. */
 export class SingleNode {
@@ -64,6 +65,13 @@ export class SingleNode {
     return (done as unknown as { readonly results: readonly { readonly found: readonly KeyValue[] }[] }).results[0]!
       .found;
   }
+}
+
+/** The record of a schedule that was removed at the start of 1970. */
+export function removedSchedule(id: string): Cursor {
+  const policies = { misfire: 'skip', misfireGraceMs: 0, overlap: 'skip' } as const;
+  const task = taskOf(id, { kind: 'cron', expression: '* * * * *', timeZone: 'UTC', ...policies });
+  return { ...endedSchedule(newSchedule(task, 1, 's'), 2)!, replaced: null };
 }
 
 export function taskOf(id: string, schedule: TaskDefinition['schedule'] = { kind: 'now' }): TaskDefinition {

@@ -7,8 +7,7 @@ import { decode, decodeCursor, tickType } from '../model/execution/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
-import { writtenMsOf } from './revision-ages.js';
-import { noteExpiry, type RetentionState, type Round } from './state.js';
+import { measuredMsIn, noteExpiry, type RetentionState, type Round } from './state.js';
 
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
 export function removalOfOther(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
@@ -37,7 +36,7 @@ function hasExpired(
   timestampMs: number,
   keptMs: number,
 ): boolean {
-  const measuredMs = round.nowMs + writtenMsOf(ages, entry.modRevision) - round.startedMs;
+  const measuredMs = measuredMsIn(round, ages, entry.modRevision);
   const expiryMs = Math.max(timestampMs + keptMs, measuredMs + Math.min(keptMs, RETRY_WINDOW_MS));
   noteExpiry(round, expiryMs);
   return expiryMs < round.nowMs;

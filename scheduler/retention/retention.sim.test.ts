@@ -3,14 +3,13 @@ import type { Compare, Coordinator, Operation } from '../../protocols/coordinato
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
-import { execution, SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
+import { execution, removedSchedule, SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
 import { submissionIdOf } from '../../service/definitions/declared-schedules.js';
 import { api } from '../api-actor/api.js';
 import { SCHEDULER_ACTOR } from '../requests/messages.js';
-import { endedSchedule, newSchedule } from '../store/schedule.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { newAgeSample, addToSample, startOfNewest } from './age-sample.js';
 import { RETENTION_ACTOR } from './requests.js';
@@ -222,15 +221,7 @@ it('on gossip, deletes a schedule that was removed long ago without blocking oth
     dedupeKeyMs: 1,
   };
   const node = new SingleNode(gossipCoordinator, { name: RETENTION_ACTOR, definition: retention, params });
-  const cron = {
-    kind: 'cron',
-    expression: '* * * * *',
-    timeZone: 'UTC',
-    misfire: 'skip',
-    misfireGraceMs: 0,
-    overlap: 'skip',
-  } as const;
-  const removed = { ...endedSchedule(newSchedule(taskOf('s', cron), 1, 's'), 2)!, replaced: null };
+  const removed = removedSchedule('s');
   const ended = [100, 9, 8, 7, 6].map((ago) => execution(`a=${ago}`, 'SUCCEEDED', 1, NOW_MS - ago * MINUTE_MS));
   node.write([put(scheduleKey('s'), removed), ...ended.map((one) => put(doneKey(one.executionId), one))]);
   node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('x'), nowMs: NOW_MS } as Message, {

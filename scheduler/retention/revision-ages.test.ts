@@ -5,11 +5,10 @@ import type { Message } from '../../runtime/schema/data.js';
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
-import { execution, SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
+import { execution, removedSchedule, SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
 import { withEndListed } from '../store/ended-runs.js';
 import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
-import { endedSchedule, newSchedule } from '../store/schedule.js';
 import { WholeNode } from '../whole-node.fixture.js';
 import { receiptOf } from './remembered-key.js';
 import { RETENTION_ACTOR } from './requests.js';
@@ -120,15 +119,7 @@ describe.each([
 
   test('a tick and a removed schedule from a node whose clock is behind are kept', () => {
     const { node, pruneForMs } = start({ dedupeKeyMs: 100_000 });
-    const cron = {
-      kind: 'cron',
-      expression: '* * * * *',
-      timeZone: 'UTC',
-      misfire: 'skip',
-      misfireGraceMs: 0,
-      overlap: 'skip',
-    } as const;
-    const removed = { ...endedSchedule(newSchedule(taskOf('a', cron), 1, 's'), 2), replaced: null };
+    const removed = removedSchedule('a');
     const tick = { taskId: 'a', generation: 1, nominalMs: 1, outcome: 'ran', executionId: '', plannerToken: 1 };
     pruneForMs(200_000);
     node.write([put(scheduleKey('a'), removed), put(tickKey('a', 1, 1), { ...tick, recordedMs: 1 })]);

@@ -17,9 +17,10 @@ import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
 import { observed } from '../observations.js';
 import { ifUnchanged, removalOfOther } from './other-records.js';
-import { writtenMsOf, noteRevision } from './revision-ages.js';
+import { noteRevision } from './revision-ages.js';
 import {
   ARCHIVE_TIMEOUT_MS,
+  measuredMsIn,
   noteExpiry,
   type Cleanup,
   type Records,
@@ -268,7 +269,7 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
   const { key } = entry;
   const execution = opaqueExecutionIn(entry)?.value;
   if (execution === undefined) return undefined;
-  const measuredMs = round.nowMs + writtenMsOf(state.ages, entry.createRevision) - round.startedMs;
+  const measuredMs = measuredMsIn(round, state.ages, entry.createRevision);
   if (isRecentReceipt(execution, options, round.nowMs, measuredMs)) {
     round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
     return void noteExpiry(round, round.scanDueMs);

@@ -4,7 +4,7 @@ import { compareType, coordinatorAnswers, type Compare, type Operation } from '.
 import { storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import type { SchedulerOptions } from '../options.js';
 import type { Reminder } from './reminder.js';
-import type { RevisionAges } from './revision-ages.js';
+import { writtenMsOf, type RevisionAges } from './revision-ages.js';
 import type { Reading } from '../store/pages.js';
 import type { AgeSample } from './age-sample.js';
 import type { PrunedRuns } from '../store/pruned-runs.js';
@@ -116,6 +116,11 @@ export type Round = {
 /** A record that has already expired is ignored, because this scan deletes it. */
 export function noteExpiry(round: Round, expiryMs: number): void {
   if (expiryMs >= round.nowMs) round.expiryMs = Math.min(round.expiryMs, expiryMs);
+}
+
+/** When `revision` was written, measured with the monotonic clock and expressed in the round's cluster time. */
+export function measuredMsIn(round: Round, ages: RevisionAges, revision: number): number {
+  return round.nowMs + writtenMsOf(ages, revision) - round.startedMs;
 }
 
 /** What a periodic cleanup passes on to its scans. */
