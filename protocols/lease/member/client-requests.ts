@@ -128,7 +128,14 @@ export function handleChangeOutcome(
   } else if (outcome.kind === 'compacted' && verb === 'compact') {
     answerAll<LeaseAnswer>(context, replies, { type: 'compacted', requestId, revision: outcome.revision });
   } else if (outcome.kind === 'failed') {
-    failAll(context, replies, requestId, outcome.error, outcome.detail);
+    const { error, detail } = outcome;
+    answerAll(context, replies, {
+      type: 'failed',
+      requestId,
+      error,
+      detail,
+      ...(error === 'unknown' && { isFinal: true }),
+    });
   } else {
     const detail = `requestId "${requestId}" was already used for another kind of request; give each request a unique id`;
     failAll(context, replies, requestId, 'invalid', detail);

@@ -425,9 +425,7 @@ export function failRequest<C extends object>(
   requestId: string,
   mayHaveHappened: boolean,
 ): Ended<C> | undefined {
-  const pending = client.pending.get(requestId);
-  if (pending !== undefined) pending.triedMs = client.options.giveUpMs;
-  return requestFailed(context, client, requestId, mayHaveHappened ? 'unknown' : 'unavailable');
+  return requestFailed(context, client, requestId, mayHaveHappened ? 'unknown' : 'unavailable', true);
 }
 
 function askOnce(context: StoreContext, client: StoreClient, requestId: string, request: Request): void {
@@ -473,11 +471,12 @@ export function requestFailed<C extends object>(
   client: StoreClient<C>,
   requestId: string,
   error: CoordinatorError,
+  isFinal: boolean,
 ): Ended<C> | undefined {
   const pending = client.pending.get(requestId);
   if (pending === undefined) return undefined;
   if (error === 'unknown') pending.mayHaveHappened = true;
-  const canRetry = error === 'unavailable' || error === 'unknown';
+  const canRetry = !isFinal && (error === 'unavailable' || error === 'unknown');
   const { retryMs, giveUpMs } = client.options;
   const nowMs = context.nowMs();
   // Cap the time counted for one attempt. An attempt takes longer only if the process was paused, and a pause should

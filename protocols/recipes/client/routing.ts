@@ -160,7 +160,7 @@ function takeMessage<C extends object>(
     }
     case 'failed':
       if (message.error === 'invalid') return takeInvalid(context, client, message.detail);
-      return takeFailure(context, client, context.answerTag, message.error);
+      return takeFailure(context, client, context.answerTag, message.error, message.isFinal);
     case 'retry-request':
       retryRequest(context, client, message.requestId);
       return settledEvent(releaseRefusal(client, message.requestId));
@@ -204,10 +204,12 @@ function takeFailure<C extends object>(
   client: StoreClient<C>,
   answerTag: Plain,
   error: CoordinatorError,
+  isFinal = false,
 ): readonly StoreEvent<C>[] {
   const tag = storeTag.read(answerTag);
   if (tag === undefined) return [];
-  if (tag.store === 'request') return ended(context, client, requestFailed(context, client, tag.requestId, error));
+  if (tag.store === 'request')
+    return ended(context, client, requestFailed(context, client, tag.requestId, error, isFinal));
   const mirror = client.mirrors.get(tag.mirror);
   if (mirror === undefined) return [];
   if (tag.store === 'mirror' && mirror.epoch === tag.epoch) pageFailed(context, client, mirror, error);
