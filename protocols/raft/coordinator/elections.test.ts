@@ -183,6 +183,8 @@ describe('an election on a Raft follower', () => {
   it.each([
     ['n1.local/client-1', 1],
     ['n3.local/client-1', 0],
+    ['n1', 1],
+    ['n3', 0],
   ])('is vacated only by the node of its holder %s, once that client no longer campaigns', (candidate, deletions) => {
     const member = new CoordinatorUnderTest().follow('n2', put(KEY, { candidate, node: candidate.slice(0, 2) }));
     member.passMs(TAKEOVER_MS + 20);

@@ -58,7 +58,6 @@ function electionOf({ state }: CoordinatorTurn, name: string): Election {
       isProposing: false,
       modRevision: 0,
       holder: '',
-      namesOwnClient: false,
     };
     state.elections.set(name, election);
   }
@@ -90,7 +89,7 @@ export function afterResign(turn: CoordinatorTurn, name: string, replyTo: ReplyT
 
 /**
  * Withdraws all candidacies of a terminated client. If the client was a leader, the election's key stays until another
- * candidate is elected.
+ * candidate is elected, or until `vacate` deletes it.
  */
 export function withdrawEverywhere(turn: CoordinatorTurn, client: string): void {
   for (const [name, election] of turn.state.elections) {
@@ -124,8 +123,7 @@ export function applyElectionEvents(turn: CoordinatorTurn, events: readonly Watc
     // A delete has no value, and an application can put any value under this prefix.
     const { node, candidate } = (entry.value ?? {}) as { readonly node?: unknown; readonly candidate?: unknown };
     election.modRevision = kind === 'delete' ? 0 : entry.modRevision;
-    election.holder = typeof node === 'string' ? node : '';
-    election.namesOwnClient = typeof candidate === 'string' && isOwnClient(turn, candidate);
+    election.holder = typeof node === 'string' && typeof candidate === 'string' ? node : '';
     if (election.held !== undefined && election.held.token < entry.modRevision) depose(turn, name, election);
     advanceElection(turn, name);
   }
@@ -142,7 +140,6 @@ export function restoreElections(turn: CoordinatorTurn, entries: readonly KeyVal
     if (present.has(name)) continue;
     election.modRevision = 0;
     election.holder = '';
-    election.namesOwnClient = false;
     depose(turn, name, election);
     advanceElection(turn, name);
   }
@@ -169,7 +166,7 @@ function advanceElection(turn: CoordinatorTurn, name: string): void {
     const isFree = election.modRevision === 0 && state.leader !== '';
     if (state.role === 'leader' || (isFree && isOwnClient(turn, first.client))) return elect(turn, name, election);
   }
-  const isDue = first === undefined ? election.namesOwnClient : isAbandoned(turn, election);
+  const isDue = first === undefined ? election.holder === context.node : isAbandoned(turn, election);
   if (!isDue) return context.cancelTimer(takeoverTimer(name));
   if (context.hasTimer(takeoverTimer(name))) return;
   context.setTimer(takeoverTimer(name), state.options.takeoverMs, { type: 'takeover-due', election: name });
@@ -218,7 +215,7 @@ function elect(turn: CoordinatorTurn, name: string, election: Election): void {
  * resignation. Other followers see a leader on a reachable node, so they would never take over.
  */
 function vacate(turn: CoordinatorTurn, name: string, election: Election): void {
-  if (!election.namesOwnClient) return;
+  if (election.holder !== turn.context.node) return;
   election.isProposing = true;
   const deletion = { kind: 'delete', key: ELECTION_PREFIX + name } as const;
   proposeIf(turn, guardOf(name, election.modRevision), deletion, { for: 'campaign', election: name, client: '' });

@@ -46,8 +46,6 @@ export interface Election {
   /** The mod revision of the election's key on this replica, or 0 if it does not exist. */
   modRevision: number;
   holder: NodeId;
-  /** Whether the key's candidate is the address of a `node.connect` client of this node. */
-  namesOwnClient: boolean;
 }
 
 /** The state of a coordinator. All of it is rebuilt after a restart. */
