@@ -52,3 +52,16 @@ function runsAfterMs(calendar: Calendar, cursor: Cursor, nowMs: number): number 
   const runsEach = misfire === 'run-all' && (overlap === 'allow' || overlap === 'skip');
   return Math.max(cursor.throughMs, (runsEach ? Math.min(oldestMs, lastMs) : lastMs) - 1);
 }
+
+/**
+ * Call with a schedule that has just been changed, paused or removed. Skips the superseded ticks that are older than
+ * `retentionMs`, which after a long outage could fill the store. The last of them stays, and shows where the gap ends.
+ */
+export function withoutExpiredTicks(calendar: Calendar, changed: Cursor, nowMs: number, retentionMs: number): Cursor {
+  const { replaced } = changed;
+  if (replaced === null || validateTimetables(changed, calendar) !== undefined) return changed;
+  const expiredMs = Math.min(replaced.endMs, nowMs - retentionMs - 1);
+  const firstMs = nextTickOf(calendar, replaced, replaced.throughMs);
+  if (firstMs === undefined || firstMs >= expiredMs) return changed;
+  return { ...changed, replaced: { ...replaced, throughMs: lastTickUpTo(calendar, replaced, firstMs, expiredMs) - 1 } };
+}

@@ -301,3 +301,20 @@ test('a schedule that is paused in a backup in the middle of a change has no tic
   cluster.passMs(2_000, 20);
   expect(cluster.ticks()).not.toEqual([]);
 });
+
+test.each(['pause', 'remove', 'retime', 'run once'] as const)(
+  'after a month without a planner, %s leaves only the ticks within the retention period to be recorded',
+  (change) => {
+    const cluster = new Cluster({ plans: false });
+    const schedule = { ...everyHour('beat', 0).schedule, expression: '* * * * * *', misfire: 'skip' };
+    cluster.submit('one', taskOf('beat', schedule as CronSchedule));
+    const monthAgoMs = cluster.schedule('beat').startMs - 30 * 86_400_000;
+    const behind = { ...cluster.schedule('beat'), startMs: monthAgoMs, throughMs: monthAgoMs };
+    cluster.write([put(scheduleKey('beat'), behind)]);
+    if (change === 'retime') cluster.submit('two', everyHour('beat', 0));
+    else if (change === 'run once') cluster.submit('two', taskOf('beat'));
+    else cluster.insist({ type: 'change-schedule', taskId: 'beat', change });
+    const { throughMs, endMs } = cluster.schedule('beat').replaced!;
+    expect(Math.abs(endMs - throughMs - params.retentionMs)).toBeLessThan(10_000);
+  },
+);

@@ -4,7 +4,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { observed } from '../../observations.js';
 import { scheduleKey } from '../../store/keys.js';
-import { withMissedTicks } from '../../store/tick-timing.js';
+import { withMissedTicks, withoutExpiredTicks } from '../../store/tick-timing.js';
 import { isPresent, isAbsent, put } from '../../store/operations.js';
 import { adoptedSchedule, isKnown, newSchedule, nextGeneration } from '../../store/schedule.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
@@ -85,7 +85,8 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
       "this node cannot read the task's existing schedule; submit the task to a node that runs the newest release";
     return respond(context, request, { type: 'rejected', submissionId, reason });
   }
-  const next = adopted ?? nextGeneration(found.value, task, clusterMs(context, state), submissionId);
+  const nowMs = clusterMs(context, state);
+  const next = adopted ?? nextGeneration(found.value, task, nowMs, submissionId);
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (next === undefined || triesLeft === 0) return askToRetry(context, request);
   const catchingUp = adopted === undefined ? withMissedTicks(context.calendar, found.value, next) : undefined;
@@ -93,7 +94,9 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
   // report them as lost.
   const status = catchingUp && versionStatus(context, state, VERSION_12, 0);
   if (status === 'awaited') return askToRetry(context, request);
-  const write = replaceSchedule(taskId, found.revision, catchingUp && status === 'reached' ? catchingUp : next);
+  const changed = catchingUp && status === 'reached' ? catchingUp : next;
+  const stored = adopted ?? withoutExpiredTicks(context.calendar, changed, nowMs, state.options.retentionMs);
+  const write = replaceSchedule(taskId, found.revision, stored);
   const transaction = { ...write, then: [...write.then, ...roomForTicks(state, task)] };
   transact(context, state.store, transaction, { ...request, generation: next.generation, triesLeft: triesLeft - 1 });
 }

@@ -15,6 +15,7 @@ import {
   stoppedGenerations,
   type StoppedGenerations,
 } from '../../store/schedule.js';
+import { withoutExpiredTicks } from '../../store/tick-timing.js';
 import type { RequestOf, SchedulerAnswer } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { cancelUnstartedRuns } from './unstarted-runs.js';
@@ -64,11 +65,13 @@ export function changeSettled(context: ApiContext, state: ApiState, settled: Com
   }
   const isDuplicate = change !== 'remove' && isPaused(found.value) === (change === 'pause');
   if (isDuplicate) return finish({ ...changed, isDuplicate }, stoppedGenerations(found.value));
-  const after = CHANGES[change](found.value, clusterMs(context, state));
+  const nowMs = clusterMs(context, state);
+  const after = CHANGES[change](found.value, nowMs);
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (after === undefined || triesLeft === 0) return askToRetry(context, request);
   const next = { ...request, kind: 'change', stopped: stoppedGenerations(after), triesLeft: triesLeft - 1 } as const;
-  transact(context, state.store, replaceSchedule(taskId, found.revision, after), next);
+  const stored = withoutExpiredTicks(context.calendar, after, nowMs, state.options.retentionMs);
+  transact(context, state.store, replaceSchedule(taskId, found.revision, stored), next);
 }
 
 /** Runs the task of a schedule once, with its current definition. The run id is derived from the submission id. */

@@ -13,6 +13,8 @@ import { endedSchedule, isEnded, stoppedGenerations } from '../../store/schedule
 import { isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
 import { signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
+import { withoutExpiredTicks } from '../../store/tick-timing.js';
+import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { goFirst, joinLine } from './order-lines.js';
 import type { CreateContinuation, FurtherWrites } from '../continuations.js';
@@ -201,17 +203,21 @@ export function accept(
  * while the planner is still applying the previous change to that schedule.
  */
 export function scheduleRemoval(
+  context: ApiContext,
+  state: ApiState,
   { execution, keepsSchedule }: CreateContinuation,
   schedule: KeyValue | undefined,
-  nowMs: number,
 ): FurtherWrites | undefined {
   if (keepsSchedule === true) return { compare: [], then: [] };
   const key = scheduleKey(execution.task.id);
   const compare = [schedule === undefined ? isAbsent(key) : isUnchanged(key, schedule.modRevision)];
   const cursor = schedule && decodeCursor(schedule)?.value;
   if (cursor === undefined || isEnded(cursor)) return { compare, then: [] };
+  const nowMs = clusterMs(context, state);
   const ended = endedSchedule(cursor, nowMs);
-  return ended && { compare, then: [put(key, ended)] };
+  if (ended === undefined) return undefined;
+  const stored = withoutExpiredTicks(context.calendar, ended, nowMs, state.options.retentionMs);
+  return { compare, then: [put(key, stored)] };
 }
 
 /*

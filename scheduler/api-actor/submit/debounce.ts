@@ -142,7 +142,7 @@ function create(
 ): void {
   const { executionId, notBeforeMs } = submission.execution;
   const [key, noteKey] = keysOf(submission.execution);
-  const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
+  const ending = scheduleRemoval(context, state, submission, schedule);
   if (ending === undefined) {
     askToRetry(context, submission);
     return nextGroup(context, state, key);

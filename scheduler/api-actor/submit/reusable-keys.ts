@@ -72,7 +72,7 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
     const transaction: Transaction = { compare, then: [put(ofSubmission, note)], else: [] };
     return transactTogether(context, state.store, 'duplicates', transaction, { ...lookup, duplicateOf });
   }
-  const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
+  const ending = scheduleRemoval(context, state, submission, schedule);
   if (ending === undefined) return askToRetry(context, submission);
   const taken: ExpiringKey =
     task.dedupeForMs === undefined

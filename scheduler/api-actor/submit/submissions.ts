@@ -167,7 +167,7 @@ function finishSubmission(
   if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
   if (isDone || hasRun) return accept(context, state, submission, retryId ?? execution.executionId, !isDone);
   if (hasReusableKey(execution.task)) return createUnlessKeyIsHeld(context, state, submission);
-  const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
+  const ending = scheduleRemoval(context, state, submission, schedule);
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (triesLeft === 0 || ending === undefined) return askToRetry(context, submission);
   const { inOrder: _formerPlace, ...again } = submission;
