@@ -32,6 +32,8 @@ import { put } from '../store/operations.js';
 import { clockType, decode } from '../model/execution/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { clusterTimeUsers, timeRequests, type RevisionUpdate, type TimeUpdate } from './cluster-time-user.js';
+import { VERSION_14 } from '../model/cluster-versions.js';
+import { followVersion, hasReached } from '../upgrade/cluster-version.js';
 import type { SchedulerOptions } from '../options.js';
 
 const clockTimers = messages('clock', { 'publish-now': {}, 'check-for-sleep': {} });
@@ -76,6 +78,8 @@ export const clock: Actor<ClockState, ClockMessage, SchedulerOptions & Plain> = 
   start(context, state) {
     state.sinceMs = context.nowMs();
     openMirror(context, state.store, MIRROR, KEYS.clocks);
+    // Only a dispatcher on another member needs this node's incarnation, which is a format of version 14.
+    if (state.options.assigns && state.options.isSole !== true) followVersion(context, state.store);
     publish(context, state);
     if (state.options.isSole === true) checkForSleep(context, state);
   },
@@ -107,7 +111,8 @@ function publish(context: ClockContext, state: ClockState): void {
   settle(context, state);
   // Stop retrying any earlier write of this node's clock, because its value is out of date.
   forgetRequests(context, state.store);
-  const transaction = { compare: [], then: [put(clockKey(context.node), { wallMs })], else: [] };
+  const record = hasReached(state.store, VERSION_14) ? { wallMs, incarnation: context.incarnation } : { wallMs };
+  const transaction = { compare: [], then: [put(clockKey(context.node), record)], else: [] };
   transact(context, state.store, transaction, { kind: 'publish' });
   notePublished(state.time, wallMs, context.nowMs());
   const everyMs = context.faultPoint('clock.publish-early') ? EARLY_PUBLISH_MS : options.clockEveryMs;
@@ -150,7 +155,7 @@ function onStore(context: ClockContext, state: ClockState, event: StoreEvent): v
     const { revision } = event.settled;
     context.send(addressOf<RevisionUpdate>(context.node, 'retention'), { type: 'store-revision', revision });
   }
-  if (event.kind !== 'changed') return;
+  if (event.kind !== 'changed' || event.mirror !== MIRROR) return;
   for (const { key, before, after } of event.changes) {
     const node = lastPartOf(key);
     const published = after === undefined ? undefined : decode(clockType, after);

@@ -2,6 +2,7 @@ import { assert, expect, test } from 'vitest';
 import type { Message } from '../../runtime/schema/data.js';
 import type { SchedulerRequest } from '../requests/messages.js';
 import { taskOf, withClockAhead, withHandlers } from '../single-node.fixture.js';
+import { KEYS } from '../store/keys.js';
 import { WholeNode } from '../whole-node.fixture.js';
 
 const DAY_MS = 86_400_000;
@@ -25,6 +26,14 @@ test.each<SchedulerRequest>([
 ])('an API actor without the cluster time asks the caller to retry $type', (request) => {
   const answer = nodeWithYoung('scheduler').request(request);
   expect(answer).toEqual({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
+});
+
+test.each([
+  [13, ['wallMs']],
+  [14, ['incarnation', 'wallMs']],
+])('at version %i, a clock record has the fields %j', (version, fields) => {
+  const [record] = new WholeNode(version).read(KEYS.clocks);
+  expect(Object.keys(record!.value as object).sort()).toEqual(fields);
 });
 
 test('a worker without the cluster time measures from when the attempt was assigned', () => {

@@ -4,8 +4,8 @@ import { clockKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { Dispatching } from '../dispatching.fixture.js';
 
-function withDeadWorker(): Dispatching {
-  const cluster = new Dispatching();
+function withDeadWorker(version?: number): Dispatching {
+  const cluster = new Dispatching(version);
   cluster.announce('dead', 9);
   cluster.announce('live', 2);
   cluster.alive.delete('dead');
@@ -56,26 +56,36 @@ test('a lost probe is repeated', () => {
 });
 
 /** A run waits for a worker that ignores probes. `publishAfter` writes its node's clock and returns the assignments. */
-function withSilentWorker(): { cluster: Dispatching; publishAfter: (gapMs: number) => readonly string[] } {
-  const cluster = withDeadWorker();
+function withSilentWorker(version = 14) {
+  const cluster = withDeadWorker(version);
   let wallMs = 0;
-  const publishAfter = (gapMs: number): readonly string[] => {
+  const publish = (gapMs: number, fields: { incarnation?: number }): readonly string[] => {
     wallMs += gapMs;
-    cluster.write([put(clockKey('dead'), { wallMs })]);
+    cluster.write([put(clockKey('dead'), { wallMs, ...fields })]);
     return cluster.assigned(1_500);
   };
+  const publishAfter = (gapMs: number) => publish(gapMs, version >= 14 ? { incarnation: 1 } : {});
   publishAfter(0);
   cluster.submit('mail', { route: { node: 'dead' } });
   expect(cluster.assigned(1_500)).toEqual([]);
-  return { cluster, publishAfter };
+  return { cluster, publish, publishAfter };
 }
 
-test('a worker that only reaches the store gets work once it has published its clock twice', () => {
-  expect([2_000, 2_000].map(withSilentWorker().publishAfter)).toEqual([[], ['dead/mail']]);
-});
+test.each([13, 14])(
+  'at version %i, a worker that only reaches the store gets work after two clock writes',
+  (version) => {
+    expect([2_000, 2_000].map(withSilentWorker(version).publishAfter)).toEqual([[], ['dead/mail']]);
+  },
+);
 
 test('the clock writes of a node in a crash loop do not revive its dead worker', () => {
-  expect([2_000, 200, 900, 1_500, 200].flatMap(withSilentWorker().publishAfter)).toEqual([]);
+  expect([2_000, 200, 900, 1_500, 200].flatMap(withSilentWorker(13).publishAfter)).toEqual([]);
+});
+
+test('the clock writes of different incarnations do not revive a dead worker, however far apart they are', () => {
+  const { publish } = withSilentWorker();
+  const writes = [{}, {}, { incarnation: 2 }, {}, { incarnation: 3 }, { incarnation: 4 }];
+  expect(writes.flatMap((fields) => publish(2_000, fields))).toEqual([]);
 });
 
 test('clock writes from before a worker restarted do not count for its new session', () => {

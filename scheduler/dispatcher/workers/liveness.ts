@@ -1,6 +1,6 @@
 import { openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
+import { VERSION_12, VERSION_14 } from '../../model/cluster-versions.js';
 import { clockType, decode } from '../../model/execution/records.js';
 import type { RunnerRequest } from '../../model/worker-messages.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
@@ -44,8 +44,8 @@ interface WorkerContact {
   trustedUntilMs: number;
   /** The probe in flight. */
   probe: { readonly probeId: string; readonly sentMs: number } | null;
-  /** Counts the periodic clock writes of the worker's node while this session was announced and did not respond. */
-  clockWrites: { readonly session: string; readonly count: number } | null;
+  /** Counts the periodic clock writes of one incarnation of the node, while this session did not respond. */
+  clockWrites: { readonly session: string; readonly incarnation: number; readonly count: number } | null;
 }
 
 export interface Liveness {
@@ -147,13 +147,15 @@ export function repeatProbes(context: DispatcherContext, { store, leadership: { 
 export function clocksChanged(context: DispatcherContext, state: State, changes: readonly Change[]): void {
   const { liveness, roster } = state.leadership;
   for (const change of changes) {
-    if (!isPeriodicWrite(change, state.options.clockEveryMs)) continue;
+    const incarnation = periodicWriterOf(state, change);
+    if (incarnation === undefined) continue;
     const node = lastPartOf(change.key);
     for (const { address, session } of roster.probed.values()) {
       const contact = liveness.contacts.get(address);
       if (nodeOf(address) !== node || !contact?.probe) continue;
-      const count = contact.clockWrites?.session === session ? contact.clockWrites.count + 1 : 1;
-      contact.clockWrites = { session, count };
+      const earlier = contact.clockWrites;
+      const count = earlier?.session === session && earlier.incarnation === incarnation ? earlier.count + 1 : 1;
+      contact.clockWrites = { session, incarnation, count };
       if (count < CLOCK_WRITES_NEEDED) continue;
       if (count === CLOCK_WRITES_NEEDED) context.observe({ type: 'worker-unreachable', worker: node });
       contact.session = session;
@@ -163,12 +165,14 @@ export function clocksChanged(context: DispatcherContext, state: State, changes:
 }
 
 /**
- * A node also publishes its clock whenever it starts, while the announcement of its dead worker may still be stored.
- * The record does not name its incarnation, so a write that comes before the interval has passed proves nothing.
+ * Returns the incarnation that made a periodic clock write, or undefined for any other change. A node also publishes
+ * its clock whenever it starts, while the announcement of its dead worker may still be stored. Below version 14 the
+ * record names no incarnation, so only the interval tells the two apart, and the result is 0.
  */
-function isPeriodicWrite({ before, after }: Change, everyMs: number): boolean {
-  const previous = before && decode(clockType, before);
-  const latest = after && decode(clockType, after);
-  if (previous === undefined || latest === undefined) return false;
-  return latest.value.wallMs - previous.value.wallMs >= PERIODIC_GAP_MIN * everyMs;
+function periodicWriterOf({ store, options }: State, { before, after }: Change): number | undefined {
+  const previous = before && decode(clockType, before)?.value;
+  const latest = after && decode(clockType, after)?.value;
+  if (previous === undefined || latest === undefined) return undefined;
+  if (hasReached(store, VERSION_14)) return latest.incarnation;
+  return latest.wallMs - previous.wallMs >= PERIODIC_GAP_MIN * options.clockEveryMs ? 0 : undefined;
 }

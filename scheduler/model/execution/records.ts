@@ -251,7 +251,11 @@ const scheduleResultsType = t.object(scheduleResultsFields);
 export type ScheduleResults = Infer<typeof scheduleResultsType>;
 
 /** A member's wall clock at the time it was published. */
-export const clockType = t.object({ wallMs: t.int });
+export const clockType = t.object({
+  wallMs: t.int,
+  /** The member's incarnation. Since cluster version 14. It is missing until the member has read that version. */
+  incarnation: t.optional(t.int),
+});
 
 /** The record that a worker publishes about itself, attached to its lease. */
 export const announcementType = t.object({
