@@ -33,7 +33,7 @@ import { clockType, decode } from '../model/execution/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { clusterTimeUsers, timeRequests, type RevisionUpdate, type TimeUpdate } from './cluster-time-user.js';
 import { VERSION_14 } from '../model/cluster-versions.js';
-import { followVersion, hasReached } from '../upgrade/cluster-version.js';
+import { followVersion, hasReached, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import type { SchedulerOptions } from '../options.js';
 
 const clockTimers = messages('clock', { 'publish-now': {}, 'check-for-sleep': {} });
@@ -78,8 +78,6 @@ export const clock: Actor<ClockState, ClockMessage, SchedulerOptions & Plain> = 
   start(context, state) {
     state.sinceMs = context.nowMs();
     openMirror(context, state.store, MIRROR, KEYS.clocks);
-    // Only a dispatcher on another member needs this node's incarnation, which is a format of version 14.
-    if (state.options.assigns && state.options.isSole !== true) followVersion(context, state.store);
     publish(context, state);
     if (state.options.isSole === true) checkForSleep(context, state);
   },
@@ -158,6 +156,9 @@ function onStore(context: ClockContext, state: ClockState, event: StoreEvent): v
   if (event.kind !== 'changed' || event.mirror !== MIRROR) return;
   for (const { key, before, after } of event.changes) {
     const node = lastPartOf(key);
+    // Only a dispatcher on another member needs this node's incarnation, which is a format of version 14.
+    if (node !== context.node && state.options.assigns && !state.store.mirrors.has(VERSION_MIRROR))
+      followVersion(context, state.store);
     const published = after === undefined ? undefined : decode(clockType, after);
     if (published === undefined) continue;
     if (node === context.node) recordOwnReading(state.time, published.value.wallMs);

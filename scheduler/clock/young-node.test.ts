@@ -2,7 +2,8 @@ import { assert, expect, test } from 'vitest';
 import type { Message } from '../../runtime/schema/data.js';
 import type { SchedulerRequest } from '../requests/messages.js';
 import { taskOf, withClockAhead, withHandlers } from '../single-node.fixture.js';
-import { KEYS } from '../store/keys.js';
+import { clockKey } from '../store/keys.js';
+import { put } from '../store/operations.js';
 import { WholeNode } from '../whole-node.fixture.js';
 
 const DAY_MS = 86_400_000;
@@ -31,8 +32,11 @@ test.each<SchedulerRequest>([
 test.each([
   [13, ['wallMs']],
   [14, ['incarnation', 'wallMs']],
-])('at version %i, a clock record has the fields %j', (version, fields) => {
-  const [record] = new WholeNode(version).read(KEYS.clocks);
+])('at version %i, the clock record of a sole node that gains a peer has the fields %j', (version, fields) => {
+  const member = new WholeNode(version, { isSole: true });
+  member.write([put(clockKey('n2'), { wallMs: 0 })]);
+  member.passMs(5_000, 100);
+  const [record] = member.read(clockKey('n1'));
   expect(Object.keys(record!.value as object).sort()).toEqual(fields);
 });
 

@@ -53,15 +53,22 @@ function runsAfterMs(calendar: Calendar, cursor: Cursor, nowMs: number): number 
   return Math.max(cursor.throughMs, (runsEach ? Math.min(oldestMs, lastMs) : lastMs) - 1);
 }
 
+type TickRange = NonNullable<Cursor['replaced']>;
+
 /**
- * Call with a schedule that has just been changed, paused or removed. Skips the superseded ticks that are older than
- * `retentionMs`, which after a long outage could fill the store. The last of them stays, and shows where the gap ends.
+ * Shortens a range of superseded ticks by those from before `oldestMs`, which after a long outage could fill the store.
+ * Keeps the newest expired tick, to mark the end of the gap.
  */
-export function withoutExpiredTicks(calendar: Calendar, changed: Cursor, nowMs: number, retentionMs: number): Cursor {
+export function fromLastExpiredTick(calendar: Calendar, range: TickRange, oldestMs: number): TickRange {
+  const expiredMs = Math.min(range.endMs, oldestMs - 1);
+  const firstMs = nextTickOf(calendar, range, range.throughMs);
+  if (firstMs === undefined || firstMs >= expiredMs) return range;
+  return { ...range, throughMs: lastTickUpTo(calendar, range, firstMs, expiredMs) - 1 };
+}
+
+/** Call with a schedule that has just been changed, paused or removed. Skips superseded ticks from before `oldestMs`. */
+export function withoutExpiredTicks(calendar: Calendar, changed: Cursor, oldestMs: number): Cursor {
   const { replaced } = changed;
   if (replaced === null || validateTimetables(changed, calendar) !== undefined) return changed;
-  const expiredMs = Math.min(replaced.endMs, nowMs - retentionMs - 1);
-  const firstMs = nextTickOf(calendar, replaced, replaced.throughMs);
-  if (firstMs === undefined || firstMs >= expiredMs) return changed;
-  return { ...changed, replaced: { ...replaced, throughMs: lastTickUpTo(calendar, replaced, firstMs, expiredMs) - 1 } };
+  return { ...changed, replaced: fromLastExpiredTick(calendar, replaced, oldestMs) };
 }

@@ -25,6 +25,7 @@ import {
 } from '../../store/index.js';
 import { answerClient, answerOf, failClient, continuationOfResponse } from './replies.js';
 import {
+  advanceElection,
   advanceElections,
   afterElect,
   afterResign,
@@ -271,7 +272,9 @@ function onFailure(
     case 'campaign':
       return retryElect(turn, continuation.election);
     case 'resign':
-      return failClient(turn, continuation.replyTo, '', error, detail);
+      failClient(turn, continuation.replyTo, '', error, detail);
+      // The key may still name this node, and a client that is stopping does not resign again.
+      return advanceElection(turn, continuation.election);
     default:
       return lessorFailed(turn.context, turn.state, continuation, failure, coordinatorAnswers);
   }

@@ -192,6 +192,20 @@ describe('an election on a Raft follower', () => {
     expect(member.taken('n2/raft', 'propose')).toMatchObject(Array(deletions).fill({ message: { command } }));
   });
 
+  it('is vacated after a resignation has failed', () => {
+    const member = new CoordinatorUnderTest().follow();
+    member.ask(campaign());
+    member.passMs(TAKEOVER_MS);
+    member.applyAll(held('n1'));
+    answer(member, done(true, 1));
+    member.ask({ type: 'resign', election: 'e', token: 1 });
+    answer(member, { type: 'propose-failed', error: 'unavailable', detail: 'busy' });
+    member.passMs(TAKEOVER_MS);
+    expect(member.taken('n2/raft', 'propose')).toMatchObject([
+      { message: { command: { then: [{ kind: 'delete' }] } } },
+    ]);
+  });
+
   it('is taken over if its holder becomes unreachable while a candidate waits', () => {
     const member = new CoordinatorUnderTest().follow('n2', held('n3'));
     member.ask(campaign());

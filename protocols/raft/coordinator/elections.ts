@@ -157,7 +157,7 @@ function depose({ context }: CoordinatorTurn, name: string, election: Election):
  * election has had no reachable leader for `takeoverMs`. A client from `node.connect` wins a free election immediately on
  * any node, because an application is waiting for it.
  */
-function advanceElection(turn: CoordinatorTurn, name: string): void {
+export function advanceElection(turn: CoordinatorTurn, name: string): void {
   const { context, state } = turn;
   const election = state.elections.get(name);
   if (election === undefined || election.held !== undefined || election.isProposing) return;

@@ -95,7 +95,7 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
   const status = catchingUp && versionStatus(context, state, VERSION_12, 0);
   if (status === 'awaited') return askToRetry(context, request);
   const changed = catchingUp && status === 'reached' ? catchingUp : next;
-  const stored = adopted ?? withoutExpiredTicks(context.calendar, changed, nowMs, state.options.retentionMs);
+  const stored = adopted ?? withoutExpiredTicks(context.calendar, changed, nowMs - state.options.retentionMs);
   const write = replaceSchedule(taskId, found.revision, stored);
   const transaction = { ...write, then: [...write.then, ...roomForTicks(state, task)] };
   transact(context, state.store, transaction, { ...request, generation: next.generation, triesLeft: triesLeft - 1 });

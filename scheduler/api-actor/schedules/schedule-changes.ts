@@ -70,7 +70,7 @@ export function changeSettled(context: ApiContext, state: ApiState, settled: Com
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (after === undefined || triesLeft === 0) return askToRetry(context, request);
   const next = { ...request, kind: 'change', stopped: stoppedGenerations(after), triesLeft: triesLeft - 1 } as const;
-  const stored = withoutExpiredTicks(context.calendar, after, nowMs, state.options.retentionMs);
+  const stored = withoutExpiredTicks(context.calendar, after, nowMs - state.options.retentionMs);
   transact(context, state.store, replaceSchedule(taskId, found.revision, stored), next);
 }
 

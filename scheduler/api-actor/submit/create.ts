@@ -216,7 +216,7 @@ export function scheduleRemoval(
   const nowMs = clusterMs(context, state);
   const ended = endedSchedule(cursor, nowMs);
   if (ended === undefined) return undefined;
-  const stored = withoutExpiredTicks(context.calendar, ended, nowMs, state.options.retentionMs);
+  const stored = withoutExpiredTicks(context.calendar, ended, nowMs - state.options.retentionMs);
   return { compare, then: [put(key, stored)] };
 }
 

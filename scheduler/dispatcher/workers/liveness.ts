@@ -167,7 +167,7 @@ export function clocksChanged(context: DispatcherContext, state: State, changes:
 /**
  * Returns the incarnation that made a periodic clock write, or undefined for any other change. A node also publishes
  * its clock whenever it starts, while the announcement of its dead worker may still be stored. Below version 14 the
- * record names no incarnation, so only the interval tells the two apart, and the result is 0.
+ * record has no incarnation, so this function returns 0 if the regular interval has passed.
  */
 function periodicWriterOf({ store, options }: State, { before, after }: Change): number | undefined {
   const previous = before && decode(clockType, before)?.value;

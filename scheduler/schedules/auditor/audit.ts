@@ -1,6 +1,6 @@
 import type { Calendar } from '../../../runtime/ports.js';
 import type { Cursor } from '../../model/execution/records.js';
-import { cronOf, nextTickOf, timetableOf, type Timetable } from '../../store/schedule.js';
+import { cronOf, isEnded, nextTickOf, timetableOf, type Timetable } from '../../store/schedule.js';
 
 /**
  * The range `(afterMs, throughMs]` of one schedule generation. Every scheduled tick in it must have a record in the
@@ -36,7 +36,9 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     // An auditor that missed some changes may already see the next backfill.
     const isInProgress = after.backfill?.generation === before.backfill.generation;
     const throughMs = isInProgress ? after.backfill.throughMs : before.backfill.endMs;
-    const range = { ...before.backfill, afterMs: before.backfill.throughMs, throughMs };
+    // Once the schedule has been removed, the planner skips ticks that are too old to keep.
+    const afterMs = Math.max(before.backfill.throughMs, isEnded(after) ? oldestMs : -Infinity);
+    const range = { ...before.backfill, afterMs, throughMs };
     // With gossip, another replica's copy of the schedule can overwrite a backfill. So a missing backfill does not
     // prove that its ticks were recorded under this generation.
     ranges.push(isInProgress || isSame ? range : { ...range, isInferred: true });

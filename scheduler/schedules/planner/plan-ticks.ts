@@ -2,7 +2,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import { newExecution } from '../../model/execution/execution.js';
 import { hasStarted } from '../../model/execution/attempt-effect.js';
-import { jitteredMs } from '../../store/tick-timing.js';
+import { fromLastExpiredTick, jitteredMs } from '../../store/tick-timing.js';
 import { tickExecutionId } from '../../model/execution/ids.js';
 import type { CronSchedule } from '../../model/task.js';
 import type { Cursor, Execution, Tick, TickOutcome } from '../../model/execution/records.js';
@@ -43,6 +43,8 @@ export interface PlanInput {
   readonly missedMs: number;
   /** Ticks older than this are not kept, so they are recorded only if they create a run. */
   readonly retentionMs: number;
+  /** Whether that also applies to the backfill of a removed schedule. Auditors before version 14 expect all its ticks. */
+  readonly mayShortenBackfill?: boolean;
 }
 
 /** A batch of ticks with their outcomes and new runs, plus the updated schedule. One transaction writes all of it. */
@@ -252,7 +254,8 @@ function planBackfill(input: PlanInput): Plan | undefined {
   const executions: Execution[] = [];
   let { isLastOpen } = input;
   let { lastExecutionId } = cursor;
-  let { throughMs } = backfill;
+  const isShortened = outcome === 'superseded' && input.mayShortenBackfill === true;
+  let { throughMs } = isShortened ? fromLastExpiredTick(calendar, backfill, nowMs - input.retentionMs) : backfill;
   let nominalMs = nextTickOf(calendar, backfill, throughMs);
   while (nominalMs !== undefined && nominalMs <= endMs) {
     const mustWait = isLastOpen && !mayOverlap && outcome === 'ran';
