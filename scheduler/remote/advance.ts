@@ -4,7 +4,7 @@ import { revoke } from '../worker/attempt/leases.js';
 import { findAttempt } from '../worker/attempt/state.js';
 import { announce, takesNoWork } from './announcement.js';
 import { answerPoll, expectPoll, withdrawStarts } from './commands.js';
-import { inheritAssignments } from './inherit.js';
+import { inheritAssignments, startDeferred } from './inherit.js';
 import { dropSession } from './lifecycle.js';
 import { answerReports, takeDeferredResults } from './reports.js';
 import { sessionContext } from './session-context.js';
@@ -17,6 +17,7 @@ export function advance(context: SessionsContext, state: SessionsState, session:
   if (state.sessions.get(session.session) !== session) return;
   inheritAssignments(context, state, session);
   if (session.inherited !== null) return;
+  startDeferred(context, state, session);
   takeDeferredResults(context, session);
   if (session.closing === null) announce(context, state, session);
   for (const reply of session.runner.journal.replies.splice(0)) session.outbox.commands.push({ kind: 'reply', reply });

@@ -1,15 +1,17 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { readStore, type Outcome } from '../../protocols/recipes/client/client.js';
-import { readMirror, type Change } from '../../protocols/recipes/client/mirror.js';
+import { readMirror } from '../../protocols/recipes/client/mirror.js';
 import type { RemoteAttemptId } from '../remote-client/protocol.js';
 import { holdIn } from '../store/cancellation-hold.js';
 import { lastPartOf, workPrefix } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
+import { decodePlaced } from '../store/places.js';
 import { progressIn, readProgress } from '../store/progress.js';
 import { adopt } from '../worker/assigned/assignments.js';
 import { assignmentsChanged } from '../worker/assigned/runner.js';
 import { WORK_MIRROR } from '../worker/assigned/state.js';
 import { findAttempt, type AttemptId } from '../worker/attempt/state.js';
+import { takesNoWork } from './announcement.js';
 import { sessionContext } from './session-context.js';
 import { refOf, type Session, type SessionsContext, type SessionsState } from './state.js';
 
@@ -18,7 +20,7 @@ import { refOf, type Session, type SessionsContext, type SessionsState } from '.
  *
  * - An assigned attempt that the worker holds continues.
  * - An assigned attempt that the worker does not hold has never started, because a worker holds an attempt until its
- *   result is stored. It starts now.
+ *   result is stored. It starts now, unless it is durable and this member does not know the cluster time yet.
  * - An attempt that is no longer assigned is cancelled.
  */
 
@@ -36,14 +38,30 @@ export function inheritAssignments(context: SessionsContext, state: SessionsStat
   session.inherited = null;
   state.inheriting.delete(session.session);
   const prefix = workPrefix(session.session);
-  const unstarted: Change[] = [];
+  const unstarted: KeyValue[] = [];
   for (const [key, entry] of work.entries) {
-    if (key.startsWith(prefix) && !inherit(context, state, session, entry, held))
-      unstarted.push({ key, before: undefined, after: entry });
+    if (!key.startsWith(prefix) || inherit(context, state, session, entry, held)) continue;
+    // A durable run's clock would start at the time of its assignment, and its sleeps would end early by that age.
+    if (state.epochMs === null && decodePlaced(entry)?.value.execution.task.durable === true)
+      session.deferredStarts.push(entry);
+    else unstarted.push(entry);
   }
   for (const { executionId, fencingToken } of held.values())
     session.outbox.commands.push({ kind: 'cancel', executionId, fencingToken });
-  assignmentsChanged(sessionContext(context, session), session.runner, unstarted);
+  start(context, session, unstarted);
+}
+
+/** Starts the assignments that have waited for the cluster time. A worker that takes no work then gives them back. */
+export function startDeferred(context: SessionsContext, state: SessionsState, session: Session): void {
+  if (session.deferredStarts.length === 0 || (state.epochMs === null && !takesNoWork(session))) return;
+  const { entries } = state.store.mirrors.get(WORK_MIRROR)!;
+  const isCurrent = ({ key, modRevision }: KeyValue): boolean => entries.get(key)?.modRevision === modRevision;
+  start(context, session, session.deferredStarts.splice(0).filter(isCurrent));
+}
+
+function start(context: SessionsContext, session: Session, assignments: readonly KeyValue[]): void {
+  const changes = assignments.map((after) => ({ key: after.key, before: undefined, after }));
+  assignmentsChanged(sessionContext(context, session), session.runner, changes);
 }
 
 /** Returns false if the worker does not hold this entry's attempt. Otherwise removes the attempt from `held`. */

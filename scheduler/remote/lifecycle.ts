@@ -55,6 +55,7 @@ export function addSession(
     isRenewed: stored.isRenewed,
     outbox: { commands: [], acknowledged: 0, sent: 0, poll: null },
     reports: [],
+    deferredStarts: [],
     deferredResults: new Map(),
     progressSequences: new Map(),
     holds: new Map(),

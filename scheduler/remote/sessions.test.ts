@@ -319,3 +319,44 @@ test('a cancellation ends the wait of a deferred result', () => {
   expect(member.show()).toMatchObject({ execution: { state: 'CANCELLED' } });
   expect(responses()).toHaveLength(1);
 });
+
+/** The worker resumes 20 s after the run was assigned, and has never received the `start` command. */
+function withOldAssignment(task: object) {
+  const { member, report, learnTime } = withoutClusterTime({ ok: true }, task);
+  const handle = { session: report.session, epoch: 2, member: 'n1' };
+  for (let beats = 0; beats < 2; beats++) {
+    member.passMs(10_000, 250);
+    member.request({ type: 'heartbeat', ...handle, epoch: 1 });
+  }
+  member.request({ type: 'resume', session: handle.session, epoch: 2, attempts: [], slots: 2, offer: {} });
+  const poll = () => member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 }).commands;
+  return { member, handle, learnTime, poll };
+}
+
+test('an inherited durable run starts at the cluster time, so that its sleeps do not end early', () => {
+  const { member, learnTime, poll } = withOldAssignment({ durable: true });
+  learnTime();
+  const [start] = poll();
+  expect(start.work.durable.startedMs - member.show().execution.claim.claimedMs).toBeGreaterThanOrEqual(20_000);
+});
+
+test('other inherited runs do not wait for the cluster time', () => {
+  expect(withOldAssignment({}).poll()).toMatchObject([{ kind: 'start' }]);
+});
+
+test('an inherited durable run that is cancelled by force while it waits never starts', () => {
+  const { member, learnTime, poll } = withOldAssignment({ durable: true });
+  member.ask('n1/scheduler', { type: 'cancel', executionId: 'mail=1', force: true } as Message);
+  member.passMs(200, 5);
+  learnTime();
+  expect(poll()).toEqual([]);
+});
+
+test('an inherited durable run returns to the queue if the worker closes while it waits', () => {
+  const { member, handle } = withOldAssignment({ durable: true });
+  expect(member.request({ type: 'close', ...handle })).toEqual({ type: 'closed' });
+  member.passMs(2_000, 20);
+  const { state, history } = member.show().execution;
+  expect(state).toBe('PENDING');
+  expect(history).not.toContainEqual(expect.objectContaining({ outcome: 'lost' }));
+});

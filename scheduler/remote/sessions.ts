@@ -70,7 +70,7 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
       state.epochMs = epochMs;
       for (const session of state.sessions.values()) {
         session.runner.epochMs = epochMs;
-        if (session.deferredResults.size > 0) advance(context, state, session);
+        if (session.deferredResults.size + session.deferredStarts.length > 0) advance(context, state, session);
       }
     },
     probe(context, { incarnation }, { probeId }) {

@@ -1,4 +1,4 @@
-import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
+import { coordinatorAnswers, type KeyValue } from '../../protocols/coordinator/index.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import { tagOf } from '../../protocols/recipes/client/tags.js';
 import type { Context, ReplyTo } from '../../runtime/actor/context.js';
@@ -161,6 +161,8 @@ export interface Session extends SessionRef {
   readonly isRenewed: boolean;
   readonly outbox: Outbox;
   readonly reports: PendingReport[];
+  /** The inherited assignments of durable runs that wait for the cluster time. They have no attempts yet. */
+  readonly deferredStarts: KeyValue[];
   /** The results that wait for the cluster time, by fencing token. Their attempts are still `running`. */
   readonly deferredResults: Map<number, RemoteResult>;
   /** The sequence number of each attempt's latest progress, by fencing token. */
