@@ -134,7 +134,7 @@ export function resumedSchedule(cursor: Cursor, nowMs: number): Cursor | undefin
  * node's clock may be behind, and ticks must not fire twice. If the clock really was set back, the planner corrects
  * that later.
  */
-function continuesFromMs(cursor: Cursor, nowMs: number): number {
+export function continuesFromMs(cursor: Cursor, nowMs: number): number {
   const reachedMs = stoppedSinceMs(cursor) ?? cursor.throughMs;
   return reachedMs >= NEVER_MS ? nowMs : Math.max(nowMs, reachedMs);
 }

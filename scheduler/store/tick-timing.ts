@@ -56,7 +56,7 @@ function runsAfterMs(calendar: Calendar, cursor: Cursor, nowMs: number): number 
 type TickRange = NonNullable<Cursor['replaced']>;
 
 /**
- * Shortens a range of superseded ticks by those from before `oldestMs`, which after a long outage could fill the store.
+ * Drops the ticks before `oldestMs` from a range of superseded ticks. After a long outage, they could fill the store.
  * Keeps the newest expired tick, to mark the end of the gap.
  */
 export function fromLastExpiredTick(calendar: Calendar, range: TickRange, oldestMs: number): TickRange {

@@ -8,7 +8,7 @@ import { SingleNode, taskOf, withHandlers } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { scheduleKey, tickKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
-import { newSchedule, nextGeneration } from '../../store/schedule.js';
+import { backfilledSchedule, endedSchedule, newSchedule, nextGeneration } from '../../store/schedule.js';
 import { auditor } from './auditor.js';
 
 const TASK: TaskDefinition = taskOf('report', {
@@ -118,4 +118,17 @@ it.each([
   isDeaf = false;
   member.moveCursor(4_000);
   expect(member.unaccounted()).toMatchObject(nominalsMs.map((nominalMs) => ({ nominalMs })));
+});
+
+it.each([
+  { retentionMs: 3_600_000, missing: 5 },
+  { retentionMs: 14_000, missing: 2 },
+])('reports $missing missing ticks in the backfill of a removed schedule (retention: $retentionMs ms)', (given) => {
+  const member = new AuditedNode(given.retentionMs);
+  const backfilled = backfilledSchedule(newSchedule(TASK, 10_000, 'a'), 0, 5_000)!;
+  const { backfill, ...removed } = { ...endedSchedule(backfilled, 10_000)!, replaced: null };
+  member.write([put(scheduleKey(TASK.id), { ...removed, backfill })]);
+  member.passMs(100);
+  member.write([put(scheduleKey(TASK.id), removed)]);
+  expect(member.unaccounted()).toHaveLength(given.missing);
 });

@@ -6,7 +6,7 @@ import { coordinatorAnswers, type KeyValue } from '../../../protocols/coordinato
 import { observed } from '../../observations.js';
 import { decodeExecution } from '../../store/stored-execution.js';
 import { settledRanges, ticksIn, type SettledRange } from './audit.js';
-import { validateTimetables, isInFuture } from '../../store/schedule.js';
+import { continuesFromMs, validateTimetables, isInFuture } from '../../store/schedule.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../../protocols/recipes/client/client.js';
 import { isPlace, KEYS, scheduleKey, tickKey } from '../../store/keys.js';
 import { closeMirror, entriesOf, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
@@ -210,7 +210,7 @@ function expectTicks(
   const nowMs = clusterMs(context, state);
   // The planner's clock was ahead of this node's clock. So the auditor cannot tell which ticks were skipped as too old.
   if (before === undefined && isInFuture(after.throughMs, nowMs)) return;
-  const oldestMs = Math.max(nowMs, after.throughMs) - Math.floor(state.options.retentionMs / 2);
+  const oldestMs = continuesFromMs(after, nowMs) - Math.floor(state.options.retentionMs / 2);
   for (const settled of settledRanges(before, after, oldestMs)) {
     // Old ticks may have been written and then deleted while the auditor's cache was out of date.
     const range = hasMissedChanges ? { ...settled, afterMs: Math.max(settled.afterMs, oldestMs) } : settled;

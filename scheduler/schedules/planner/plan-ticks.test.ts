@@ -371,8 +371,8 @@ test('old ticks that must all run wait for the run of a backfill, and are not sk
 });
 
 test.each([
-  { mayShortenBackfill: true, count: 62 },
-  { mayShortenBackfill: false, count: 1_000 },
+  { mayShortenBackfill: true, count: 62, audited: 30 },
+  { mayShortenBackfill: false, count: 1_000, audited: 0 },
 ])('a removed schedule records $count ticks of a long backfill, and the auditor expects no others', (given) => {
   const backfilled = backfilledSchedule(newSchedule(taskOf(), START_MS, 's'), START_MS - 86_400_000, START_MS)!;
   const removed = { ...endedSchedule(backfilled, START_MS)!, replaced: null };
@@ -381,5 +381,6 @@ test.each([
   const expected = settledRanges(removed, cursor, START_MS - 30_000).flatMap((range) =>
     ticksIn(calendar, range, 1_000),
   );
+  expect(expected).toHaveLength(given.audited);
   expect(ticks.map(({ nominalMs }) => nominalMs)).toEqual(expect.arrayContaining(expected));
 });

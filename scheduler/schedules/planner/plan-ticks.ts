@@ -43,7 +43,7 @@ export interface PlanInput {
   readonly missedMs: number;
   /** Ticks older than this are not kept, so they are recorded only if they create a run. */
   readonly retentionMs: number;
-  /** Whether that also applies to the backfill of a removed schedule. Auditors before version 14 expect all its ticks. */
+  /** Whether to skip the expired ticks of a removed schedule's backfill. Auditors before version 14 expect every tick. */
   readonly mayShortenBackfill?: boolean;
 }
 
