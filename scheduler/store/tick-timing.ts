@@ -2,7 +2,7 @@ import type { Calendar } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
 import type { Cursor } from '../model/execution/records.js';
 import { idleReasonOf } from '../model/task.js';
-import { cronOf, validateTimetables, lastTickUpTo, nextTickOf } from './schedule.js';
+import { cronOf, isEnded, validateTimetables, lastTickUpTo, nextTickOf, type Timetable } from './schedule.js';
 
 /** Jitter always leaves at least this much time before the next tick, so that brief runs never overlap. */
 const MARGIN_MS = 1_000;
@@ -53,22 +53,47 @@ function runsAfterMs(calendar: Calendar, cursor: Cursor, nowMs: number): number 
   return Math.max(cursor.throughMs, (runsEach ? Math.min(oldestMs, lastMs) : lastMs) - 1);
 }
 
-type TickRange = NonNullable<Cursor['replaced']>;
+/** An operator can backfill at most this many ticks at a time. */
+export const BACKFILL_TICKS_MAX = 10_000;
+
+type TickRange = Timetable & { readonly throughMs: number; readonly endMs: number };
+
+/** Counts the ticks in `(throughMs, endMs]`, but stops at one more than `BACKFILL_TICKS_MAX`. */
+export function countBackfillTicks(calendar: Calendar, range: TickRange): number {
+  let ticks = 0;
+  let atMs = nextTickOf(calendar, range, range.throughMs);
+  for (; atMs !== undefined && atMs <= range.endMs && ticks <= BACKFILL_TICKS_MAX; ticks++) {
+    atMs = nextTickOf(calendar, range, atMs);
+  }
+  return ticks;
+}
 
 /**
  * Drops the ticks before `oldestMs` from a range of superseded ticks. After a long outage, they could fill the store.
  * Keeps the newest expired tick, to mark the end of the gap.
  */
-export function fromLastExpiredTick(calendar: Calendar, range: TickRange, oldestMs: number): TickRange {
+function fromLastExpiredTick<R extends TickRange>(calendar: Calendar, range: R, oldestMs: number): R {
   const expiredMs = Math.min(range.endMs, oldestMs - 1);
   const firstMs = nextTickOf(calendar, range, range.throughMs);
   if (firstMs === undefined || firstMs >= expiredMs) return range;
   return { ...range, throughMs: lastTickUpTo(calendar, range, firstMs, expiredMs) - 1 };
 }
 
-/** Call with a schedule that has just been changed, paused or removed. Skips superseded ticks from before `oldestMs`. */
-export function withoutExpiredTicks(calendar: Calendar, changed: Cursor, oldestMs: number): Cursor {
-  const { replaced } = changed;
-  if (replaced === null || validateTimetables(changed, calendar) !== undefined) return changed;
-  return { ...changed, replaced: fromLastExpiredTick(calendar, replaced, oldestMs) };
+/**
+ * Call with a schedule that has just been changed, paused or removed. Skips superseded ticks from before `oldestMs`.
+ * @param mayShortenBackfill Whether the auditors accept a gap in a removed schedule's backfill, as from version 14 on.
+ */
+export function withoutExpiredTicks(
+  calendar: Calendar,
+  changed: Cursor,
+  oldestMs: number,
+  mayShortenBackfill = false,
+): Cursor {
+  if (validateTimetables(changed, calendar) !== undefined) return changed;
+  const { replaced, backfill } = changed;
+  const shortened = { ...changed, replaced: replaced && fromLastExpiredTick(calendar, replaced, oldestMs) };
+  if (backfill === undefined || !mayShortenBackfill || !isEnded(changed)) return shortened;
+  // An operator's backfill records every tick. Only the backfill of the ticks that an outage missed can be longer.
+  if (countBackfillTicks(calendar, backfill) <= BACKFILL_TICKS_MAX) return shortened;
+  return { ...shortened, backfill: fromLastExpiredTick(calendar, backfill, oldestMs) };
 }

@@ -1,7 +1,8 @@
 import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { Cursor } from '../../model/execution/records.js';
-import { backfilledSchedule, cronOf, validateTimetables, isEnded, isPaused, nextTickOf } from '../../store/schedule.js';
+import { backfilledSchedule, cronOf, validateTimetables, isEnded, isPaused } from '../../store/schedule.js';
+import { BACKFILL_TICKS_MAX, countBackfillTicks } from '../../store/tick-timing.js';
 import { VERSION_11 } from '../../model/cluster-versions.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { Calendar } from '../../../runtime/ports.js';
@@ -10,8 +11,6 @@ import type { RequestOf } from '../../requests/messages.js';
 import { isBlockedByVersion } from '../version-gate.js';
 import { readSchedule, replaceSchedule, scheduleIn } from './schedule-changes.js';
 import type { BackfillContinuation } from '../continuations.js';
-
-const TICKS_MAX = 10_000;
 
 type Span = RequestOf<'backfill-schedule'>;
 
@@ -55,11 +54,8 @@ function countTicks(calendar: Calendar, cursor: Cursor, { afterMs, endMs }: Span
   if (endMs <= afterMs) return 'the time range must end after it starts';
   const foreign = validateTimetables(cursor, calendar);
   if (foreign !== undefined) return foreign;
-  let ticks = 0;
-  let atMs = nextTickOf(calendar, cronOf(cursor), afterMs);
-  for (; atMs !== undefined && atMs <= endMs && ticks <= TICKS_MAX; ticks++) {
-    atMs = nextTickOf(calendar, cronOf(cursor), atMs);
-  }
-  if (ticks > TICKS_MAX) return `the time range has more than ${TICKS_MAX} ticks; choose a shorter range`;
+  const ticks = countBackfillTicks(calendar, { ...cronOf(cursor), throughMs: afterMs, endMs });
+  if (ticks > BACKFILL_TICKS_MAX)
+    return `the time range has more than ${BACKFILL_TICKS_MAX} ticks; choose a shorter range`;
   return ticks === 0 ? 'the schedule has no ticks in that time range' : ticks;
 }

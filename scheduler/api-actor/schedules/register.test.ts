@@ -13,7 +13,7 @@ import { planner } from '../../schedules/planner/planner.js';
 import { KEYS, lastPartOf, scheduleKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import type { Cursor, Tick } from '../../model/execution/records.js';
-import { isEnded, newSchedule, nextGeneration, pausedInBackup } from '../../store/schedule.js';
+import { backfilledSchedule, isEnded, newSchedule, nextGeneration, pausedInBackup } from '../../store/schedule.js';
 import { api } from '../api.js';
 import type { ScheduleChange, SchedulerAnswer, SchedulerRequest } from '../../requests/messages.js';
 import { executionIn } from '../../store/stored-execution.js';
@@ -318,3 +318,22 @@ test.each(['pause', 'remove', 'retime', 'run once'] as const)(
     expect(Math.abs(endMs - throughMs - params.retentionMs)).toBeLessThan(10_000);
   },
 );
+
+test.each([
+  { change: 'remove', version: 14, ticks: 10_001, left: 1 },
+  { change: 'run once', version: 14, ticks: 10_001, left: 1 },
+  { change: 'remove', version: 14, ticks: 10_000, left: 10_000 },
+  { change: 'remove', version: 13, ticks: 10_001, left: 10_001 },
+  { change: 'pause', version: 14, ticks: 10_001, left: 10_001 },
+] as const)('at version $version, $change leaves $left of $ticks expired ticks of a backfill', (given) => {
+  const cluster = new Cluster({ plans: false });
+  cluster.write([put(KEYS.clusterVersion, { version: given.version })]);
+  const schedule = { ...everyHour('beat', 0).schedule, expression: '* * * * * *' };
+  cluster.submit('one', taskOf('beat', schedule as CronSchedule));
+  const endMs = Math.floor(cluster.schedule('beat').startMs / 1_000) * 1_000 - 30 * 86_400_000;
+  const backfilled = backfilledSchedule(cluster.schedule('beat'), endMs - given.ticks * 1_000, endMs)!;
+  cluster.write([put(scheduleKey('beat'), backfilled)]);
+  if (given.change === 'run once') cluster.submit('two', taskOf('beat'));
+  else cluster.insist({ type: 'change-schedule', taskId: 'beat', change: given.change });
+  expect(Math.ceil((endMs - cluster.schedule('beat').backfill!.throughMs) / 1_000)).toBe(given.left);
+});

@@ -16,6 +16,8 @@ import {
   type StoppedGenerations,
 } from '../../store/schedule.js';
 import { withoutExpiredTicks } from '../../store/tick-timing.js';
+import { VERSION_14 } from '../../model/cluster-versions.js';
+import { hasReached } from '../../upgrade/cluster-version.js';
 import type { RequestOf, SchedulerAnswer } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { cancelUnstartedRuns } from './unstarted-runs.js';
@@ -70,7 +72,8 @@ export function changeSettled(context: ApiContext, state: ApiState, settled: Com
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (after === undefined || triesLeft === 0) return askToRetry(context, request);
   const next = { ...request, kind: 'change', stopped: stoppedGenerations(after), triesLeft: triesLeft - 1 } as const;
-  const stored = withoutExpiredTicks(context.calendar, after, nowMs - state.options.retentionMs);
+  const oldestMs = nowMs - state.options.retentionMs;
+  const stored = withoutExpiredTicks(context.calendar, after, oldestMs, hasReached(state.store, VERSION_14));
   transact(context, state.store, replaceSchedule(taskId, found.revision, stored), next);
 }
 

@@ -14,6 +14,8 @@ import { isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/clu
 import { signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
 import { withoutExpiredTicks } from '../../store/tick-timing.js';
+import { VERSION_14 } from '../../model/cluster-versions.js';
+import { hasReached } from '../../upgrade/cluster-version.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { goFirst, joinLine } from './order-lines.js';
@@ -216,7 +218,8 @@ export function scheduleRemoval(
   const nowMs = clusterMs(context, state);
   const ended = endedSchedule(cursor, nowMs);
   if (ended === undefined) return undefined;
-  const stored = withoutExpiredTicks(context.calendar, ended, nowMs - state.options.retentionMs);
+  const oldestMs = nowMs - state.options.retentionMs;
+  const stored = withoutExpiredTicks(context.calendar, ended, oldestMs, hasReached(state.store, VERSION_14));
   return { compare, then: [put(key, stored)] };
 }
 

@@ -36,8 +36,8 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     // An auditor that missed some changes may already see the next backfill.
     const isInProgress = after.backfill?.generation === before.backfill.generation;
     const throughMs = isInProgress ? after.backfill.throughMs : before.backfill.endMs;
-    // Once the schedule has been removed, the planner skips ticks that are too old to keep.
-    const afterMs = Math.max(before.backfill.throughMs, isEnded(after) ? oldestMs : -Infinity);
+    // The removal of a schedule can skip the ticks of its backfill that are too old to keep.
+    const afterMs = Math.max(before.backfill.throughMs, isEnded(after) && !isEnded(before) ? oldestMs : -Infinity);
     const range = { ...before.backfill, afterMs, throughMs };
     // With gossip, another replica's copy of the schedule can overwrite a backfill. So a missing backfill does not
     // prove that its ticks were recorded under this generation.

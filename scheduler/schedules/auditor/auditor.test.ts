@@ -121,14 +121,14 @@ it.each([
 });
 
 it.each([
-  { retentionMs: 3_600_000, missing: 5 },
-  { retentionMs: 14_000, missing: 2 },
-])('reports $missing missing ticks in the backfill of a removed schedule (retention: $retentionMs ms)', (given) => {
-  const member = new AuditedNode(given.retentionMs);
+  { skippedBy: 'the removal', missing: 2 },
+  { skippedBy: 'the planner', missing: 5 },
+])('reports $missing missing ticks if $skippedBy skips 2 recent and 3 old ticks of a backfill', (given) => {
+  const member = new AuditedNode(14_000);
   const backfilled = backfilledSchedule(newSchedule(TASK, 10_000, 'a'), 0, 5_000)!;
-  const { backfill, ...removed } = { ...endedSchedule(backfilled, 10_000)!, replaced: null };
-  member.write([put(scheduleKey(TASK.id), { ...removed, backfill })]);
+  const removed = { ...endedSchedule(backfilled, 10_000)!, replaced: null };
+  member.write([put(scheduleKey(TASK.id), given.skippedBy === 'the removal' ? backfilled : removed)]);
   member.passMs(100);
-  member.write([put(scheduleKey(TASK.id), removed)]);
+  member.write([put(scheduleKey(TASK.id), { ...removed, backfill: { ...removed.backfill, throughMs: 5_000 } })]);
   expect(member.unaccounted()).toHaveLength(given.missing);
 });

@@ -42,13 +42,12 @@ interface Situation {
   readonly retentionMs?: number;
   readonly missedMs?: number;
   readonly toReplace?: Execution;
-  readonly mayShortenBackfill?: boolean;
 }
 
 function plan(cursor: Cursor, nowMs: number, situation: Situation = {}): Plan | undefined {
   const { isLastOpen = false, existing = new Map<string, boolean>(), maxTicks = 1_000 } = situation;
-  const { retentionMs = Infinity, missedMs = 0, toReplace, mayShortenBackfill = false } = situation;
-  const limits = { maxTicks, maxExecutions: 1_000, retentionMs, missedMs, mayShortenBackfill };
+  const { retentionMs = Infinity, missedMs = 0, toReplace } = situation;
+  const limits = { maxTicks, maxExecutions: 1_000, retentionMs, missedMs };
   return planTicks({ cursor, nowMs, calendar, plannerToken: 1, isLastOpen, toReplace, existing, ...limits });
 }
 
@@ -368,19 +367,4 @@ test('old ticks that must all run wait for the run of a backfill, and are not sk
   const nowMs = START_MS + 100_000;
   const waiting = plan(cursor, nowMs, { isLastOpen: true, retentionMs: 10_000, missedMs: nowMs });
   expect((waiting?.cursor ?? cursor).throughMs).toBe(START_MS);
-});
-
-test.each([
-  { mayShortenBackfill: true, count: 62, audited: 30 },
-  { mayShortenBackfill: false, count: 1_000, audited: 0 },
-])('a removed schedule records $count ticks of a long backfill, and the auditor expects no others', (given) => {
-  const backfilled = backfilledSchedule(newSchedule(taskOf(), START_MS, 's'), START_MS - 86_400_000, START_MS)!;
-  const removed = { ...endedSchedule(backfilled, START_MS)!, replaced: null };
-  const { ticks, cursor } = plan(removed, START_MS, { ...given, retentionMs: 60_000 })!;
-  expect(ticks).toHaveLength(given.count);
-  const expected = settledRanges(removed, cursor, START_MS - 30_000).flatMap((range) =>
-    ticksIn(calendar, range, 1_000),
-  );
-  expect(expected).toHaveLength(given.audited);
-  expect(ticks.map(({ nominalMs }) => nominalMs)).toEqual(expect.arrayContaining(expected));
 });

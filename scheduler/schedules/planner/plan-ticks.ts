@@ -2,7 +2,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import { newExecution } from '../../model/execution/execution.js';
 import { hasStarted } from '../../model/execution/attempt-effect.js';
-import { fromLastExpiredTick, jitteredMs } from '../../store/tick-timing.js';
+import { jitteredMs } from '../../store/tick-timing.js';
 import { tickExecutionId } from '../../model/execution/ids.js';
 import type { CronSchedule } from '../../model/task.js';
 import type { Cursor, Execution, Tick, TickOutcome } from '../../model/execution/records.js';
@@ -43,8 +43,6 @@ export interface PlanInput {
   readonly missedMs: number;
   /** Ticks older than this are not kept, so they are recorded only if they create a run. */
   readonly retentionMs: number;
-  /** Whether to skip the expired ticks of a removed schedule's backfill. Auditors before version 14 expect every tick. */
-  readonly mayShortenBackfill?: boolean;
 }
 
 /** A batch of ticks with their outcomes and new runs, plus the updated schedule. One transaction writes all of it. */
@@ -254,8 +252,7 @@ function planBackfill(input: PlanInput): Plan | undefined {
   const executions: Execution[] = [];
   let { isLastOpen } = input;
   let { lastExecutionId } = cursor;
-  const isShortened = outcome === 'superseded' && input.mayShortenBackfill === true;
-  let { throughMs } = isShortened ? fromLastExpiredTick(calendar, backfill, nowMs - input.retentionMs) : backfill;
+  let { throughMs } = backfill;
   let nominalMs = nextTickOf(calendar, backfill, throughMs);
   while (nominalMs !== undefined && nominalMs <= endMs) {
     const mustWait = isLastOpen && !mayOverlap && outcome === 'ran';

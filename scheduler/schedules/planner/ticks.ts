@@ -196,7 +196,6 @@ function planOne(
     maxTicks,
     maxExecutions: mostExecutions(task),
     retentionMs: state.options.retentionMs,
-    mayShortenBackfill: hasReached(state.store, VERSION_14),
     missedMs: Math.max(state.missedMs, planning.missedMs),
   });
   if (plan === undefined) {
