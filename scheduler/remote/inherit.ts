@@ -11,7 +11,6 @@ import { adopt } from '../worker/assigned/assignments.js';
 import { assignmentsChanged } from '../worker/assigned/runner.js';
 import { WORK_MIRROR } from '../worker/assigned/state.js';
 import { findAttempt, type AttemptId } from '../worker/attempt/state.js';
-import { takesNoWork } from './announcement.js';
 import { sessionContext } from './session-context.js';
 import { refOf, type Session, type SessionsContext, type SessionsState } from './state.js';
 
@@ -41,7 +40,7 @@ export function inheritAssignments(context: SessionsContext, state: SessionsStat
   const unstarted: KeyValue[] = [];
   for (const [key, entry] of work.entries) {
     if (!key.startsWith(prefix) || inherit(context, state, session, entry, held)) continue;
-    // A durable run's clock would start at the time of its assignment, and its sleeps would end early by that age.
+    // Without the cluster time, a durable run's clock would start at its assignment, so its sleeps would end early.
     if (state.epochMs === null && decodePlaced(entry)?.value.execution.task.durable === true)
       session.deferredStarts.push(entry);
     else unstarted.push(entry);
@@ -51,9 +50,10 @@ export function inheritAssignments(context: SessionsContext, state: SessionsStat
   start(context, session, unstarted);
 }
 
-/** Starts the assignments that have waited for the cluster time. A worker that takes no work then gives them back. */
+/** Starts the assignments that have waited for the cluster time. If the session is ending, the member requeues them. */
 export function startDeferred(context: SessionsContext, state: SessionsState, session: Session): void {
-  if (session.deferredStarts.length === 0 || (state.epochMs === null && !takesNoWork(session))) return;
+  const isEnding = session.runner.isDraining || session.isRevoked || session.closing !== null;
+  if (session.deferredStarts.length === 0 || (state.epochMs === null && !isEnding)) return;
   const { entries } = state.store.mirrors.get(WORK_MIRROR)!;
   const isCurrent = ({ key, modRevision }: KeyValue): boolean => entries.get(key)?.modRevision === modRevision;
   start(context, session, session.deferredStarts.splice(0).filter(isCurrent));

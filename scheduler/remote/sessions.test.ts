@@ -360,3 +360,11 @@ test('an inherited durable run returns to the queue if the worker closes while i
   expect(state).toBe('PENDING');
   expect(history).not.toContainEqual(expect.objectContaining({ outcome: 'lost' }));
 });
+
+test('an inherited durable run keeps waiting while its worker does not poll, because the worker may return', () => {
+  const { member } = withOldAssignment({ durable: true });
+  const starts = () => member.node.observed.filter(({ observation }) => observation.type === 'attempt-started');
+  const { length } = starts();
+  member.passMs(2_500, 20);
+  expect(starts()).toHaveLength(length);
+});

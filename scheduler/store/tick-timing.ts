@@ -81,19 +81,20 @@ function fromLastExpiredTick<R extends TickRange>(calendar: Calendar, range: R, 
 
 /**
  * Call with a schedule that has just been changed, paused or removed. Skips superseded ticks from before `oldestMs`.
- * @param mayShortenBackfill Whether the auditors accept a gap in a removed schedule's backfill, as from version 14 on.
+ * @param mayShortenBackfill True from cluster version 14. Older auditors expect every tick of a backfill.
  */
 export function withoutExpiredTicks(
   calendar: Calendar,
   changed: Cursor,
   oldestMs: number,
-  mayShortenBackfill = false,
+  mayShortenBackfill: boolean,
 ): Cursor {
   if (validateTimetables(changed, calendar) !== undefined) return changed;
   const { replaced, backfill } = changed;
   const shortened = { ...changed, replaced: replaced && fromLastExpiredTick(calendar, replaced, oldestMs) };
   if (backfill === undefined || !mayShortenBackfill || !isEnded(changed)) return shortened;
-  // An operator's backfill records every tick. Only the backfill of the ticks that an outage missed can be longer.
-  if (countBackfillTicks(calendar, backfill) <= BACKFILL_TICKS_MAX) return shortened;
-  return { ...shortened, backfill: fromLastExpiredTick(calendar, backfill, oldestMs) };
+  const rest = fromLastExpiredTick(calendar, backfill, oldestMs);
+  // An operator's backfill records every tick. Only a backfill after an outage can exceed this limit.
+  const isWhole = rest === backfill || countBackfillTicks(calendar, backfill) <= BACKFILL_TICKS_MAX;
+  return isWhole ? shortened : { ...shortened, backfill: rest };
 }

@@ -4,7 +4,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { observed } from '../../observations.js';
 import { scheduleKey } from '../../store/keys.js';
-import { withMissedTicks, withoutExpiredTicks } from '../../store/tick-timing.js';
+import { withMissedTicks } from '../../store/tick-timing.js';
 import { isPresent, isAbsent, put } from '../../store/operations.js';
 import { adoptedSchedule, isKnown, newSchedule, nextGeneration } from '../../store/schedule.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
@@ -18,6 +18,7 @@ import type { RegisterContinuation } from '../continuations.js';
 import { capacityOf, hasRoom, IN_FLIGHT_SHARE } from '../../capacity/gate.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 import { STORE_IS_FULL } from '../submit/capacity.js';
+import { scheduleToStore } from '../submit/create.js';
 
 /** A small schedule may grow by this much in a full store, so that a deployment with a new cron expression can start. */
 const SMALL_CHANGE_BYTES = 256;
@@ -95,7 +96,7 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
   const status = catchingUp && versionStatus(context, state, VERSION_12, 0);
   if (status === 'awaited') return askToRetry(context, request);
   const changed = catchingUp && status === 'reached' ? catchingUp : next;
-  const stored = adopted ?? withoutExpiredTicks(context.calendar, changed, nowMs - state.options.retentionMs);
+  const stored = adopted ?? scheduleToStore(context, state, changed);
   const write = replaceSchedule(taskId, found.revision, stored);
   const transaction = { ...write, then: [...write.then, ...roomForTicks(state, task)] };
   transact(context, state.store, transaction, { ...request, generation: next.generation, triesLeft: triesLeft - 1 });

@@ -15,15 +15,12 @@ import {
   stoppedGenerations,
   type StoppedGenerations,
 } from '../../store/schedule.js';
-import { withoutExpiredTicks } from '../../store/tick-timing.js';
-import { VERSION_14 } from '../../model/cluster-versions.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import type { RequestOf, SchedulerAnswer } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { cancelUnstartedRuns } from './unstarted-runs.js';
 import { askToRetry, callerOf, respond } from '../../requests/responses.js';
 import { createManualRun } from '../submit/capacity.js';
-import { validateSubmissionId } from '../submit/create.js';
+import { scheduleToStore, validateSubmissionId } from '../submit/create.js';
 import type { ChangeContinuation, RunNowContinuation } from '../continuations.js';
 
 const CHANGES = Object.freeze({ pause: pausedSchedule, resume: resumedSchedule, remove: endedSchedule });
@@ -67,13 +64,11 @@ export function changeSettled(context: ApiContext, state: ApiState, settled: Com
   }
   const isDuplicate = change !== 'remove' && isPaused(found.value) === (change === 'pause');
   if (isDuplicate) return finish({ ...changed, isDuplicate }, stoppedGenerations(found.value));
-  const nowMs = clusterMs(context, state);
-  const after = CHANGES[change](found.value, nowMs);
+  const after = CHANGES[change](found.value, clusterMs(context, state));
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (after === undefined || triesLeft === 0) return askToRetry(context, request);
   const next = { ...request, kind: 'change', stopped: stoppedGenerations(after), triesLeft: triesLeft - 1 } as const;
-  const oldestMs = nowMs - state.options.retentionMs;
-  const stored = withoutExpiredTicks(context.calendar, after, oldestMs, hasReached(state.store, VERSION_14));
+  const stored = scheduleToStore(context, state, after);
   transact(context, state.store, replaceSchedule(taskId, found.revision, stored), next);
 }
 

@@ -10,12 +10,11 @@ import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey
 import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type Execution } from '../../model/execution/records.js';
 import { endedSchedule, isEnded, stoppedGenerations } from '../../store/schedule.js';
-import { isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
+import { hasReached, isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
 import { signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
 import { withoutExpiredTicks } from '../../store/tick-timing.js';
 import { VERSION_14 } from '../../model/cluster-versions.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { goFirst, joinLine } from './order-lines.js';
@@ -215,12 +214,14 @@ export function scheduleRemoval(
   const compare = [schedule === undefined ? isAbsent(key) : isUnchanged(key, schedule.modRevision)];
   const cursor = schedule && decodeCursor(schedule)?.value;
   if (cursor === undefined || isEnded(cursor)) return { compare, then: [] };
-  const nowMs = clusterMs(context, state);
-  const ended = endedSchedule(cursor, nowMs);
-  if (ended === undefined) return undefined;
-  const oldestMs = nowMs - state.options.retentionMs;
-  const stored = withoutExpiredTicks(context.calendar, ended, oldestMs, hasReached(state.store, VERSION_14));
-  return { compare, then: [put(key, stored)] };
+  const ended = endedSchedule(cursor, clusterMs(context, state));
+  return ended && { compare, then: [put(key, scheduleToStore(context, state, ended))] };
+}
+
+/** Returns a changed, paused or removed schedule without the superseded ticks that are too old to keep. */
+export function scheduleToStore(context: ApiContext, state: ApiState, changed: Cursor): Cursor {
+  const oldestMs = clusterMs(context, state) - state.options.retentionMs;
+  return withoutExpiredTicks(context.calendar, changed, oldestMs, hasReached(state.store, VERSION_14));
 }
 
 /*

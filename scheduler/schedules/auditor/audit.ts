@@ -1,4 +1,5 @@
 import type { Calendar } from '../../../runtime/ports.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import type { Cursor } from '../../model/execution/records.js';
 import { cronOf, isEnded, nextTickOf, timetableOf, type Timetable } from '../../store/schedule.js';
 
@@ -36,8 +37,9 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     // An auditor that missed some changes may already see the next backfill.
     const isInProgress = after.backfill?.generation === before.backfill.generation;
     const throughMs = isInProgress ? after.backfill.throughMs : before.backfill.endMs;
-    // The removal of a schedule can skip the ticks of its backfill that are too old to keep.
-    const afterMs = Math.max(before.backfill.throughMs, isEnded(after) && !isEnded(before) ? oldestMs : -Infinity);
+    // A removal can skip the ticks of a backfill that are too old to keep. With gossip, it can replace another removal.
+    const isRemoval = isEnded(after) && !plainEqual(before.submissions, after.submissions);
+    const afterMs = Math.max(before.backfill.throughMs, isRemoval ? oldestMs : -Infinity);
     const range = { ...before.backfill, afterMs, throughMs };
     // With gossip, another replica's copy of the schedule can overwrite a backfill. So a missing backfill does not
     // prove that its ticks were recorded under this generation.

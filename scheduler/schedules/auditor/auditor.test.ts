@@ -122,12 +122,15 @@ it.each([
 
 it.each([
   { skippedBy: 'the removal', missing: 2 },
+  { skippedBy: "another replica's removal", missing: 2 },
   { skippedBy: 'the planner', missing: 5 },
 ])('reports $missing missing ticks if $skippedBy skips 2 recent and 3 old ticks of a backfill', (given) => {
   const member = new AuditedNode(14_000);
   const backfilled = backfilledSchedule(newSchedule(TASK, 10_000, 'a'), 0, 5_000)!;
   const removed = { ...endedSchedule(backfilled, 10_000)!, replaced: null };
-  member.write([put(scheduleKey(TASK.id), given.skippedBy === 'the removal' ? backfilled : removed)]);
+  const earlier = { ...endedSchedule(backfilled, 10_001)!, replaced: null };
+  const before = { 'the removal': backfilled, "another replica's removal": earlier }[given.skippedBy] ?? removed;
+  member.write([put(scheduleKey(TASK.id), before)]);
   member.passMs(100);
   member.write([put(scheduleKey(TASK.id), { ...removed, backfill: { ...removed.backfill, throughMs: 5_000 } })]);
   expect(member.unaccounted()).toHaveLength(given.missing);

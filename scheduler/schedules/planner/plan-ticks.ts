@@ -41,7 +41,7 @@ export interface PlanInput {
    * count as missed.
    */
   readonly missedMs: number;
-  /** Ticks older than this are not kept, so they are recorded only if they create a run. */
+  /** Regular ticks older than this are not kept, so they are recorded only if they create a run. */
   readonly retentionMs: number;
 }
 
