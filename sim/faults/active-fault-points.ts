@@ -27,8 +27,14 @@ export class ActiveFaultPoints {
   private readonly active: ActivePoint[] = [];
   private readonly passed = new Map<string, number>();
 
-  /** @param nodeKey A hash of the seed and the node. */
-  constructor(private readonly nodeKey: number) {}
+  /**
+   * @param nodeKey A hash of the seed and the node.
+   * @param salt Returns the current value of `RunHooks.saltAt`.
+   */
+  constructor(
+    private readonly nodeKey: number,
+    private readonly salt: () => number,
+  ) {}
 
   add(name: string, rule: FaultPointRule): void {
     this.active.push({ name, key: foldWord(this.nodeKey, hashText(name)), rule, passed: 0 });
@@ -53,7 +59,7 @@ export class ActiveFaultPoints {
       entry.passed++;
       const { ppm, occurrence } = entry.rule;
       if (occurrence > 0) fires ||= entry.passed === occurrence;
-      else fires ||= isWithinPpm(drawFate(entry.key, hashText(point), passed, 0), ppm);
+      else fires ||= isWithinPpm(drawFate(entry.key, hashText(point), passed, this.salt()), ppm);
     }
     return fires;
   }

@@ -44,6 +44,7 @@ export class Links {
     private readonly nodeHashes: Int32Array,
     private readonly arrivals: ArrivalStrategy,
     private readonly leastUs: number,
+    private readonly saltAt?: (atUs: number) => number,
   ) {
     this.rulesOf = Array.from(nodeHashes, () => []);
   }
@@ -124,6 +125,7 @@ export class Links {
     if (this.rulesOf[from]!.length === 0) return;
     const { passage } = this;
     this.enter(from, to, typeHash, occurrence);
+    passage.link ^= this.saltAt?.(clock.nowUs) ?? 0;
     passage.start(clock.nowUs, base, envelope);
     this.applyRules(this.rulesOf[from]!);
     // If the message is lost, any duplicates that other faults made of it are lost too. Otherwise a duplicate could

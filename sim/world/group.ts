@@ -110,7 +110,13 @@ export class Group implements NodeWorld {
     const latency = arrivalsOf(scenario, setup, this.seedHash, this.names.nodeHashes);
     const { arrivalPlan } = prepared;
     const planned = arrivalPlan === undefined ? latency : arrivalStrategyOf(arrivalPlan, latency);
-    this.links = new Links(this.seedHash, this.names.nodeHashes, hooks.arrivals ?? planned, this.lookAheadUs);
+    this.links = new Links(
+      this.seedHash,
+      this.names.nodeHashes,
+      hooks.arrivals ?? planned,
+      this.lookAheadUs,
+      hooks.saltAt,
+    );
     this.frameLimit = new FrameLimit(scenario.maxFrameBytes ?? DEFAULT_MAX_FRAME_BYTES);
     this.hosts = setup.nodes.map(() => undefined);
     for (const index of hosted) this.hosts[index] = new NodeHost(this, index, setup.nodes[index]!);

@@ -33,7 +33,7 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'docs/simulation/debugging.md': [
     /decided\.(\w+): nothing -> done[^]*observes node-crashed[^]*! [^]*decided\.\1: nothing -> done/,
     /Without \S+-latency, the run does not fail/,
-    /The failure does not depend on chance/,
+    /The failure is almost certain after carol:1/,
   ],
   'docs/simulation/checking.md': [/history\.jsonl\tillegal/, /skew\.jsonl\tillegal.*G-single/],
 };

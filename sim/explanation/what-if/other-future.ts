@@ -11,8 +11,8 @@ import type { RunHooks } from '../../world/run-hooks.js';
 import { watchedPrograms, type AnyContext, type TurnWatcher } from '../capture/watched-programs.js';
 
 /**
- * Uses the original seed up to a point in time. After that, message latencies and the random numbers of actors and
- * processes come from another seed. The faults and the workload stay the same.
+ * Uses the original seed up to a point in time. After that, another seed decides the latencies, the random numbers of
+ * actors and processes, and what a fault or a disk leaves to chance. The planned faults and the workload stay the same.
  */
 export class OtherFuture implements TurnWatcher {
   private nowUs = 0;
@@ -26,13 +26,15 @@ export class OtherFuture implements TurnWatcher {
     private readonly otherSeed: number,
   ) {}
 
-  hooks(): Pick<RunHooks, 'effects' | 'programsOf' | 'onSend' | 'arrivals' | 'machineRandom'> {
+  hooks(): Pick<RunHooks, 'effects' | 'programsOf' | 'onSend' | 'arrivals' | 'machineRandom' | 'saltAt'> {
     const { scenario, spec } = this;
     const programs = watchedPrograms(scenario.programs, this);
     const own = this.latenciesOf(spec.seed);
     const other = this.latenciesOf(this.otherSeed);
     const arrivals = spec.arrivals === undefined ? own : arrivalStrategyOf(spec.arrivals, own);
+    const salt = hashText(`seed ${this.otherSeed}`);
     return {
+      saltAt: (atUs) => (atUs > this.untilUs ? salt : 0),
       programsOf: () => programs,
       machineRandom: (name, own) => this.switching(name, own),
       effects: ({ kind, atUs }) => {

@@ -93,20 +93,19 @@ export class NodeHost {
   ) {
     this.id = plan.id;
     this.clock = new NodeClock(world.epochUs);
-    this.work = new SimulatedWork(world.seed, plan.id, world.scenario);
+    const salt = (): number => world.hooks.saltAt?.(this.clock.nowUs) ?? 0;
+    this.work = new SimulatedWork(() => world.seed + salt(), plan.id, world.scenario);
     this.recorder = new NodeRecorder(world, index, plan.id, this.clock);
     this.outgoing = new Outgoing(world, index, this.clock, () => this.nextOrder(), this.deadLetters);
     this.program = plan.program;
     const diskKey = foldWord(world.seedHash, world.names.nodeHashes[index]!);
-    this.faultPoints = new ActiveFaultPoints(diskKey);
+    this.faultPoints = new ActiveFaultPoints(diskKey, salt);
     this.disk = new SimulatedDisk({
       node: plan.id,
       nowUs: () => this.clock.nowUs,
       schedule: (delayUs, complete) => this.scheduleOwn(delayUs, event.EVENT_DISK, this.generation, 0, complete),
-      fate: (purpose, file, occurrence) => {
-        const { names } = world;
-        return drawFate(diskKey, names.typeOf(purpose).hash, names.typeOf(file).hash, occurrence);
-      },
+      fate: (purpose, file, occurrence) =>
+        drawFate(diskKey ^ salt(), world.names.typeOf(purpose).hash, world.names.typeOf(file).hash, occurrence),
       onBytes: (kind, file, bytes) => this.recorder.bytes(kind, file, bytes, this.place().step),
     });
     this.diskFaults = new ActiveDiskFaults(this.disk);

@@ -29,7 +29,7 @@ export class SimulatedWork {
   private readonly open = new Map<number, OpenWork>();
 
   constructor(
-    private readonly seed: number,
+    private readonly seed: () => number,
     private readonly node: NodeId,
     private readonly scenario: Scenario,
   ) {}
@@ -37,7 +37,7 @@ export class SimulatedWork {
   start(workId: number, kind: string, input: Plain): OpenWork {
     const occurrence = this.occurrences.get(kind) ?? 0;
     this.occurrences.set(kind, occurrence + 1);
-    const random = randomStream(`${this.seed}/${this.node}/work/${kind}/${occurrence}`);
+    const random = randomStream(`${this.seed()}/${this.node}/work/${kind}/${occurrence}`);
     const survivesCancel = random.between(0, 1) === 1;
     const outcome = this.scenario.simulateWork?.({
       node: this.node,
