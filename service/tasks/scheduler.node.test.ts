@@ -206,7 +206,7 @@ test('reports the mistakes that an untyped application can make', async () => {
   await expect(any.submitMany([1, 2], { key: 'k' } as never)).rejects.toThrow('key: would deduplicate all inputs');
   await expect(any.schedule('x', '@daily' as never, null)).rejects.toThrow('options: expected an object, got @daily');
   await expect(any.schedule('x', { cron: '@daily', start: '2030' } as never, null)).rejects.toThrow(
-    'start: expected a valid Date, got 2030',
+    'start: expected a valid Date, got the string "2030"',
   );
   await expect(tasks.run('a=1').retry({ order: 18 } as never)).rejects.toThrow('order: there is no such option');
   expect(() => tasks.run(undefined as never)).toThrow('undefined is not a run id');

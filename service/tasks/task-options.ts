@@ -427,5 +427,6 @@ function rulesOf({
 
 export function timeMsOf(option: string, time: unknown): number {
   if (isDate(time) && Number.isFinite(time.getTime())) return time.getTime();
-  throw new TaskRejected(`${option}: expected a valid Date, got ${String(time)}`);
+  const got = typeof time === 'string' ? `the string ${JSON.stringify(time)}` : String(time);
+  throw new TaskRejected(`${option}: expected a valid Date, got ${got}`);
 }

@@ -160,7 +160,7 @@ function reportConfidence(output: Output, { confidence, search, totals }: HuntSu
         `the chance that the next state is new is about ${formatNumber(unseenPpm / 10_000)} % (Good–Turing)` +
         // The Good–Turing estimate cannot extrapolate beyond its sample size, so a prediction for the next 100 runs needs
         // at least 100 finished runs.
-        (runs < 100 ? '' : `; expect ${formatNumber(newStatesPerHundredRuns)} new states in the next 100 runs`),
+        (runs < 100 ? '' : `; expect ${formatCount(newStatesPerHundredRuns, 'new state')} in the next 100 runs`),
     );
   const rarest = Object.entries(rare).sort(([, a], [, b]) => a - b);
   if (rarest.length === 0 || isBad) return;
