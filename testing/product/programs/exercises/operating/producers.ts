@@ -65,9 +65,8 @@ async function outage({ scheduler, proxy, producer, name }: Stage): Promise<void
   const sentMs = performance.now();
   const stored = verdictOf(task.submit('stored'));
   await sleep(REACTION_MS);
-  proxy.stop();
+  await proxy.hangUp();
   gate.open();
-  await sleep(100);
   const askedMs = performance.now();
   expect(
     'the calls during an outage',

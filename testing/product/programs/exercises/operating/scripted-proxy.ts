@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { Server, type AddressInfo, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PORT } from '../../environment.js';
@@ -27,9 +27,10 @@ export class ScriptedProxy {
   #port = 0;
   #members: string[] = [];
   #turn = 0;
+  readonly #sockets = new Set<Socket>();
   readonly #server = createServer(
     (incoming, response) => void this.#serve(incoming, response).catch(() => response.destroy()),
-  );
+  ).on('connection', (socket) => this.#sockets.add(socket.on('close', () => this.#sockets.delete(socket))));
 
   get url(): string {
     return `http://127.0.0.1:${this.#port}`;
@@ -46,6 +47,14 @@ export class ScriptedProxy {
   /** Cuts all connections, and refuses new ones until the next start. */
   stop(): void {
     this.#server.close().closeAllConnections();
+  }
+
+  /** Like `stop`, but waits until the clients have closed their ends, so that they cannot reuse a dead connection. */
+  async hangUp(): Promise<void> {
+    // The HTTP server's own `close` would destroy idle connections without waiting for the client.
+    Server.prototype.close.call(this.#server);
+    for (const socket of this.#sockets) socket.end();
+    await once(this.#server, 'close');
   }
 
   /** Gives the next requests of one kind these fates, and returns the times at which such requests arrive. */
