@@ -42,11 +42,14 @@ export class FaultLedger implements WorldControl {
   private readonly turnTimes: Map<string, number>[];
   private readonly programs: string[];
   private readonly seedHash: number;
+  /** The value of `saltAt` for the stage that is being applied. */
+  private salt = 0;
 
   constructor(
     private readonly plan: FaultPlan,
     private readonly setup: Setup,
     seed: number,
+    private readonly saltAt?: (atUs: number) => number,
   ) {
     this.seedHash = hashText(`seed ${seed}`);
     this.clockRates = setup.nodes.map(() => new Map());
@@ -222,7 +225,7 @@ export class FaultLedger implements WorldControl {
   }
 
   drawFor(name: string, occurrence: number, span: number): number {
-    return scaleFate(drawFate(foldWord(this.seedHash, hashText(name)), occurrence, 0, 0), span);
+    return scaleFate(drawFate(foldWord(this.seedHash, hashText(name)), occurrence, this.salt, 0), span);
   }
 
   addDiskFault(node: number, name: string, faults: DiskFaultStart): void {
@@ -267,6 +270,7 @@ export class FaultLedger implements WorldControl {
   private proceed(due: DueFault, nowUs: number): void {
     const { planned, entry, target, cursor } = due;
     if (!this.active.some((other) => other.planned === planned)) return;
+    this.salt = this.saltAt?.(nowUs) ?? 0;
     const next = entry.proceed?.(this, target, planned.params, planned.name, cursor);
     if (next === undefined) this.spent.add(planned);
     else this.schedule.planStage(due, next.cursor, nowUs + next.afterUs);

@@ -50,7 +50,7 @@ export class RunInProgress {
     this.startMs = hooks.stopwatchMs?.() ?? 0;
     const prepared = prepareHere(scenario, spec, hooks);
     this.prepared = prepared;
-    this.world = new World(prepared, settings);
+    this.world = new World(prepared, settings, hooks.saltAt);
     this.group = new Group({
       prepared,
       hosted: prepared.setup.nodes.map((_, index) => index),

@@ -91,9 +91,10 @@ export class World {
   constructor(
     private readonly prepared: PreparedRun,
     private readonly settings: RunSettings,
+    saltAt?: (atUs: number) => number,
   ) {
     const { scenario, setup, plan, timing } = prepared;
-    this.ledger = new FaultLedger(plan, setup, prepared.randomSeed);
+    this.ledger = new FaultLedger(plan, setup, prepared.randomSeed, saltAt);
     this.core = [...prepared.core, ...prepared.unlessHit.map(({ node }) => node)];
     this.livenessSkipReason = this.whyNotOwed();
     this.usage = settings.trackUsage === true ? new Usage() : undefined;

@@ -37,7 +37,7 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     // An auditor that missed some changes may already see the next backfill.
     const isInProgress = after.backfill?.generation === before.backfill.generation;
     const throughMs = isInProgress ? after.backfill.throughMs : before.backfill.endMs;
-    // A removal can skip the ticks of a backfill that are too old to keep. With gossip, it can replace another removal.
+    // A removal can skip the expired ticks of a backfill. With gossip, one removal can replace another.
     const isRemoval = isEnded(after) && !plainEqual(before.submissions, after.submissions);
     const afterMs = Math.max(before.backfill.throughMs, isRemoval ? oldestMs : -Infinity);
     const range = { ...before.backfill, afterMs, throughMs };

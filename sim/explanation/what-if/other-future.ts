@@ -12,7 +12,8 @@ import { watchedPrograms, type AnyContext, type TurnWatcher } from '../capture/w
 
 /**
  * Uses the original seed up to a point in time. After that, another seed decides the latencies, the random numbers of
- * actors and processes, and what a fault or a disk leaves to chance. The planned faults and the workload stay the same.
+ * actors and processes, the order of ready actors, and the random decisions of faults, disks and simulated work. The
+ * planned faults and the workload stay the same.
  */
 export class OtherFuture implements TurnWatcher {
   private nowUs = 0;

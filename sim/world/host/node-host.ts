@@ -15,6 +15,7 @@ import { ActiveFaultPoints } from '../../faults/active-fault-points.js';
 import { drawFate, foldWord } from '../../fate.js';
 import type { NodePlan } from '../../scenario.js';
 import { lostRecord } from '../../trace/lost-record.js';
+import { actorPicker } from './actor-picks.js';
 import { listenedPorts, type NodePosition } from './effects.js';
 import { ClosedPorts } from './closed-ports.js';
 import { DeadLetterCounter } from './dead-letter-counter.js';
@@ -59,6 +60,7 @@ export class NodeHost {
   /** The program for the node's next start. */
   program: string;
   private readonly work: SimulatedWork;
+  private readonly salt = (): number => this.world.hooks.saltAt?.(this.clock.nowUs) ?? 0;
   /**
    * The number of times the node has started. It is at least 1 while the node is up, so it cannot be confused with
    * `ANY_INCARNATION`.
@@ -93,19 +95,18 @@ export class NodeHost {
   ) {
     this.id = plan.id;
     this.clock = new NodeClock(world.epochUs);
-    const salt = (): number => world.hooks.saltAt?.(this.clock.nowUs) ?? 0;
-    this.work = new SimulatedWork(() => world.seed + salt(), plan.id, world.scenario);
+    this.work = new SimulatedWork(() => world.seed + this.salt(), plan.id, world.scenario);
     this.recorder = new NodeRecorder(world, index, plan.id, this.clock);
     this.outgoing = new Outgoing(world, index, this.clock, () => this.nextOrder(), this.deadLetters);
     this.program = plan.program;
     const diskKey = foldWord(world.seedHash, world.names.nodeHashes[index]!);
-    this.faultPoints = new ActiveFaultPoints(diskKey, salt);
+    this.faultPoints = new ActiveFaultPoints(diskKey, this.salt);
     this.disk = new SimulatedDisk({
       node: plan.id,
       nowUs: () => this.clock.nowUs,
       schedule: (delayUs, complete) => this.scheduleOwn(delayUs, event.EVENT_DISK, this.generation, 0, complete),
       fate: (purpose, file, occurrence) =>
-        drawFate(diskKey ^ salt(), world.names.typeOf(purpose).hash, world.names.typeOf(file).hash, occurrence),
+        drawFate(diskKey ^ this.salt(), world.names.typeOf(purpose).hash, world.names.typeOf(file).hash, occurrence),
       onBytes: (kind, file, bytes) => this.recorder.bytes(kind, file, bytes, this.place().step),
     });
     this.diskFaults = new ActiveDiskFaults(this.disk);
@@ -158,7 +159,6 @@ export class NodeHost {
     const specs = program(this.id, copyPlain(plan.params));
     if (typeof specs?.map !== 'function')
       throw new TypeError(`programs.${this.program} must return a list, as in () => [nodeProcess(url)]`);
-    const picks = randomStream(`${world.seed}/${this.id}/${this.generation}/pick`);
     const { beforeTurn, trace, settings } = world;
     const { effects } = world.hooks;
     const actors = specs.map((spec) => this.bindToMachine(spec));
@@ -170,7 +170,7 @@ export class NodeHost {
       storage: this.storageChecker.watch(
         writeAheadLog(this.diskPort, world.storage, (point) => this.faultPoints.pass(point)),
       ),
-      pick: (readyCount) => picks.between(0, readyCount - 1),
+      pick: actorPicker(`${world.seed}/${this.id}/${this.generation}/pick`, this.salt),
       isolation: settings.freezeMessages === true ? 'freeze' : 'copy',
       checkIncoming: true,
       stepsBefore: this.step,
