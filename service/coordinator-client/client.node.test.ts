@@ -54,6 +54,14 @@ describe('a client', () => {
     await expect(client.put('k', 1, { timeoutMs: 50 })).rejects.toMatchObject({ mayHaveHappened: true });
   });
 
+  it('does not repeat a write whose outcome the store can no longer tell', async () => {
+    const failure = { type: 'failed', requestId: '', error: 'unknown', detail: 'the results are lost', isFinal: true };
+    const replies = [failure];
+    intercept((_type, reply) => replies.pop() ?? reply);
+    const expected = { name: 'RequestError', code: 'unavailable', message: failure.detail, mayHaveHappened: true };
+    await expect(client.delete('k', { timeoutMs: Infinity })).rejects.toMatchObject(expected);
+  });
+
   it('keeps a lock for longer than its TTL, and counts each renewal from when it was sent', async () => {
     const holder = new Holder((work) => client.lock('report', work, { ttlMs: 4000 }));
     const { signal } = await holder.started;

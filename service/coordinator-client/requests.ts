@@ -6,7 +6,7 @@ import {
 } from '../../protocols/coordinator/index.js';
 import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
-import { retry, retryRead } from '../requests/retry.js';
+import { FinalRequestError, retry, retryRead } from '../requests/retry.js';
 
 type Replies = {
   txn: 'txn-done';
@@ -33,6 +33,7 @@ export async function askOnce<R extends Request>(
 ): Promise<ReplyTo<R>> {
   const reply = (await node.ask(COORDINATOR_ACTOR, request as Request, options)) as CoordinatorAnswer;
   if (reply.type !== 'failed') return reply as ReplyTo<R>;
+  if (reply.isFinal === true) throw new FinalRequestError('unavailable', reply.detail, true, { cause: reply });
   const code = reply.error === 'unavailable' || reply.error === 'unknown' ? 'unavailable' : 'invalid';
   throw new RequestError(code, reply.detail, reply.error === 'unknown', { cause: reply });
 }

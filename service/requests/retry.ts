@@ -7,6 +7,9 @@ export interface AttemptOptions {
   readonly signal: AbortSignal | undefined;
 }
 
+/** A failure that every further attempt would repeat. `retry` throws it immediately, whatever its code. */
+export class FinalRequestError extends RequestError {}
+
 const FIRST_BACKOFF_MS = 10;
 const BACKOFF_MAX_MS = 250;
 /** An attempt is repeated if it has no reply after this long, because the actor may have restarted and lost it. */
@@ -34,7 +37,7 @@ export async function retry<T>(
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       mayHaveHappened ||= error.mayHaveHappened;
-      if (error.code !== 'unavailable' && error.code !== 'timeout') {
+      if (error instanceof FinalRequestError || (error.code !== 'unavailable' && error.code !== 'timeout')) {
         if (error.mayHaveHappened === mayHaveHappened) throw error;
         throw new RequestError(error.code, error.message, mayHaveHappened, { cause: error.cause ?? error });
       }
