@@ -40,8 +40,8 @@ export interface WorldControl {
   /** The program that the node runs, or will run at its next start. */
   programOf(node: number): string;
   /**
-   * A number in 0 .. span-1 that depends only on the seed, the fault's name and the occurrence. `span` must be below
-   * 2^21.
+   * A number in 0 .. span-1 that depends only on the seed, the fault's name, the occurrence and `RunHooks.saltAt`.
+   * `span` must be below 2^21.
    */
   drawFor(name: string, occurrence: number, span: number): number;
   addDiskFault(node: number, name: string, faults: DiskFaultStart): void;

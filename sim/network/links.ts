@@ -57,8 +57,9 @@ export class Links {
   add(rule: LinkRule, nowUs: number): void {
     const to = new Uint8Array(this.nodeHashes.length);
     for (const index of rule.to) to[index] = 1;
-    // A partial partition chooses its pairs when it starts.
-    const seedHash = this.seedHash ^ (rule.effect.kind === 'cut-pairs' ? (this.saltAt?.(nowUs) ?? 0) : 0);
+    // A partial partition chooses its pairs once. The choice counts as later than its start, which may be the first
+    // event from which `orrery explain` tries other seeds.
+    const seedHash = this.seedHash ^ (rule.effect.kind === 'cut-pairs' ? (this.saltAt?.(nowUs + 1) ?? 0) : 0);
     for (const from of rule.from) this.rulesOf[from]!.push(new ActiveRule(rule, seedHash, nowUs, to));
   }
 

@@ -44,7 +44,7 @@ export interface RunHooks {
   readonly programsOf?: ProgramsOf | undefined;
   /** Replaces a random stream of a node that runs a process. `name` is unique in the run. */
   readonly machineRandom?: ((name: string, own: Random) => Random) | undefined;
-  /** @internal A value other than 0 changes the simulator's own random decisions at that time, except for latencies. */
+  /** @internal A value other than 0 changes the simulator's random decisions at that time, except for base latencies. */
   readonly saltAt?: ((atUs: number) => number) | undefined;
   /** Called with the final states just before the properties check them. Not called if the run stops early. */
   readonly onEnd?: ((end: EndOfRun) => void) | undefined;

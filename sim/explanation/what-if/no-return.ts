@@ -1,6 +1,7 @@
 import { findTarget, type RunCase, type TargetViolation } from '../../minimise/index.js';
 import type { RunResult, RunSettings } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
+import { randomSeedOf } from '../../world/inputs/prepared-run.js';
 import type { RunHooks } from '../../world/run-hooks.js';
 import { OtherFuture } from './other-future.js';
 
@@ -41,7 +42,7 @@ export function* tryOtherSeeds(
   const seeds = Math.min(SEEDS_MAX, Math.floor(runsMax / moments.length));
   for (let n = 1; n <= seeds; n++) {
     for (const moment of moments) {
-      const future = new OtherFuture(scenario, runCase, moment.atUs, runCase.seed + n);
+      const future = new OtherFuture(scenario, runCase, moment.atUs, randomSeedOf(runCase) + n);
       const result = execute(runCase, future.hooks());
       if (result !== undefined) moment.tried++;
       if (findTarget(result?.violations ?? [], target) !== undefined) moment.failed++;

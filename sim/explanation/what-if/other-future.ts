@@ -6,6 +6,7 @@ import { arrivalStrategyOf } from '../../network/arrival-strategies.js';
 import { arrivalsOf } from '../../network/scenario-latency.js';
 import type { RunSpec, Scenario } from '../../scenario.js';
 import type { Setup } from '../../setup.js';
+import { randomSeedOf } from '../../world/inputs/prepared-run.js';
 import { NameTable } from '../../world/name-table.js';
 import type { RunHooks } from '../../world/run-hooks.js';
 import { watchedPrograms, type AnyContext, type TurnWatcher } from '../capture/watched-programs.js';
@@ -30,7 +31,7 @@ export class OtherFuture implements TurnWatcher {
   hooks(): Pick<RunHooks, 'effects' | 'programsOf' | 'onSend' | 'arrivals' | 'machineRandom' | 'saltAt'> {
     const { scenario, spec } = this;
     const programs = watchedPrograms(scenario.programs, this);
-    const own = this.latenciesOf(spec.seed);
+    const own = this.latenciesOf(randomSeedOf(spec));
     const other = this.latenciesOf(this.otherSeed);
     const arrivals = spec.arrivals === undefined ? own : arrivalStrategyOf(spec.arrivals, own);
     const salt = hashText(`seed ${this.otherSeed}`);

@@ -4,7 +4,8 @@ import { randomStream } from '../../../runtime/random.js';
 export function actorPicker(name: string, salt: () => number): (readyCount: number) => number {
   let [streamSalt, stream] = [0, randomStream(name)];
   return (readyCount) => {
-    if (salt() !== streamSalt) [streamSalt, stream] = [salt(), randomStream(`${name}/${salt()}`)];
+    const current = salt();
+    if (current !== streamSalt) [streamSalt, stream] = [current, randomStream(`${name}/${current}`)];
     return stream.between(0, readyCount - 1);
   };
 }

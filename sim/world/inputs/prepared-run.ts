@@ -48,6 +48,11 @@ export interface UnlessHit {
   readonly faults: readonly string[];
 }
 
+/** Returns `PreparedRun.randomSeed`. */
+export function randomSeedOf({ seed, plan }: RunSpec): number {
+  return seed + (plan?.processes?.seedOffset ?? 0);
+}
+
 /**
  * Validates a spec and generates its omitted parts. Throws `InvalidRun`, `InvalidPlan` or `RangeError` for invalid
  * input.
@@ -58,7 +63,7 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
   if (!Number.isSafeInteger(seed) || seed < 0) throw new InvalidRun(`seed ${seed}: expected a non-negative integer`);
   const whole = timingOf(scenario);
   const timing = spec.cutAtMs === undefined ? whole : cutTiming(whole, spec.cutAtMs);
-  const randomSeed = seed + (spec.plan?.processes?.seedOffset ?? 0);
+  const randomSeed = randomSeedOf(spec);
   const setup = spec.setup ?? drawSetup(scenario, randomSeed, spec.params);
   // Only generated workloads are validated. A workload that was saved, minimised or taken from another seed can refer
   // to actors that no longer exist.
