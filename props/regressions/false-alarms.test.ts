@@ -71,3 +71,25 @@ test('a stale attempt that starts after its run has ended does not extend the ti
   const evidence = { setup, runs: { clockOffsetMs: { min: 0, max: 0 } } };
   expect([16_000, 18_500].map((atMs) => mayBeRemoved(run, atMs, evidence))).toEqual([false, true]);
 });
+
+test.each(['attempt-reported', 'execution-changed'])(
+  'failures-retried-by-class does not spend an attempt on a hand-over that %s shows',
+  (type) => {
+    const violationAt = (attempt: number, state: string) => {
+      const task = { id: 't', executor: {}, retry: { maxAttempts: 2 }, simulate: { exitCode: 1 } };
+      const handOver = { executionId: 't=1', attempt: 1, outcome: 'handed-over', state: 'PENDING' };
+      return violationIn(schedulerFeaturesScenario.properties, 'failures-retried-by-class', {
+        requests: [{ type: 'submit', task }],
+        seen: [
+          ['n1', 100, type, handOver],
+          // The record of a running attempt still has the outcome of the attempt before it.
+          ['n1', 200, 'execution-changed', { ...handOver, attempt: 2, state: 'RUNNING' }],
+          ['n1', 300, 'attempt-reported', { executionId: 't=1', attempt, outcome: 'failed', state }],
+        ],
+      });
+    };
+    expect([violationAt(2, 'PENDING'), violationAt(3, 'FAILED')]).toEqual([undefined, undefined]);
+    expect(violationAt(2, 'FAILED')).toContain('expected PENDING');
+    expect(violationAt(3, 'PENDING')).toContain('expected FAILED');
+  },
+);

@@ -3,7 +3,6 @@ import type { Lookout, Monitor, Properties } from '../../sim/properties/property
 import type { Setup } from '../../sim/setup.js';
 import { watching } from '../watching.js';
 import { leastTrueMs } from './limits/rates.js';
-import { HANDED_OVER_TASK } from './workloads/tasks/long-tasks.js';
 import { tasksOf } from './workloads/workload.js';
 import { withExemptions } from '../exemptions.js';
 
@@ -15,17 +14,22 @@ function taskFinder(setup: Setup): (executionId: string) => TaskDefinition | und
 
 /**
  * A failure ends its run if and only if it was the last attempt or the task's `retry.never` lists the failure's class.
+ * An attempt that was handed over does not count towards `maxAttempts`.
  */
 function failuresRetriedByClass(setup: Setup): Monitor {
   const taskOf = taskFinder(setup);
-  return watching(['attempt-reported'], ({ executionId, attempt, outcome, state }) => {
+  const handOvers = new Map<string, Set<number>>();
+  // A worker that crashes may not emit its report, so the auditors' view of a hand-over counts too.
+  return watching(['attempt-reported', 'execution-changed'], ({ type, executionId, attempt, outcome, state }) => {
+    if (outcome === 'handed-over' && state === 'PENDING')
+      handOvers.set(executionId, (handOvers.get(executionId) ?? new Set<number>()).add(attempt));
+    if (type !== 'attempt-reported' || outcome !== 'failed') return undefined;
     const task = taskOf(executionId);
-    if (task === undefined || outcome !== 'failed') return undefined;
-    // Skip workflows, whose steps have their own retry policies. Also skip `HANDED_OVER_TASK`: some of its attempts do
-    // not count towards `maxAttempts`, and `hand-overs-cost-no-attempt` checks it instead.
-    if (task.executor.kind === 'workflow' || task.id === HANDED_OVER_TASK) return undefined;
+    // The steps of a workflow have their own retry policies.
+    if (task === undefined || task.executor.kind === 'workflow') return undefined;
     const { never = [], maxAttempts } = task.retry;
-    const expected = never.includes(String(task.simulate.exitCode)) || attempt === maxAttempts ? 'FAILED' : 'PENDING';
+    const spent = attempt - [...(handOvers.get(executionId) ?? [])].filter((free) => free < attempt).length;
+    const expected = never.includes(String(task.simulate.exitCode)) || spent === maxAttempts ? 'FAILED' : 'PENDING';
     return state === expected ? undefined : `${executionId} is ${state} after attempt ${attempt}, expected ${expected}`;
   });
 }
