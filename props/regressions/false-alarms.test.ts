@@ -3,6 +3,7 @@ import { registersConverge } from '../gossip/convergence.js';
 import { verdictOn, violationIn } from '../planted/made-up-run.fixture.js';
 import { withListProperties } from '../scheduler/clients/listings.js';
 import { mayBeRemoved } from '../scheduler/clients/responses.js';
+import { withSessionProperties } from '../scheduler/remote/sessions.js';
 import { schedulerFeaturesScenario } from '../scenarios/scheduler/features.js';
 import type { Observed } from '../scheduler/observations.fixture.js';
 
@@ -93,3 +94,20 @@ test.each(['attempt-reported', 'execution-changed'])(
     expect(violationAt(3, 'PENDING')).toContain('expected FAILED');
   },
 );
+
+test('reports-need-the-lease uses the revision of a snooze that the auditors did not see', () => {
+  const run = { executionId: 't=1', attempt: 1 };
+  const violationWith = (...snoozes: object[]) =>
+    violationIn(withSessionProperties({}), 'reports-need-the-lease', {
+      seen: [
+        ['n1', 100, 'execution-changed', { ...run, state: 'RUNNING', session: '@w1', token: 7, revision: 10 }],
+        ...snoozes.map((snooze): Observed => ['n1', 200, 'attempt-snoozed', { ...run, ...snooze }]),
+        ['n1', 300, 'session-deleted', { session: '@w1', revision: 20 }],
+        ['n1', 400, 'execution-changed', { ...run, state: 'SUCCEEDED', outcome: 'succeeded', token: 0, revision: 30 }],
+      ],
+    });
+  expect(violationWith({ token: 7, revision: 15 })).toBeUndefined();
+  expect(violationWith({ token: 7, revision: 25 })).toContain('at revision 25');
+  expect(violationWith({ token: 6, revision: 5 })).toContain('at revision 30');
+  expect(violationWith()).toContain('at revision 30');
+});

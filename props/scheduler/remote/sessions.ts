@@ -46,16 +46,20 @@ function sessionWritesAreFenced(): Monitor {
 function reportsNeedTheLease(_setup: Setup, shared: Shared): Monitor {
   const log = shared.the(RunLog);
   const ended = new Map<string, number>();
+  const snoozeRevisions = new Map<number, number>();
   const check = ({ executionId, states }: LoggedRun): string | undefined =>
-    firstViolation(states.entries(), ([at, { session = '', attempt }]) => {
+    firstViolation(states.entries(), ([at, { session = '', attempt, token }]) => {
       const next = states[at + 1];
       if (next?.attempt !== attempt || next.outcome === 'lost' || next.outcome === 'cancelled') return undefined;
-      if (next.revision <= (ended.get(session) ?? Infinity)) return undefined;
-      return `${session} reported ${executionId} at revision ${next.revision}, but its lease had ended by revision ${ended.get(session)}`;
+      // A snooze keeps the attempt number. If the auditors missed it, `next` may come from another worker.
+      const revision = Math.min(next.revision, snoozeRevisions.get(token) ?? Infinity);
+      if (revision <= (ended.get(session) ?? Infinity)) return undefined;
+      return `${session} reported ${executionId} at revision ${revision}, but its lease had ended by revision ${ended.get(session)}`;
     });
   return {
-    ...watching(['session-deleted'], ({ session, revision }) => {
-      ended.set(session, Math.min(revision, ended.get(session) ?? Infinity));
+    ...watching(['session-deleted', 'attempt-snoozed'], (fact) => {
+      if (fact.type === 'attempt-snoozed') snoozeRevisions.set(fact.token, fact.revision);
+      else ended.set(fact.session, Math.min(fact.revision, ended.get(fact.session) ?? Infinity));
       return undefined;
     }),
     end: () => firstViolation(log.all(), check),
