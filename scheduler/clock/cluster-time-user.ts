@@ -48,6 +48,9 @@ export function clusterMs(context: Pick<Context, 'nowMs' | 'wallMs'>, { epochMs 
   return Math.floor(epochMs === null ? context.wallMs() : context.nowMs() + epochMs);
 }
 
+/** A starting node uses its own clock if the time that it receives from other nodes is at most this far behind. */
+export const STARTING_LAG_MAX_MS = 1_000;
+
 /** Nodes can disagree about the time by this much when messages are delayed. */
 const DISAGREEMENT_MS = 5_000;
 

@@ -1,3 +1,5 @@
+import { STARTING_LAG_MAX_MS } from './cluster-time-user.js';
+
 /**
  * The wall-clock time that the members agree on, so that one wrong clock can neither advance nor delay schedules. Each
  * member publishes its wall clock. Every node records the offset of each clock from its own *monotonic* clock, and uses
@@ -114,7 +116,7 @@ export const LAG_TIMEOUT_MS = 30_000;
 /** True if a starting node needs more readings to know whether its clock is ahead or the first readings were late. */
 export function isLagUnexplained(time: ClusterTime, node: string): boolean {
   const lagMs = lagOfMedianMs(time, node);
-  return lagMs > CONFIRM_MS && lagMs <= LAG_MAX_MS;
+  return lagMs > STARTING_LAG_MAX_MS && lagMs <= LAG_MAX_MS;
 }
 
 /**
@@ -134,7 +136,7 @@ export function settleTime(time: ClusterTime, quorum: number, node: string, nowM
 }
 
 function allowedLagMs(time: ClusterTime, ownMs: number, nowMs: number): number {
-  if (time.epochMs === null) return CONFIRM_MS;
+  if (time.epochMs === null) return STARTING_LAG_MAX_MS;
   // A clock that has moved away from the cluster time needs the median's support.
   const isTrusted = isNear(time, ownMs) && nowMs - (time.laggingSinceMs ?? nowMs) < LAG_TIMEOUT_MS;
   return isTrusted ? LAG_MAX_MS : CLOCK_TOLERANCE_MS;

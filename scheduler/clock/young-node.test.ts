@@ -52,18 +52,23 @@ test('a worker without the cluster time measures from when the attempt was assig
   expect(first.endedMs - first.startedMs).toBeLessThan(5_000);
 });
 
-test('a worker without the cluster time keeps the backoff when an assignment is delayed', () => {
+/**
+ * Returns a function that runs a failing task on a worker without the cluster time, and delays its assignment. The
+ * function returns the time from the assignment to the retry.
+ */
+function retriesOnYoungWorker(clockAheadMs: number): (id: string, delayMs: number) => number {
   let isHolding = false;
   const held: Message[] = [];
   const member = new WholeNode(undefined, {}, (actor) => {
     if (actor.name !== 'runner') return actor;
-    return withHandlers(actor, (handle, context, message) => {
+    const ahead = withClockAhead(actor, () => clockAheadMs);
+    return withHandlers(ahead, (handle, context, message) => {
       if (isHolding && message.type === 'watch-events') held.push(message);
       else if (message.type !== 'cluster-time') handle(context);
     });
   });
   const retry = { maxAttempts: 2, initialMs: 20_000, maxMs: 20_000, multiplier: 1, jitterPercent: 0 };
-  const retryDueAfterMs = (id: string, delayMs: number): number => {
+  return (id, delayMs) => {
     isHolding = delayMs > 0;
     member.request({ type: 'submit', submissionId: '1', task: { ...taskOf(id), retry } });
     member.passMs(delayMs, 10);
@@ -74,6 +79,25 @@ test('a worker without the cluster time keeps the backoff when an assignment is 
     assert(shown?.type === 'shown' && shown.execution?.history[0]?.outcome === 'timed-out');
     return shown.execution.notBeforeMs - shown.execution.history[0].startedMs;
   };
+}
+
+test('a worker with a wrong clock and no cluster time keeps the backoff when a later assignment is delayed', () => {
+  const retryDueAfterMs = retriesOnYoungWorker(DAY_MS);
   const promptMs = retryDueAfterMs('a', 0);
   expect(retryDueAfterMs('b', 700) - promptMs).toBeCloseTo(700, -2);
 });
+
+test.each([150, 700])(
+  'a worker without the cluster time keeps the backoff when its first assignment is %i ms late',
+  (delayMs) => {
+    const promptMs = retriesOnYoungWorker(0)('a', 0);
+    expect(retriesOnYoungWorker(0)('a', delayMs) - promptMs).toBeCloseTo(delayMs, -2);
+  },
+);
+
+test.each([-DAY_MS, -700, 2_000, DAY_MS])(
+  'a worker without the cluster time ignores a clock that is off by %i ms',
+  (aheadMs) => {
+    expect(retriesOnYoungWorker(aheadMs)('a', 0)).toBe(retriesOnYoungWorker(0)('a', 0));
+  },
+);

@@ -3,7 +3,7 @@ import type { Outcome } from '../../../protocols/recipes/client/client.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
-import { clusterMs, isSurelyAfter } from '../../clock/cluster-time-user.js';
+import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
 import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { withoutLastStep } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
@@ -248,7 +248,8 @@ const USUAL_DELIVERY_MS = 50;
 /**
  * Returns the cluster time for an attempt's timestamps. A new node can get runs before it knows the cluster time. Its
  * own clock may be off by days, which would delay retries. So it estimates the time from the assignment's timestamp.
- * If the assignment was delayed, that would shorten the backoff, so the node uses the fastest assignment instead.
+ * If the assignment was delayed, that would shorten the backoff. So the node corrects the estimate with its fastest
+ * assignment, and with its own clock if latency can explain the difference.
  */
 export function attemptTimeMs(context: AttemptContext, state: BaseWorkerState, attempt: Attempt): number {
   const { claim } = attempt.execution;
@@ -256,7 +257,9 @@ export function attemptTimeMs(context: AttemptContext, state: BaseWorkerState, a
   const ownMs = claim.claimedMs + (attempt.phase === 'acquiring' ? 0 : Math.floor(context.nowMs() - attempt.startedMs));
   const bestMs = Math.floor(context.nowMs() + state.minEpochMs);
   // A much later estimate may come from an assignment that was made before the clocks were corrected.
-  return bestMs > ownMs + USUAL_DELIVERY_MS && !isSurelyAfter(bestMs, ownMs) ? bestMs : ownMs;
+  const estimateMs = bestMs > ownMs + USUAL_DELIVERY_MS && !isSurelyAfter(bestMs, ownMs) ? bestMs : ownMs;
+  const lagMs = Math.floor(context.wallMs()) - estimateMs;
+  return lagMs > USUAL_DELIVERY_MS && lagMs <= STARTING_LAG_MAX_MS ? estimateMs + lagMs : estimateMs;
 }
 
 /** Retention counts the journal towards its size limit. */
