@@ -76,8 +76,8 @@ test('a stale attempt that starts after its run has ended does not extend the ti
 test.each(['attempt-reported', 'execution-changed'])(
   'failures-retried-by-class does not spend an attempt on a hand-over that %s shows',
   (type) => {
-    const violationAt = (attempt: number, state: string) => {
-      const task = { id: 't', executor: {}, retry: { maxAttempts: 2 }, simulate: { exitCode: 1 } };
+    const violationAt = (attempt: number, state: string, never: string[] = []) => {
+      const task = { id: 't', executor: {}, retry: { maxAttempts: 2, never }, simulate: { exitCode: 1 } };
       const handOver = { executionId: 't=1', attempt: 1, outcome: 'handed-over', state: 'PENDING' };
       return violationIn(schedulerFeaturesScenario.properties, 'failures-retried-by-class', {
         requests: [{ type: 'submit', task }],
@@ -92,6 +92,7 @@ test.each(['attempt-reported', 'execution-changed'])(
     expect([violationAt(2, 'PENDING'), violationAt(3, 'FAILED')]).toEqual([undefined, undefined]);
     expect(violationAt(2, 'FAILED')).toContain('expected PENDING');
     expect(violationAt(3, 'PENDING')).toContain('expected FAILED');
+    expect(violationAt(2, 'PENDING', ['handed-over'])).toContain('expected FAILED');
   },
 );
 
@@ -110,4 +111,19 @@ test('reports-need-the-lease uses the revision of a snooze that the auditors did
   expect(violationWith({ token: 7, revision: 25 })).toContain('at revision 25');
   expect(violationWith({ token: 6, revision: 5 })).toContain('at revision 30');
   expect(violationWith()).toContain('at revision 30');
+});
+
+test('reports-need-the-lease rejects a late snooze that the auditors saw', () => {
+  const run = { executionId: 't=1', attempt: 1, token: 7 };
+  const violationAt = (revision: number) =>
+    violationIn(withSessionProperties({}), 'reports-need-the-lease', {
+      seen: [
+        ['n1', 100, 'execution-changed', { ...run, state: 'RUNNING', session: '@w1', revision: 10 }],
+        ['n1', 200, 'session-deleted', { session: '@w1', revision: 20 }],
+        ['n1', 300, 'attempt-snoozed', { ...run, revision }],
+        ['n1', 400, 'execution-changed', { ...run, state: 'PENDING', attempt: 0, token: 0, revision }],
+      ],
+    });
+  expect(violationAt(15)).toBeUndefined();
+  expect(violationAt(25)).toContain('at revision 25');
 });

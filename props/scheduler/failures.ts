@@ -6,6 +6,9 @@ import { leastTrueMs } from './limits/rates.js';
 import { tasksOf } from './workloads/workload.js';
 import { withExemptions } from '../exemptions.js';
 
+/** The documented number of hand-overs that do not count as attempts. */
+const HAND_OVERS_MAX = 100;
+
 /** Returns a function that finds the task of a run that was submitted without a dedupe key. */
 function taskFinder(setup: Setup): (executionId: string) => TaskDefinition | undefined {
   const tasks = tasksOf(setup);
@@ -14,7 +17,7 @@ function taskFinder(setup: Setup): (executionId: string) => TaskDefinition | und
 
 /**
  * A failure ends its run if and only if it was the last attempt or the task's `retry.never` lists the failure's class.
- * An attempt that was handed over does not count towards `maxAttempts`.
+ * An attempt that was handed over does not count towards `maxAttempts`, unless the policy forbids a restart.
  */
 function failuresRetriedByClass(setup: Setup): Monitor {
   const taskOf = taskFinder(setup);
@@ -28,7 +31,9 @@ function failuresRetriedByClass(setup: Setup): Monitor {
     // The steps of a workflow have their own retry policies.
     if (task === undefined || task.executor.kind === 'workflow') return undefined;
     const { never = [], maxAttempts } = task.retry;
-    const spent = attempt - [...(handOvers.get(executionId) ?? [])].filter((free) => free < attempt).length;
+    const handOverCount = [...(handOvers.get(executionId) ?? [])].filter((earlier) => earlier < attempt).length;
+    const freeMax = maxAttempts === 1 || never.includes('handed-over') ? 0 : HAND_OVERS_MAX;
+    const spent = attempt - Math.min(handOverCount, freeMax);
     const expected = never.includes(String(task.simulate.exitCode)) || spent === maxAttempts ? 'FAILED' : 'PENDING';
     return state === expected ? undefined : `${executionId} is ${state} after attempt ${attempt}, expected ${expected}`;
   });

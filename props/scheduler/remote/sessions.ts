@@ -50,9 +50,10 @@ function reportsNeedTheLease(_setup: Setup, shared: Shared): Monitor {
   const check = ({ executionId, states }: LoggedRun): string | undefined =>
     firstViolation(states.entries(), ([at, { session = '', attempt, token }]) => {
       const next = states[at + 1];
-      if (next?.attempt !== attempt || next.outcome === 'lost' || next.outcome === 'cancelled') return undefined;
-      // A snooze keeps the attempt number. If the auditors missed it, `next` may come from another worker.
-      const revision = Math.min(next.revision, snoozeRevisions.get(token) ?? Infinity);
+      const isReport = next?.attempt === attempt && next.outcome !== 'lost' && next.outcome !== 'cancelled';
+      if (!isReport && !snoozeRevisions.has(token)) return undefined;
+      // If the auditors missed a snooze, `next` may come from another worker that restarted the same attempt.
+      const revision = Math.min(next?.revision ?? Infinity, snoozeRevisions.get(token) ?? Infinity);
       if (revision <= (ended.get(session) ?? Infinity)) return undefined;
       return `${session} reported ${executionId} at revision ${revision}, but its lease had ended by revision ${ended.get(session)}`;
     });
