@@ -54,7 +54,7 @@ describe('a client', () => {
     await expect(client.put('k', 1, { timeoutMs: 50 })).rejects.toMatchObject({ mayHaveHappened: true });
   });
 
-  it('does not repeat a write whose outcome the store can no longer tell', async () => {
+  it('does not repeat a write whose outcome the store has lost', async () => {
     const failure = { type: 'failed', requestId: '', error: 'unknown', detail: 'the results are lost', isFinal: true };
     const replies = [failure];
     intercept((_type, reply) => replies.pop() ?? reply);

@@ -57,8 +57,8 @@ export class Links {
   add(rule: LinkRule, nowUs: number): void {
     const to = new Uint8Array(this.nodeHashes.length);
     for (const index of rule.to) to[index] = 1;
-    // A partial partition chooses its pairs once. The choice counts as later than its start, which may be the first
-    // event from which `orrery explain` tries other seeds.
+    // A partial partition chooses its pairs once. It uses the salt from just after its start, so that
+    // `orrery explain` varies the pairs even if the partition is the first event that it varies.
     const seedHash = this.seedHash ^ (rule.effect.kind === 'cut-pairs' ? (this.saltAt?.(nowUs + 1) ?? 0) : 0);
     for (const from of rule.from) this.rulesOf[from]!.push(new ActiveRule(rule, seedHash, nowUs, to));
   }

@@ -249,7 +249,8 @@ const USUAL_DELIVERY_MS = 50;
  * Returns the cluster time for an attempt's timestamps. A new node can get runs before it knows the cluster time. Its
  * own clock may be off by days, which would delay retries. So it estimates the time from the assignment's timestamp.
  * If the assignment was delayed, that would shorten the backoff. So the node corrects the estimate with its fastest
- * assignment, and with its own clock if latency can explain the difference.
+ * assignment, and with its own clock if latency can explain the difference. Like the cluster time, the result can
+ * go backwards.
  */
 export function attemptTimeMs(context: AttemptContext, state: BaseWorkerState, attempt: Attempt): number {
   const { claim } = attempt.execution;
@@ -258,8 +259,8 @@ export function attemptTimeMs(context: AttemptContext, state: BaseWorkerState, a
   const bestMs = Math.floor(context.nowMs() + state.minEpochMs);
   // A much later estimate may come from an assignment that was made before the clocks were corrected.
   const estimateMs = bestMs > ownMs + USUAL_DELIVERY_MS && !isSurelyAfter(bestMs, ownMs) ? bestMs : ownMs;
-  const lagMs = Math.floor(context.wallMs()) - estimateMs;
-  return lagMs > USUAL_DELIVERY_MS && lagMs <= STARTING_LAG_MAX_MS ? estimateMs + lagMs : estimateMs;
+  const wallMs = Math.floor(context.wallMs());
+  return wallMs > estimateMs + USUAL_DELIVERY_MS && wallMs <= estimateMs + STARTING_LAG_MAX_MS ? wallMs : estimateMs;
 }
 
 /** Retention counts the journal towards its size limit. */

@@ -48,7 +48,7 @@ export interface UnlessHit {
   readonly faults: readonly string[];
 }
 
-/** Returns `PreparedRun.randomSeed`. */
+/** Returns the seed plus the plan's `seedOffset`. */
 export function randomSeedOf({ seed, plan }: RunSpec): number {
   return seed + (plan?.processes?.seedOffset ?? 0);
 }
