@@ -5,6 +5,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import { DrivenRun, flowOf, wrote } from '../../service/node/driven-run.fixture.js';
 import { KEYS } from '../store/keys.js';
 import { NEWEST_VERSION } from '../model/cluster-versions.js';
+import { taskOf } from '../single-node.fixture.js';
 import { WholeNode } from '../whole-node.fixture.js';
 
 type Handlers = AnyActorDefinition['on'];
@@ -95,6 +96,53 @@ test('retries only the step cancellations that failed', () => {
   node.passMs(3_000, 20);
   expect(node.read(KEYS.openExecutions)).toEqual([]);
   expect(asked).toBe(100);
+});
+
+test.each<Message>([
+  { type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false } as Message,
+  { type: 'not-cancelled', executionId: 'flow=1+a', reason: 'another release wrote it', isOpen: true } as Message,
+])('waits before it repeats a cancellation that got $type', (response) => {
+  let [isFailing, asked] = [true, 0];
+  const failing = (own: Handlers): Handlers => ({
+    cancel(context, state, message) {
+      const isOfStep = (message as { readonly executionId: string }).executionId.includes('+');
+      if (!isOfStep || !isFailing) return own['cancel']?.(context, state, message);
+      asked++;
+      context.reply(response);
+    },
+  });
+  const node = new NodeWithRun('steps: [{ id: a, RUN }]', 'scheduler', failing);
+  node.request({ type: 'cancel', executionId: 'flow=1' });
+  node.passMs(1_000, 20);
+  expect(asked).toBeGreaterThan(1);
+  expect(asked).toBeLessThan(15);
+  isFailing = false;
+  node.passMs(1_000, 20);
+  expect(node.read(KEYS.openExecutions)).toEqual([]);
+});
+
+test('waits before it repeats the submission of an unread signal', () => {
+  let [isFailing, asked] = [false, 0];
+  const failing = (own: Handlers): Handlers => ({
+    submit(context, state, message) {
+      if (!isFailing) return own['submit']?.(context, state, message);
+      asked++;
+      context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
+    },
+  });
+  const node = new NodeWithRun('steps: [{ id: a, RUN }]', 'scheduler', failing);
+  const task = { ...taskOf('cart'), timeoutMs: 60_000, durable: true, dedupeKey: 'k', dedupeWhileOpen: true };
+  for (const id of 'ab')
+    node.request({ type: 'submit', submissionId: id, task, signal: { id, name: 'add', value: 1 } });
+  node.passMs(200, 20);
+  isFailing = true;
+  node.endAllWork();
+  node.passMs(1_000, 20);
+  expect(asked).toBeGreaterThan(1);
+  expect(asked).toBeLessThan(15);
+  isFailing = false;
+  node.passMs(1_000, 20);
+  expect(node.read(`${KEYS.openExecutions}cart=signal-`)).toHaveLength(1);
 });
 
 test("lists wait for space if together they would not fit in the run's record", () => {

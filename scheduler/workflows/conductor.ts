@@ -35,6 +35,7 @@ import {
 } from '../durable/waker.js';
 
 export const CONDUCTOR_ACTOR = 'conductor';
+const REPEAT_DELAY_MS = 100;
 
 const election = leaderElection<ConductorState, ConductorContext>({
   key: KEYS.conductorElection,
@@ -72,14 +73,16 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
       // Resign while transactions may still be in flight.
       if (context.faultPoint('conductor.resign-early')) election.rejoin(context, state);
     },
-    cancelled: (context, state) => stepCancelled(context, state, context.answerTag, true),
-    'not-cancelled': (context, state, { isOpen }) => stepCancelled(context, state, context.answerTag, isOpen !== true),
+    cancelled: stepEnded,
+    'not-cancelled': (context, state, { isOpen }) => (isOpen === true ? repeatLater : stepEnded)(context, state),
     accepted: (context, state) => void resubmitted(context, state, context.answerTag, 'accepted'),
     rejected: (context, state) => void resubmitted(context, state, context.answerTag, 'refused'),
     'not-signalled': (context, state) => void resubmitted(context, state, context.answerTag, 'refused'),
-    'scheduler-failed'(context, state) {
-      if (!resubmitted(context, state, context.answerTag, 'unknown'))
-        stepCancelled(context, state, context.answerTag, false);
+    'scheduler-failed': repeatLater,
+    'repeat-requests'(context, state) {
+      for (const tag of state.failedRequests.splice(0))
+        if (!resubmitted(context, state, tag, 'unknown')) onCancelResponse(context, state, tag, false);
+      reviewIfLeader(context, state);
     },
   },
   signals: {
@@ -158,9 +161,15 @@ function noteChange(state: ConductorState, mirror: string, { key, after }: Chang
   }
 }
 
-function stepCancelled(context: ConductorContext, state: ConductorState, tag: Plain, isOver: boolean): void {
-  onCancelResponse(context, state, tag, isOver);
+function stepEnded(context: ConductorContext, state: ConductorState): void {
+  onCancelResponse(context, state, context.answerTag, true);
   reviewIfLeader(context, state);
+}
+
+/** The API actor can respond without any I/O, so an immediate retry could loop until the node halts. */
+function repeatLater(context: ConductorContext, { failedRequests }: ConductorState): void {
+  if (failedRequests.push(context.answerTag) === 1)
+    context.setTimer('repeat', REPEAT_DELAY_MS, { type: 'repeat-requests' });
 }
 
 function reviewIfLeader(context: ConductorContext, state: ConductorState): void {

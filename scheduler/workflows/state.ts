@@ -7,6 +7,7 @@ import {
 } from '../../protocols/recipes/client/client.js';
 import { isFilled } from '../../protocols/recipes/client/mirror.js';
 import type { Context } from '../../runtime/actor/context.js';
+import type { Plain } from '../../runtime/schema/data.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 import { timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
@@ -28,7 +29,7 @@ const apiResponses = messages('cancel-answer', {
 
 export const conductorMessages = combineMessages(
   'conductor',
-  messages('conductor', { 'review-runs': {}, 'campaign-now': {} }),
+  messages('conductor', { 'review-runs': {}, 'repeat-requests': {}, 'campaign-now': {} }),
   apiResponses,
   timeUpdates,
   storeTimers,
@@ -73,6 +74,8 @@ export interface ConductorState extends KnowsTime {
   /** The ids of workflow runs with a broadcast. They must be checked again when a worker joins or leaves. */
   readonly broadcasting: Set<string>;
   readonly wakes: Wakes;
+  /** The tags of the requests to the API actor that have failed, and will be repeated after a delay. */
+  readonly failedRequests: Plain[];
   /** The ids of the workflow runs that may start more steps once the store has room. */
   readonly narrowed: Set<string>;
   /** When to measure the store again (monotonic), and its size when retention was last asked for room. */
@@ -94,6 +97,7 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     stopping: new Map(),
     broadcasting: new Set(),
     wakes: newWakes(),
+    failedRequests: [],
     narrowed: new Set(),
     roomPoll: { nextMs: 0, requestedAtBytes: 0 },
   };
