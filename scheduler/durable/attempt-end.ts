@@ -1,10 +1,19 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
 import type { Random } from '../../runtime/ports.js';
 import { validateInput } from '../definitions/validate/validate-definition.js';
-import { paused, suspended, unstarted, urgent, waitOf, withoutLastStep } from '../model/durable/durable-run.js';
+import {
+  paused,
+  suspended,
+  unstarted,
+  urgent,
+  waitOf,
+  withoutLastStep,
+  withStableKeys,
+} from '../model/durable/durable-run.js';
 import type { DurableEnd } from '../model/durable/protocol.js';
 import { withEffect } from '../model/execution/attempt-effect.js';
 import { attemptFailed, cancelled, isTerminal } from '../model/execution/execution.js';
+import { runIdOf, tickGenerationOf } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
 import { snoozed } from '../model/execution/snooze.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
@@ -62,8 +71,13 @@ export function withHints(before: Execution, given: Execution, end: DurableEnd):
   const after = 'lastStep' in end ? { ...given, lastStep: end.lastStep } : given;
   if (after.state !== 'PENDING') return after;
   if (end.kind === 'continued') return unstarted({ ...after, task: withOpaqueInput(after.task) });
-  if (before.task.durable !== true) return unstarted(after);
+  if (before.task.durable !== true) return unstarted(isChildOrScheduled(after) ? withStableKeys(after) : after);
   return end.kind === 'suspended' && end.isUrgent === true ? urgent(after) : after;
+}
+
+/** The ids of these runs are never reused, and a restored cluster creates them again. Includes a tick's workflow steps. */
+function isChildOrScheduled({ executionId, parent }: Execution): boolean {
+  return parent !== undefined || tickGenerationOf(runIdOf(executionId)) !== undefined;
 }
 
 /** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */

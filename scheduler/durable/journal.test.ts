@@ -2,14 +2,16 @@ import { expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import { MAIL } from '../api-actor/member.fixture.js';
 import { childRunId } from '../model/durable/child-ids.js';
-import { waitOf } from '../model/durable/durable-run.js';
+import { scopeOf, waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import { KEYS } from '../store/keys.js';
+import { randomStream } from '../../runtime/random.js';
+import { afterDurableEnd, withHints } from './attempt-end.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { schedulerActors } from '../program.js';
 import type { SchedulerRequest } from '../requests/messages.js';
-import { SingleNode } from '../single-node.fixture.js';
+import { execution, SingleNode } from '../single-node.fixture.js';
 
 it('an append is stored once, leaves the run unchanged, and is read back in pages', () => {
   const member = new DurableMember();
@@ -111,6 +113,41 @@ it('a parent hears of a cancelled child only when its handler has stopped', () =
   expect([member.show(childId).state, member.inbox('order=a')]).toEqual(['CANCELLED', []]);
   member.finish(member.attemptOf(childId)!, { ok: true, value: null });
   expect(member.inbox('order=a')).toMatchObject([{ body: { state: 'CANCELLED' } }]);
+});
+
+it.each([
+  { version: 12, scopeCount: 2 },
+  { version: 13, scopeCount: 1 },
+])(
+  'at version $version, a child that its parent did not mark as durable has $scopeCount scopes',
+  ({ version, scopeCount }) => {
+    const scopes = [0, 100].map((delayMs) => {
+      const member = new DurableMember(undefined, version);
+      const work = member.start('a');
+      member.passMs(delayMs);
+      member.call(work, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: MAIL }] });
+      member.passMs(100);
+      const childId = childRunId(work.durable!.scope, 's', 'mail');
+      member.end(member.attemptOf(childId)!, { kind: 'suspended', untilMs: 0, seen: 0 });
+      member.passMs(100);
+      return member.attemptOf(childId)!.durable!.scope;
+    });
+    expect(new Set(scopes).size).toBe(scopeCount);
+  },
+);
+
+it.each([
+  ['order@1000.1', 1],
+  ['order@1000.1+step', 1],
+  ['order=a', 2],
+  ['order~a@1000.1', 2],
+])('%s has %i scopes if it is created twice, and marked as durable by its first attempt', (id, scopeCount) => {
+  const scopes = [1_000, 2_000].map((createdMs) => {
+    const before = execution(id, 'RUNNING', createdMs);
+    const end = { kind: 'suspended', untilMs: 0, seen: 0 } as const;
+    return scopeOf(withHints(before, afterDurableEnd(before, end, '', 3_000, randomStream('retry')), end));
+  });
+  expect(new Set(scopes).size).toBe(scopeCount);
 });
 
 it('the first attempt marks a run as durable if its producer did not', () => {
