@@ -8,6 +8,7 @@ import { application } from '../environment.js';
 
 export const DATABASE_URL = 'postgres://postgres@db/postgres';
 const TIMEOUT_MS = 3_000;
+const POOL_SIZE = 4;
 
 /** The transaction may have committed. */
 export class DatabaseFailure extends Error {}
@@ -19,7 +20,7 @@ export function pool(): Pg.Pool {
   const { Pool } = createRequire(import.meta.url)('pg') as typeof Pg;
   shared = new Pool({
     connectionString: DATABASE_URL,
-    max: 4,
+    max: POOL_SIZE,
     idleTimeoutMillis: 0,
     connectionTimeoutMillis: TIMEOUT_MS,
     query_timeout: TIMEOUT_MS,
@@ -29,11 +30,23 @@ export function pool(): Pg.Pool {
   return shared.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
 }
 
+/** After the database has lost power, each idle connection of the pool is reset when it is next used. */
+async function begin(triesLeft = POOL_SIZE): Promise<Pg.PoolClient> {
+  const client = await pool().connect();
+  try {
+    await client.query('BEGIN');
+    return client;
+  } catch (error) {
+    client.release(true);
+    if (triesLeft === 0 || (error as NodeJS.ErrnoException).code !== 'ECONNRESET') throw error;
+    return begin(triesLeft - 1);
+  }
+}
+
 export async function inTransaction<T>(work: (client: Pg.PoolClient) => Promise<T>, end = 'COMMIT'): Promise<T> {
   let client: Pg.PoolClient | undefined;
   try {
-    client = await pool().connect();
-    await client.query('BEGIN');
+    client = await begin();
     const result = await work(client);
     await client.query(end);
     client.release();
