@@ -38,7 +38,7 @@ export class RemoteClient {
   #isClosed = false;
 
   constructor(private readonly node: RemoteNode) {
-    this.#transport = new NodeTransport(node.ca, CONNECTIONS);
+    this.#transport = new NodeTransport(node.ca, { maxSockets: CONNECTIONS });
     this.#failover = newFailover(node.cluster.urls.length, 0);
   }
 

@@ -1,11 +1,16 @@
-import { Agent, request, type AgentOptions, type RequestOptions } from 'node:http';
+import { Agent, request, type RequestOptions } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
 import { urlToHttpOptions } from 'node:url';
 import { inCleanContext } from '../../process/async-context.js';
 import type { NetworkError, Receiver, SentRequest, Transport } from './transport.js';
 
-/** An idle connection is closed before a member or a proxy closes it, which could lose a request. */
-const AGENT_OPTIONS: AgentOptions = Object.freeze({ keepAlive: true, timeout: 30_000 });
+/**
+ * A request is lost if the other side closes the idle connection at that moment, and some calls cannot be resent. Many
+ * proxies close a connection after five seconds, so the client closes it first.
+ */
+const CALL_IDLE_MS = 4_000;
+/** A worker resends all its requests, and its heartbeats should not have to wait for a new connection. */
+export const WORKER_IDLE_MS = 30_000;
 
 /** Uses `node:http`, which needs less than a third of the CPU time of `fetch`. Idle connections let the process exit. */
 export class NodeTransport implements Transport {
@@ -15,9 +20,10 @@ export class NodeTransport implements Transport {
   readonly #targets = new Map<string, RequestOptions>();
 
   /** @param ca Replaces the trusted certificate authorities. */
-  constructor(ca: string | undefined, maxSockets = Infinity) {
-    this.#plain = new Agent({ ...AGENT_OPTIONS, maxSockets });
-    this.#secure = new SecureAgent({ ...AGENT_OPTIONS, maxSockets, ...(ca !== undefined && { ca }) });
+  constructor(ca: string | undefined, { maxSockets = Infinity, idleMs = CALL_IDLE_MS } = {}) {
+    const options = { keepAlive: true, timeout: idleMs, maxSockets };
+    this.#plain = new Agent(options);
+    this.#secure = new SecureAgent({ ...options, ...(ca !== undefined && { ca }) });
   }
 
   send(

@@ -5,6 +5,7 @@ import { request } from 'node:http';
 import { connect as dial, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
@@ -159,6 +160,26 @@ test('producers and workers wait for Retry-After, in seconds or as a date', asyn
   worker.handle('patient', () => null);
   await worker.start();
   for (const [first, second] of Object.values(times)) expect(second! - first!).toBeGreaterThan(990);
+});
+
+test('a call that cannot be resent does not use a connection that a proxy is about to close', async () => {
+  const idleMs = 5_000;
+  const usedMs = new WeakMap<object, number>();
+  const { url } = await serve((incoming, outgoing) => {
+    const { socket, headers } = incoming;
+    // The request and the proxy's close cross on the network.
+    if (performance.now() - (usedMs.get(socket) ?? Infinity) >= idleMs) return void socket.destroy();
+    outgoing.on('finish', () => usedMs.set(socket, performance.now()));
+    const forwarded = request(new URL(incoming.url!, cluster.urls[0]), { method: 'POST', headers }, (response) =>
+      response.pipe(outgoing.writeHead(response.statusCode!, response.headers)),
+    );
+    incoming.pipe(forwarded.on('error', () => outgoing.destroy()));
+  });
+  const producer = connect(url);
+  await producer.start();
+  const run = await producer.task('idle').submit(null, TOMORROW);
+  await sleep(idleMs + 100);
+  expect(await run.cancel()).toBe(true);
 });
 
 test('task logs --follow continues on another member', async () => {

@@ -13,7 +13,7 @@ import type { AttemptDetails } from '../events.js';
 import { nodeClock } from '../backend/node-clock.js';
 import { COMMON_SETTINGS, REMOTE_SETTINGS, type RemoteSettings, type SchedulerSettings } from '../settings.js';
 import { CachingJournalLink } from './journal-cache.js';
-import { NodeTransport } from './node-transport.js';
+import { NodeTransport, WORKER_IDLE_MS } from './node-transport.js';
 import { RemoteConnection } from './remote-connection.js';
 import { RequestQueue } from './request-queue.js';
 import { clusterOf, type Cluster } from './settings.js';
@@ -38,10 +38,10 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     private readonly owner: BackendOwner,
     private readonly cluster: Cluster,
     private readonly settings: WorkerSettings,
-    private readonly transport: NodeTransport,
+    private readonly transports: { readonly calls: NodeTransport; readonly worker: NodeTransport },
     readonly log: Log,
   ) {
-    super(new RequestQueue(cluster, transport, nodeClock(), failoverWarning(log)));
+    super(new RequestQueue(cluster, transports.calls, nodeClock(), failoverWarning(log)));
     this.#failures = new FailureLog(log);
   }
 
@@ -53,7 +53,9 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     const settings = workerSettingsOf({ ...given, slots: given.slots ?? given.concurrency });
     const log = owner.logAs(settings.name);
     warnOfIgnoredSettings(given, log);
-    const backend = new RemoteBackend(owner, cluster, settings, new NodeTransport(authorityOf(given)), log);
+    const ca = authorityOf(given);
+    const transports = { calls: new NodeTransport(ca), worker: new NodeTransport(ca, { idleMs: WORKER_IDLE_MS }) };
+    const backend = new RemoteBackend(owner, cluster, settings, transports, log);
     try {
       backend.coordinator = await backend.hello();
       backend.#announce();
@@ -86,13 +88,13 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     }
     await waitUntil(() => queue.requestCount === 0, untilMs - performance.now());
     queue.close();
-    this.transport.close();
+    for (const transport of Object.values(this.transports)) transport.close();
     this.#journal.clear();
     this.#failures.close();
   }
 
   #announce(): void {
-    const { cluster, transport, settings, log, owner } = this;
+    const { cluster, transports, settings, log, owner } = this;
     this.#isAnnouncing = false;
     if (this.#isClosing || owner.functions.size === 0 || settings.slots === 0) return;
     if (this.#session !== undefined) return this.#session.typesAdded();
@@ -106,7 +108,7 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     });
     this.#session = new WorkerSession({
       cluster,
-      transport,
+      transport: transports.worker,
       settings,
       log,
       failures,

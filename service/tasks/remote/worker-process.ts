@@ -10,7 +10,7 @@ import { lineLog } from '../../log/log.js';
 import { OrphanCollector } from '../../process/orphans.js';
 import { endOnSignals } from '../../process/stop-signals.js';
 import { nodeClock } from '../backend/node-clock.js';
-import { NodeTransport } from './node-transport.js';
+import { NodeTransport, WORKER_IDLE_MS } from './node-transport.js';
 import { RemoteConnection } from './remote-connection.js';
 import { RequestQueue } from './request-queue.js';
 import type { Cluster } from './settings.js';
@@ -40,7 +40,7 @@ export async function runWorker({
 }: WorkerProcessOptions): Promise<void> {
   const log = lineLog(settings.name);
   const failures = new FailureLog(log);
-  const transport = new NodeTransport(ca);
+  const transport = new NodeTransport(ca, { idleMs: WORKER_IDLE_MS });
   const queue = new RequestQueue(cluster, transport, nodeClock());
   const stopped = new Promise<void>((end) => endOnSignals(log, { end, endAtOnce: () => process.exit(130) }));
   new OrphanCollector(log).start();
