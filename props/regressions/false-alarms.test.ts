@@ -76,12 +76,13 @@ test('a stale attempt that starts after its run has ended does not extend the ti
 test.each(['attempt-reported', 'execution-changed'])(
   'failures-retried-by-class does not spend an attempt on a hand-over that %s shows',
   (type) => {
-    const violationAt = (attempt: number, state: string, never: string[] = []) => {
+    const violationAt = (attempt: number, state: string, never: string[] = [], started: Observed[] = []) => {
       const task = { id: 't', executor: {}, retry: { maxAttempts: 2, never }, simulate: { exitCode: 1 } };
       const handOver = { executionId: 't=1', attempt: 1, outcome: 'handed-over', state: 'PENDING' };
       return violationIn(schedulerFeaturesScenario.properties, 'failures-retried-by-class', {
         requests: [{ type: 'submit', task }],
         seen: [
+          ...started,
           ['n1', 100, type, handOver],
           // The record of a running attempt still has the outcome of the attempt before it.
           ['n1', 200, 'execution-changed', { ...handOver, attempt: 2, state: 'RUNNING' }],
@@ -92,7 +93,9 @@ test.each(['attempt-reported', 'execution-changed'])(
     expect([violationAt(2, 'PENDING'), violationAt(3, 'FAILED')]).toEqual([undefined, undefined]);
     expect(violationAt(2, 'FAILED')).toContain('expected PENDING');
     expect(violationAt(3, 'PENDING')).toContain('expected FAILED');
-    expect(violationAt(2, 'PENDING', ['handed-over'])).toContain('expected FAILED');
+    const started: Observed = ['n1', 50, 'work-started', { input: { executionId: 't=1', attempt: 1 } }];
+    expect(violationAt(2, 'PENDING', ['handed-over'], [started])).toContain('expected FAILED');
+    expect(violationAt(2, 'PENDING', ['handed-over'])).toBeUndefined();
   },
 );
 

@@ -17,13 +17,17 @@ function taskFinder(setup: Setup): (executionId: string) => TaskDefinition | und
 
 /**
  * A failure ends its run if and only if it was the last attempt or the task's `retry.never` lists the failure's class.
- * An attempt that was handed over does not count towards `maxAttempts`, unless the policy forbids a restart.
+ * An attempt that was handed over does not count towards `maxAttempts`, unless it had started and the policy
+ * forbids a restart.
  */
 function failuresRetriedByClass(setup: Setup): Monitor {
   const taskOf = taskFinder(setup);
   const handOvers = new Map<string, Set<number>>();
+  const started = new Set<string>();
   // A worker that crashes may not emit its report, so the auditors' view of a hand-over counts too.
-  return watching(['attempt-reported', 'execution-changed'], ({ type, executionId, attempt, outcome, state }) => {
+  return watching(['work-started', 'attempt-reported', 'execution-changed'], (fact) => {
+    if (fact.type === 'work-started') return void started.add(`${fact.input.executionId} ${fact.input.attempt}`);
+    const { type, executionId, attempt, outcome, state } = fact;
     if (outcome === 'handed-over' && state === 'PENDING')
       handOvers.set(executionId, (handOvers.get(executionId) ?? new Set<number>()).add(attempt));
     if (type !== 'attempt-reported' || outcome !== 'failed') return undefined;
@@ -31,9 +35,11 @@ function failuresRetriedByClass(setup: Setup): Monitor {
     // The steps of a workflow have their own retry policies.
     if (task === undefined || task.executor.kind === 'workflow') return undefined;
     const { never = [], maxAttempts } = task.retry;
-    const handOverCount = [...(handOvers.get(executionId) ?? [])].filter((earlier) => earlier < attempt).length;
-    const freeMax = maxAttempts === 1 || never.includes('handed-over') ? 0 : HAND_OVERS_MAX;
-    const spent = attempt - Math.min(handOverCount, freeMax);
+    const mayRestart = maxAttempts > 1 && !never.includes('handed-over');
+    const free = [...(handOvers.get(executionId) ?? [])].filter(
+      (earlier) => earlier < attempt && (mayRestart || !started.has(`${executionId} ${earlier}`)),
+    );
+    const spent = attempt - Math.min(free.length, HAND_OVERS_MAX);
     const expected = never.includes(String(task.simulate.exitCode)) || spent === maxAttempts ? 'FAILED' : 'PENDING';
     return state === expected ? undefined : `${executionId} is ${state} after attempt ${attempt}, expected ${expected}`;
   });

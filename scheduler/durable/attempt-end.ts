@@ -75,7 +75,7 @@ export function withHints(before: Execution, given: Execution, end: DurableEnd):
   return end.kind === 'suspended' && end.isUrgent === true ? urgent(after) : after;
 }
 
-/** The ids of these runs are never reused, and a restored cluster creates them again. Includes a tick's workflow steps. */
+/** Whether a restored cluster creates this run again with the same id: a child, a tick, or a step of a tick. */
 function isChildOrScheduled({ executionId, parent }: Execution): boolean {
   return parent !== undefined || tickGenerationOf(runIdOf(executionId)) !== undefined;
 }

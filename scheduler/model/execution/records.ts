@@ -167,7 +167,7 @@ export const executionType = t.object({
   lastStep: t.optional(t.oneOf('succeeded', 'failed')),
   /** For a retry from a failed step, or its child: the run whose idempotency keys it uses. Since cluster version 13. */
   retryOf: t.optional(t.string),
-  /** For a durable child or tick: its idempotency keys depend only on its id. Since cluster version 13. */
+  /** For a durable child, tick or step of a tick: its idempotency keys depend only on its id. Since cluster version 13. */
   hasStableKeys: t.optional(t.bool),
   /** The state of the capacity gate. Since cluster version 14. */
   room: t.optional(roomType),

@@ -1,5 +1,6 @@
 import { Agent, request, type RequestOptions } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
+import type { Socket } from 'node:net';
 import { urlToHttpOptions } from 'node:url';
 import { inCleanContext } from '../../process/async-context.js';
 import type { NetworkError, Receiver, SentRequest, Transport } from './transport.js';
@@ -18,12 +19,17 @@ export class NodeTransport implements Transport {
   readonly #secure: SecureAgent;
   /** Parsed URLs. A client uses a few paths on each member. */
   readonly #targets = new Map<string, RequestOptions>();
+  readonly #idleMs: number;
+  readonly #idleSinceMs = new WeakMap<Socket, number>();
 
   /** @param ca Replaces the trusted certificate authorities. */
   constructor(ca: string | undefined, { maxSockets = Infinity, idleMs = CALL_IDLE_MS } = {}) {
     const options = { keepAlive: true, timeout: idleMs, maxSockets };
+    this.#idleMs = idleMs;
     this.#plain = new Agent(options);
     this.#secure = new SecureAgent({ ...options, ...(ca !== undefined && { ca }) });
+    for (const agent of [this.#plain, this.#secure])
+      agent.on('free', (socket: Socket) => this.#idleSinceMs.set(socket, performance.now()));
   }
 
   send(
@@ -32,15 +38,24 @@ export class NodeTransport implements Transport {
     body: string | undefined,
     receiver: Receiver,
   ): SentRequest {
+    const target = this.#targetOf(url);
+    this.#closeExpired(target.agent as Agent);
     // A connection outlives the caller that opened it, so it must not keep that caller's async context.
     return inCleanContext(() =>
-      send({ ...this.#targetOf(url), method: body === undefined ? 'GET' : 'POST', headers }, body, receiver),
+      send({ ...target, method: body === undefined ? 'GET' : 'POST', headers }, body, receiver),
     );
   }
 
   close(): void {
     this.#plain.destroy();
     this.#secure.destroy();
+  }
+
+  /** The agent's own timers may not have fired yet, if the event loop was blocked. */
+  #closeExpired({ freeSockets }: Agent): void {
+    const expiredMs = performance.now() - this.#idleMs;
+    for (const sockets of Object.values(freeSockets))
+      for (const socket of sockets ?? []) if ((this.#idleSinceMs.get(socket) ?? Infinity) < expiredMs) socket.destroy();
   }
 
   #targetOf(url: string): RequestOptions {

@@ -162,7 +162,10 @@ test('producers and workers wait for Retry-After, in seconds or as a date', asyn
   for (const [first, second] of Object.values(times)) expect(second! - first!).toBeGreaterThan(990);
 });
 
-test('a call that cannot be resent does not use a connection that a proxy is about to close', async () => {
+test.each([
+  ['a wait', (ms: number) => sleep(ms)],
+  ['a blocked event loop', async (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)],
+])('after %s, a call does not use a connection that a proxy is about to close', async (_, pass) => {
   const idleMs = 5_000;
   const usedMs = new WeakMap<object, number>();
   const { url } = await serve((incoming, outgoing) => {
@@ -178,7 +181,9 @@ test('a call that cannot be resent does not use a connection that a proxy is abo
   const producer = connect(url);
   await producer.start();
   const run = await producer.task('idle').submit(null, TOMORROW);
-  await sleep(idleMs + 100);
+  // The proxy runs in this process, so let it finish its response first.
+  await sleep(200);
+  await pass(idleMs + 100);
   expect(await run.cancel()).toBe(true);
 });
 

@@ -30,7 +30,7 @@ export function pool(): Pg.Pool {
   return shared.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
 }
 
-/** After the database has lost power, each idle connection of the pool is reset when it is next used. */
+/** Starts a transaction. After a power loss of the database, it skips the idle connections that have been reset. */
 async function begin(triesLeft = POOL_SIZE): Promise<Pg.PoolClient> {
   const client = await pool().connect();
   try {
