@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
@@ -33,6 +33,13 @@ it('a backup returns its records in order, and is identified by the hash of its 
     }),
     // Use few test cases, because each one syncs the disk. The fixed example is larger than the read buffer.
     { numRuns: 25, examples: [[['long'.repeat(300_000), 'last']]] },
+  );
+});
+
+it('rejects a directory', () => {
+  const directory = dirname(file);
+  expect(() => readBackupFile(directory)).toThrow(
+    new NodeSetupError(`${directory} is a directory; pass the file that "orrery backup" wrote`),
   );
 });
 

@@ -103,12 +103,14 @@ export class BackupWriter {
 export function readBackupFile(file: string): { readonly digest: string; readonly records: Iterable<Plain> } {
   const descriptor = openSync(file, 'r');
   try {
-    const { size } = fstatSync(descriptor);
+    const stats = fstatSync(descriptor);
+    if (stats.isDirectory())
+      throw new NodeSetupError(`${file} is a directory; pass the file that "orrery backup" wrote`);
     const first = readPiece(descriptor, 0, FIRST_LINE.length);
     if (!first.equals(FIRST_LINE)) {
       throw new NodeSetupError(`${file} is not a backup that this build can read; create one with "orrery backup"`);
     }
-    const end = size - DIGEST_BYTES;
+    const end = stats.size - DIGEST_BYTES;
     const found = digestOf(descriptor, end);
     if (end < FIRST_LINE.length || !found.equals(readPiece(descriptor, end, DIGEST_BYTES))) {
       throw new NodeSetupError(`${file} is damaged or incomplete; copy it again, or take another backup`);
