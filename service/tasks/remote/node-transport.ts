@@ -2,6 +2,7 @@ import { Agent, request, type RequestOptions } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import { urlToHttpOptions } from 'node:url';
+import { performance } from '../../../runtime/node/real-time.js';
 import { inCleanContext } from '../../process/async-context.js';
 import type { NetworkError, Receiver, SentRequest, Transport } from './transport.js';
 
