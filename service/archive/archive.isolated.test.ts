@@ -12,6 +12,7 @@ import { startConfiguredNode } from '../node/configured-node.js';
 import { freePort } from '../../test-support/free-port.js';
 import type { ListedRun, RunFilter, Scheduler, TaskContext } from '../tasks/index.js';
 import { BACKENDS, temporaryFolder, testScheduler } from '../tasks/open-schedulers.fixture.js';
+import { MemberArchive } from './member-archive.js';
 import { finishedRun, writeArchive } from './runs.fixture.js';
 
 const WAIT = { timeout: 60_000, interval: 100 };
@@ -67,6 +68,7 @@ async function startMember(folder: string, name: string) {
     throw new Error(reply.error);
   };
   return {
+    node: running.node,
     logged,
     stop,
     ask,
@@ -163,6 +165,21 @@ it('a stalled archive shows in the status and in a backup, and its logs survive 
   fs.rmSync(join(folder, 'blocked'));
   await expect.poll(() => second.ownLogs('noop=during'), WAIT).toHaveLength(1);
   await expect.poll(status, WAIT).toBe('');
+}, 180_000);
+
+it('a backup reports a stalled archive even if only logs have been written to it', async () => {
+  const folder = temporaryFolder();
+  await configure(folder, ['n1'], { archive: { directory: 'blocked' } });
+  fs.writeFileSync(join(folder, 'blocked'), '');
+  const member = await startMember(folder, 'n1');
+  await member.finish('during');
+  // The node opens its own archive on a timer, so this test needs another one.
+  const archive = new MemberArchive(member.node, readConfig(join(folder, 'n1.json')), undefined, () => undefined);
+  onTestFinished(() => archive.close().then(() => archive.closeThread()));
+  await expect(archive.appendLogs([])).rejects.toThrow('blocked');
+  const records = [];
+  for await (const record of archive.backupRecords()) records.push(record);
+  expect(records).toMatchObject([{ part: 'coverage', failure: expect.stringContaining('blocked') }]);
 }, 180_000);
 
 it('an application adopts an archive without an owner, and another application cannot read it', async () => {

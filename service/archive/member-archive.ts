@@ -187,7 +187,7 @@ export class MemberArchive {
   async *backupRecords(): AsyncGenerator<ArchiveRecord> {
     try {
       if (this.#absence !== undefined) throw this.#absence;
-      if (await this.#isRedundant()) return;
+      if (this.stall === undefined && (await this.#isRedundant())) return;
       const { gaps = [] } = await this.#gapsIn({}, await this.#sync());
       // The cursor is read first, so the pages include all that it claims.
       const coverage = await this.call('coverage');
