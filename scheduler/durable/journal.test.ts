@@ -67,18 +67,24 @@ it('an invalid append is refused with the reason, and has no effect', () => {
 });
 
 it.each([
-  { version: 12, scopeCount: 2 },
-  { version: 13, scopeCount: 1 },
+  { version: 12, task: ORDER, scopeCount: 2 },
+  { version: 13, task: ORDER, scopeCount: 1 },
+  { version: 12, task: MAIL, scopeCount: 2 },
+  { version: 13, task: MAIL, scopeCount: 1 },
 ])(
-  'at version $version, a child that is created at two different times has $scopeCount scopes',
-  ({ version, scopeCount }) => {
+  'at version $version, a $task.id child that is created at two different times has $scopeCount scopes',
+  ({ version, task, scopeCount }) => {
     const scopes = [0, 100].map((delayMs) => {
       const member = new DurableMember(undefined, version);
       const work = member.start('a');
       member.passMs(delayMs);
-      member.call(work, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: ORDER }] });
+      member.call(work, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task }] });
       member.passMs(100);
-      return member.attemptOf(childRunId(work.durable!.scope, 's', 'order'))!.durable!.scope;
+      const childId = childRunId(work.durable!.scope, 's', task.id);
+      // The parent does not mark `MAIL` as durable, so the child's first attempt does.
+      if (task === MAIL) member.end(member.attemptOf(childId)!, { kind: 'suspended', untilMs: 0, seen: 0 });
+      member.passMs(100);
+      return member.attemptOf(childId)!.durable!.scope;
     });
     expect(new Set(scopes).size).toBe(scopeCount);
   },
@@ -114,27 +120,6 @@ it('a parent hears of a cancelled child only when its handler has stopped', () =
   member.finish(member.attemptOf(childId)!, { ok: true, value: null });
   expect(member.inbox('order=a')).toMatchObject([{ body: { state: 'CANCELLED' } }]);
 });
-
-it.each([
-  { version: 12, scopeCount: 2 },
-  { version: 13, scopeCount: 1 },
-])(
-  'at version $version, a child that its parent did not mark as durable has $scopeCount scopes',
-  ({ version, scopeCount }) => {
-    const scopes = [0, 100].map((delayMs) => {
-      const member = new DurableMember(undefined, version);
-      const work = member.start('a');
-      member.passMs(delayMs);
-      member.call(work, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: MAIL }] });
-      member.passMs(100);
-      const childId = childRunId(work.durable!.scope, 's', 'mail');
-      member.end(member.attemptOf(childId)!, { kind: 'suspended', untilMs: 0, seen: 0 });
-      member.passMs(100);
-      return member.attemptOf(childId)!.durable!.scope;
-    });
-    expect(new Set(scopes).size).toBe(scopeCount);
-  },
-);
 
 it.each([
   ['order@1000.1', 1],
