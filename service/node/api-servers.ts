@@ -45,11 +45,17 @@ import type { Route } from '../http/route.js';
 import { pauseRoutes } from '../http/api/pause-routes.js';
 import { routingRoutes } from '../http/api/routing-routes.js';
 
+interface NodeCondition {
+  readonly status: () => NodeStatus;
+  readonly findOutage: () => string | undefined;
+  /** The servers start before the other components, so they already serve requests while this is true. */
+  readonly isStarting: () => boolean;
+}
+
 /** The node's HTTP and gRPC servers, if configured. Throws NodeSetupError if the tokens or certificate are unusable. */
 export function apiServerParts(
   config: NodeConfig,
-  status: () => NodeStatus,
-  findOutage: () => string | undefined,
+  { status, findOutage, isStarting }: NodeCondition,
   log: Log,
   peerCertificates: CertificateInUse | undefined,
   peers: Peers | undefined,
@@ -78,7 +84,7 @@ export function apiServerParts(
   const api = [...apiRoutes(config, verbs, definitions), changes.route, depth.route];
   const routes: readonly Route[] = [
     ...dashboardRoutes(),
-    ...healthRoutes(findOutage),
+    ...healthRoutes(() => findOutage() ?? (isStarting() ? 'the node is starting' : undefined)),
     { ...metrics.route, role: 'monitor' },
     ...api,
     ...remote,

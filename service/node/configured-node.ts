@@ -85,6 +85,8 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   makeDirectory(config.dataDirectory, 0o700);
   const tls = config.tls && new certificates!.CertificateFiles('tls', config.tls, log);
   const archive = isMember(config) ? new ArchivePart(config, log) : undefined;
+  let isStarting = true;
+  const condition = { status: () => status.status(), findOutage, isStarting: () => isStarting };
   const parts: readonly NodePart[] = [
     status,
     ...(archive === undefined ? [] : [archive]),
@@ -93,7 +95,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     disks,
     ...(membership === undefined ? [] : [membership]),
     quorum,
-    ...(apiServerParts?.(config, () => status.status(), findOutage, log, tls, archive?.peers) ?? []),
+    ...(apiServerParts?.(config, condition, log, tls, archive?.peers) ?? []),
     ...(await clusterPartsOf(config, options, () => halt.hasHalted, archive)),
     upgradePart(config, log, membership),
     healing,
@@ -110,7 +112,9 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       ...(tls === undefined ? {} : { tls: tls.current }),
       condition: (peer) => disks.condition() || quorum.conditionFor(peer),
     });
-  return startAssembled(config, options, { parts, status, findOutage, halt }, runtime);
+  const node = await startAssembled(config, options, { parts, status, findOutage, halt }, runtime);
+  isStarting = false;
+  return node;
 }
 
 /**
