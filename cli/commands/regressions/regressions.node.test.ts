@@ -92,6 +92,14 @@ describe('a regression', () => {
     expect((await keepIn('missed')).stderr).toContain('these faults hit nothing on this build: outage.');
   });
 
+  it('gets the same warning from `orrery replay`', async () => {
+    const replay = () => orrery('replay', join(kept, 'unpaid.json'));
+    writeScenario('partition', 'a', 210, Infinity);
+    expect((await replay()).stderr).not.toContain('stale');
+    writeScenario('partition', 'a', 50);
+    expect((await replay()).stderr).toMatch(/may be stale: outage no longer hits .*"pay from a to b"/);
+  });
+
   it('is not counted as a pass if it is inconclusive', async () => {
     writeScenario('partition', 'a', 200);
     const file = join(folder, 'pay.ts');

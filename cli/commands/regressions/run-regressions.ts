@@ -13,7 +13,7 @@ import { formatDuration, processOutput, renderTable, type Output } from '../../.
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import type { RegressionsFlags } from './flags.js';
-import { describeMisses, staleReasons } from './staleness.js';
+import { describeMisses, staleReasons } from '../../runs/staleness.js';
 import { findDeath, runOrHang, timeoutOf } from '../replay/hang.js';
 import { describeVerdict, hasDied, recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -103,7 +103,7 @@ async function runOnce(kept: KeptRegression, timeoutMs: number): Promise<Regress
   if ('hang' in result) return { kept, verdict: undefined, isFailing: true, stale: [], ...result };
   const then = recordedViolation(artifact);
   const verdict = then === undefined ? undefined : verdictOf(artifact, then, result);
-  const stale = staleReasons(kept, verdict, result);
+  const stale = staleReasons(kept.hits, verdict, result);
   return { kept, verdict, isFailing: result.verdict === 'failed', stale, wallMs: result.wallMs };
 }
 

@@ -24,6 +24,7 @@ import { reportDifference, reportFingerprint, reportRun, reportVerdict, reportVi
 import { reportState } from './state.js';
 import { storyOfReplay } from './story.js';
 import { hasDied, recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
+import { staleReasons } from '../../runs/staleness.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
@@ -265,6 +266,10 @@ function compare(
   }
   const verdict = verdictOf(artifact, then, result);
   reportVerdict(output, artifact, result, verdict);
+  // A regression records the hits of its minimised run. Without hits, the first difference is all there is to report.
+  const hits = flags.original === true ? undefined : artifact.regression?.hits;
+  for (const reason of hits === undefined ? [] : staleReasons(hits, verdict, result))
+    output.note(`warning: this regression may be stale: ${reason}`);
   return verdict;
 }
 

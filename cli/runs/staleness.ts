@@ -1,13 +1,12 @@
-import { faultHitsOf, missedHits, type FaultHits } from '../../../sim/artifact/fault-hits.js';
-import type { KeptRegression } from '../../../sim/artifact/regressions.js';
-import type { RunResult } from '../../../sim/run.js';
-import { describeSteps, type ReplayVerdict } from '../../runs/verdict.js';
+import { faultHitsOf, missedHits, type FaultHits } from '../../sim/artifact/fault-hits.js';
+import type { RunResult } from '../../sim/run.js';
+import { describeSteps, type ReplayVerdict } from './verdict.js';
 
 const HITS_SHOWN = 3;
 
 /** Returns the reasons to doubt that a passing replay would still catch its bug. */
 export function staleReasons(
-  { hits }: KeptRegression,
+  hits: FaultHits | undefined,
   verdict: ReplayVerdict | undefined,
   result: RunResult,
 ): readonly string[] {
