@@ -29,7 +29,8 @@ Examples:
 For each failed seed, the hunt writes an artifact to the --out folder and prints the command that replays it.
 
 Exit codes: 0 all seeds passed, 1 a property failed, 2 usage error, 3 a run is not deterministic,
-4 the hunt was vacuous: a \`sometimes\` property was never reached, or the fault budget rules out a requested fault.
+4 the hunt was vacuous: a \`sometimes\` property was never reached, the fault budget rules out a requested fault,
+a check of a built-in scenario excused everything, or there was a warning with --fail-on-warnings.
 If several apply, the precedence is 3, 1, 4.`;
 
 export function registerHuntCommand(program: Command): void {
@@ -54,6 +55,7 @@ export function registerHuntCommand(program: Command): void {
       'continue until n distinct failures are found (by property or state)',
       wholeNumber(1, 10_000),
     )
+    .option('--fail-on-warnings', 'exit with 4 if the hunt warns about something that it did not test')
     .option('--by-cause', 'group failures by handler and required faults (up to 60 extra runs per failure)')
     .option('--from <artifact>', 'start every seed from a point in this failing run, instead of from a scenario')
     .option(

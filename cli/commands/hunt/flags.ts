@@ -16,6 +16,7 @@ export interface HuntFlags {
   readonly out: string;
   readonly collect?: number;
   readonly keepGoing?: true;
+  readonly failOnWarnings?: true;
   readonly timeBudget?: number;
   readonly resume?: string;
   readonly verify?: boolean;

@@ -5,7 +5,7 @@ import { Reduction } from '../../../sim/hunt/outcomes/reduction.js';
 import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import type { HuntFlags } from './flags.js';
-import { hasIdleCheck, reportFailure, reportScenario } from './report.js';
+import { failsOnWarning, hasIdleCheck, reportFailure, reportScenario } from './report.js';
 import { textOfDocuments } from './run-hunt.js';
 import { processOutput, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
@@ -29,7 +29,7 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
   const output = processOutput(flags.json, flags.report);
   const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, BYTES_MAX)) }));
   const merged = mergeDocuments(read);
-  for (const one of merged) report(output, one);
+  for (const one of merged) report(output, flags, one);
   const written = new OutputFiles(output);
   written.write(flags.json, () => textOfDocuments(merged.length === 1, merged));
   written.write(flags.report, () => huntPage(merged));
@@ -39,8 +39,11 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
     nondeterministic: has(['nondeterministic']),
     failed: has(['failed', 'died']),
     vacuous: merged.some(
-      ({ isBuiltIn = false, seeds, missing, ruledOut = [], runs }) =>
-        missing.length + ruledOut.length > 0 || runs.length === 0 || hasIdleCheck(isBuiltIn, sumOf(seeds, runs).totals),
+      ({ isBuiltIn = false, seeds, missing, ruledOut = [], warnings = [], runs }) =>
+        missing.length + ruledOut.length > 0 ||
+        failsOnWarning(flags, { warnings }) ||
+        runs.length === 0 ||
+        hasIdleCheck(isBuiltIn, sumOf(seeds, runs).totals),
     ),
     interrupted: merged.some(({ ending }) => ending === 'interrupted'),
   });
@@ -56,6 +59,7 @@ function sumOf(seeds: HuntDocument['seeds'], runs: HuntDocument['runs']): Reduct
 
 function report(
   output: Output,
+  flags: HuntFlags,
   { scenario, workers, seeds, runs, groups, missing, ending, confidence, ...rest }: HuntDocument,
 ): void {
   const { totals, reached } = sumOf(seeds, runs);
@@ -69,6 +73,7 @@ function report(
   reportScenario(
     output,
     { ...summary, isBuiltIn, ...estimate, ...(races && { races }) },
+    flags,
     rest.failuresWanted ?? Infinity,
   );
 }

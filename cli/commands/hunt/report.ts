@@ -10,6 +10,7 @@ import { reportDeadLetters } from '../../runs/dead-letter-report.js';
 import type { OpenedScenario } from '../../../testing/simulate/open-scenario.js';
 import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
 import { SOMETIMES_AFTER_SEEDS } from '../../../sim/hunt/outcomes/ending.js';
+import type { HuntFlags } from './flags.js';
 
 const VIOLATIONS_SHOWN = 5;
 const GROUPS_SHOWN = 30;
@@ -67,8 +68,13 @@ export function hasIdleCheck(isBuiltIn: boolean, { seeds, exemptions = {} }: Hun
   );
 }
 
+/** Whether `--fail-on-warnings` makes a hunt vacuous. */
+export function failsOnWarning(flags: HuntFlags, { warnings = [] }: Pick<HuntSummary, 'warnings'>): boolean {
+  return flags.failOnWarnings === true && warnings.length > 0;
+}
+
 /** Prints the results for one scenario. */
-export function reportScenario(output: Output, report: HuntSummary, failuresWanted: number): void {
+export function reportScenario(output: Output, report: HuntSummary, flags: HuntFlags, failuresWanted: number): void {
   const { colours } = output;
   const { name: scenario, totals, groups, missing, ending, reached, ruledOut = [], warnings = [] } = report;
   const isBad = totals.failed + totals.nondeterministic > 0;
@@ -76,6 +82,7 @@ export function reportScenario(output: Output, report: HuntSummary, failuresWant
     missing.length > 0 ||
     ruledOut.length > 0 ||
     hasIdleCheck(report.isBuiltIn, totals) ||
+    failsOnWarning(flags, report) ||
     (totals.seeds === 0 && ending !== 'finished');
   const mark = isBad ? colours.red('FAILED') : isVacuous ? colours.yellow('VACUOUS') : colours.green('ok');
   output.print(`${mark} ${colours.bold(scenario)}: ${describeTotals(report)}`);

@@ -38,6 +38,11 @@ export function huntRules(flags: HuntFlags): Rules {
       '--collect and --keep-going cannot be combined: --collect stops after n failures, and --keep-going never stops early',
     );
   }
+  if (flags.failOnWarnings === true && shard !== undefined) {
+    throw new UsageError(
+      '--fail-on-warnings needs the results of all shards. Pass it to `orrery hunt --merge` instead.',
+    );
+  }
   const placement = parsePlacement(flags.placement);
   const explore = parseStrategy(flags);
   checkOutputFile('--json', flags.json);

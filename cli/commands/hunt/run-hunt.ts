@@ -13,7 +13,14 @@ import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import { writeFailure } from '../../../testing/simulate/failure-artifact.js';
 import { isBuiltInScenario } from '../../../testing/built-in-scenarios.js';
-import { hasIdleCheck, hasRunNothing, reportArtifact, reportFailure, reportScenario } from './report.js';
+import {
+  failsOnWarning,
+  hasIdleCheck,
+  hasRunNothing,
+  reportArtifact,
+  reportFailure,
+  reportScenario,
+} from './report.js';
 import type { HuntFlags } from './flags.js';
 import {
   runSettingsOf,
@@ -86,6 +93,7 @@ export async function runHunt(names: readonly string[], flags: HuntFlags, pool: 
           (report) =>
             report.missing.length + (report.ruledOut?.length ?? 0) > 0 ||
             hasRunNothing(report) ||
+            failsOnWarning(flags, report) ||
             hasIdleCheck(isBuiltInScenario(report.scenario), report.totals),
         ),
         interrupted: signal.aborted || reports.some(({ ending }) => ending === 'interrupted'),
@@ -239,7 +247,12 @@ class HuntSession {
     this.reported = this.written = 0;
     this.groupsReported.clear();
     const isBuiltIn = isBuiltInScenario(report.scenario);
-    reportScenario(this.output, { ...report, name: report.scenario.name, isBuiltIn }, this.rules.failuresWanted);
+    reportScenario(
+      this.output,
+      { ...report, name: report.scenario.name, isBuiltIn },
+      this.flags,
+      this.rules.failuresWanted,
+    );
     const frame = huntFrame(this.rules, this.madeBy);
     if (needsDocuments(this.flags)) this.documents.push({ ...huntDocument(report, frame, this.runs), isBuiltIn });
     this.runs = [];

@@ -39,6 +39,23 @@ it('reports injected faults, warnings and a ruled-out fault, also after shards a
   expect(readFileSync(join(folder, 'hunt.html'), 'utf8')).toMatch(/vacuous.*crash can never be injected/);
 });
 
+it('fails on a warning only with --fail-on-warnings, also after shards are merged', async () => {
+  const hunt = (checked: number, ...options: readonly string[]): Promise<EndedCommand> => {
+    const always = `{ fast: () => ({ observe() {}, exemptionCounts: () => ({ warmUp: { checked: ${checked}, excused: 1 } }) }) }`;
+    const exported = `export default scenario({ ...base, properties: { always: ${always} } });`;
+    writeFileSync(join(folder, `excused-${checked}.ts`), SHARED + exported);
+    return orrery('hunt', `./excused-${checked}.ts`, '--seeds', '2', '--workers', '1', '--no-verify', ...options);
+  };
+  expect((await hunt(1, '--fail-on-warnings')).code).toBe(0);
+  expect((await hunt(0)).code).toBe(0);
+  const vacuous = { code: 4, stdout: expect.stringMatching(/^VACUOUS[^]*excused everything/) };
+  expect(await hunt(0, '--fail-on-warnings')).toMatchObject(vacuous);
+  // A shard has no warnings, so the option would do nothing there.
+  expect((await hunt(0, '--shard', '1/1', '--fail-on-warnings')).code).toBe(2);
+  await hunt(0, '--shard', '1/1', '--json', 'shard.json');
+  expect(await orrery('hunt', '--merge', 'shard.json', '--fail-on-warnings')).toMatchObject(vacuous);
+});
+
 it('finds the scenario of a test in a file that does not export it', async () => {
   const tests = `import { beforeAll, describe, expect, it } from 'vitest';
 import { simulate, simulateSeeds } from 'orrery/vitest';

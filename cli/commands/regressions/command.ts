@@ -11,9 +11,9 @@ Examples:
   orrery regressions ./my-regressions --keep orrery-out/raft-417-small.json --name lost-vote --broke "a vote was sent before it was durable"
 
 Each result is "no longer fails", "reproduces", "reproduces at another step" or "diverged" (inconclusive).
-A warning names each regression whose faults no longer hit what they hit when it was kept.
+A warning names each regression that may be stale: its faults no longer hit the same work, or its property checks nothing.
 
-Exit codes: 0 none fails, 1 one fails or hangs, 2 usage error, 5 one diverged and should be recreated.`;
+Exit codes: 0 none fails, 1 one fails or hangs, 2 usage error, 5 one diverged (or may be stale, with --fail-on-warnings).`;
 
 export function registerRegressionsCommand(program: Command): void {
   program
@@ -34,6 +34,7 @@ export function registerRegressionsCommand(program: Command): void {
       "treat a run as hung after this many seconds (default: the artifact's limit, or 300)",
       wholeNumber(1, 86_400),
     )
+    .option('--fail-on-warnings', 'exit with 5 if a regression may be stale')
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
     .action(async (folder: string | undefined, flags: RegressionsFlags) => {

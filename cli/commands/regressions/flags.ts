@@ -6,6 +6,7 @@ export interface RegressionsFlags {
   readonly name?: string;
   readonly broke?: string;
   readonly planted?: string;
+  readonly failOnWarnings?: true;
   readonly seedTimeout?: number;
   readonly json?: string;
 }

@@ -38,6 +38,11 @@ export default scenario({
   );
 }
 
+function replaceProperties(source: string): void {
+  const file = join(folder, 'pay.ts');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/properties:.*/, `properties: ${source},`));
+}
+
 async function huntAndKeep(fault: string, node: string, found: string, kept: string) {
   writeScenario(fault, node, 200);
   const { code, stderr } = await orrery('hunt', 'pay.ts', '--seeds', '1..1', '--out', found);
@@ -56,8 +61,9 @@ describe.each([
 
   it('has no warning while the fault hits the same work', async () => {
     writeScenario(fault, node, 210, Infinity);
-    const { stdout } = await orrery('regressions', kept, '--json', '-');
+    const { stdout, code } = await orrery('regressions', kept, '--json', '-', '--fail-on-warnings');
     expect(JSON.parse(stdout).regressions).toMatchObject([{ verdict: 'passed', stale: [] }]);
+    expect(code).toBe(0);
   });
 
   it('names what the fault misses after a change in timing, until it is kept again', async () => {
@@ -67,6 +73,7 @@ describe.each([
     const { stdout, code } = await orrery('regressions', copy);
     expect(stdout).toMatch(new RegExp(`unpaid may be stale: outage no longer hits .*"${hit}"`));
     expect(code).toBe(0);
+    expect((await orrery('regressions', copy, '--fail-on-warnings')).code).toBe(5);
     const { stderr } = await orrery('regressions', copy, '--keep', join(copy, 'unpaid.json'));
     expect(stderr).toMatch(new RegExp(`warning: outage no longer hits .*"${hit}"`));
     // The partition now hits nothing at all, which `--keep` must not hide.
@@ -100,13 +107,41 @@ describe('a regression', () => {
     expect((await replay()).stderr).toMatch(/may be stale: outage no longer hits .*"pay from a to b"/);
   });
 
+  it('passes `orrery replay` if it was kept after the fix', async () => {
+    writeScenario('partition', 'a', 210, Infinity);
+    await orrery('regressions', 'after-fix', '--keep', join(kept, 'unpaid.json'));
+    expect((await orrery('replay', join('after-fix', 'unpaid.json'))).code).toBe(0);
+  });
+
+  it('needs a check by hand only if it was kept after the fix', async () => {
+    const keepIn = async (target: string) =>
+      (await orrery('regressions', target, '--keep', join(kept, 'unpaid.json'))).stdout;
+    writeScenario('partition', 'a', 200);
+    expect(await keepIn('failing')).not.toContain('Put the bug back');
+    writeScenario('partition', 'a', 210, Infinity);
+    expect(await keepIn('passing')).toContain('Put the bug back');
+  });
+
+  it.each([
+    ['{}', ['the scenario no longer has the property paid']],
+    [
+      '{ eventually: { paid: () => ({ exemptionCounts: () => ({ outage: { checked: 0, excused: 1 } }) }) } }',
+      ['the property paid excused everything that it saw'],
+    ],
+    [
+      '{ eventually: { paid: () => ({ exemptionCounts: () => ({ a: { checked: 0, excused: 1 }, b: { checked: 1, excused: 0 } }) }) } }',
+      [],
+    ],
+  ])('says whether its property still checks anything, given %s', async (properties, stale) => {
+    writeScenario('partition', 'a', 200);
+    replaceProperties(properties);
+    const { stdout } = await orrery('regressions', kept, '--json', '-');
+    expect(JSON.parse(stdout).regressions).toMatchObject([{ verdict: 'passed', stale }]);
+  });
+
   it('is not counted as a pass if it is inconclusive', async () => {
     writeScenario('partition', 'a', 200);
-    const file = join(folder, 'pay.ts');
-    writeFileSync(
-      file,
-      readFileSync(file, 'utf8').replace(/properties:.*/, 'properties: {}, faultMs: 50, healMs: 10,'),
-    );
+    replaceProperties('{}, faultMs: 50, healMs: 10');
     const { stdout, code } = await orrery('regressions', kept);
     expect(stdout).toContain('0 of 1 pass on this build, 1 inconclusive');
     expect(code).toBe(5);

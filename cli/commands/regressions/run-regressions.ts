@@ -4,12 +4,14 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { readArtifact, writeArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { faultHitsOf, type FaultHits } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
+import type { Scenario } from '../../../sim/scenario.js';
 import { readRegressions, runSpecOf, type KeptRegression } from '../../../sim/artifact/regressions.js';
 import { PlacedRun } from '../../../sim/placement/placed-run.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { originOf } from '../../../testing/simulate/failure-artifact.js';
 import { openOrigin } from '../../../testing/simulate/open-scenario.js';
 import { formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
+import { quoted } from '../../../terminal/orrery-command.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import type { RegressionsFlags } from './flags.js';
@@ -39,7 +41,7 @@ const NAME = /^[a-z0-9-]{3,80}$/;
 /** Runs `orrery regressions` and returns the exit code. */
 export async function runRegressions(given: string | undefined, flags: RegressionsFlags): Promise<number> {
   checkOutputFile('--json', flags.json);
-  refuseWithoutKeep(flags);
+  checkFlags(flags);
   const output = processOutput(flags.json);
   const folder = given ?? defaultFolder(output);
   if (flags.keep !== undefined) return keep(output, folder, flags.keep, flags);
@@ -55,7 +57,7 @@ export async function runRegressions(given: string | undefined, flags: Regressio
   print(output, reports);
   const files = new OutputFiles(output);
   files.write(flags.json, () => documentOf(reports));
-  return files.exitCode(exitCodeFor(reports));
+  return files.exitCode(exitCodeFor(reports, flags));
 }
 
 function defaultFolder(output: Output): string {
@@ -67,13 +69,17 @@ function defaultFolder(output: Output): string {
   return join(root, 'props/regressions');
 }
 
-function exitCodeFor(reports: readonly RegressionReport[]): number {
+function exitCodeFor(reports: readonly RegressionReport[], { failOnWarnings }: RegressionsFlags): number {
   if (reports.some(({ isFailing }) => isFailing)) return EXIT.propertyFailed;
+  if (failOnWarnings === true && reports.some(({ stale }) => stale.length > 0)) return EXIT.diverged;
   return reports.some(({ verdict }) => verdict?.kind === 'diverged') ? EXIT.diverged : EXIT.fine;
 }
 
-function refuseWithoutKeep(flags: RegressionsFlags): void {
-  if (flags.keep !== undefined) return;
+function checkFlags(flags: RegressionsFlags): void {
+  if (flags.keep !== undefined) {
+    if (flags.failOnWarnings === true) throw new UsageError('--fail-on-warnings cannot be used with --keep');
+    return;
+  }
   for (const option of ['name', 'broke', 'planted'] as const) {
     if (flags[option] !== undefined) throw new UsageError(`--${option} requires --keep ARTIFACT`);
   }
@@ -83,7 +89,9 @@ async function replay(
   artifact: Artifact,
   file: string,
   timeoutMs: number,
-): Promise<RunResult | { readonly hang: string; readonly wallMs: number }> {
+): Promise<
+  { readonly scenario: Scenario; readonly result: RunResult } | { readonly hang: string; readonly wallMs: number }
+> {
   const scenario = await openOrigin(artifact.scenario.origin, file);
   const placed = await PlacedRun.load(scenario.reference, { kind: 'inline' }, false);
   const startedMs = performance.now();
@@ -94,16 +102,17 @@ async function replay(
   const death = hasDied(artifact) ? await findDeath(placed, scenario.reference, spec, options, settings) : undefined;
   const outcome = death === undefined ? await runOrHang(placed, spec, options, timeoutMs, false) : { hang: death };
   if ('hang' in outcome) return { hang: outcome.hang.violation.message, wallMs: performance.now() - startedMs };
-  return outcome.ended.result;
+  return { scenario: placed.scenario, result: outcome.ended.result };
 }
 
 async function runOnce(kept: KeptRegression, timeoutMs: number): Promise<RegressionReport> {
   const { artifact, file } = kept;
-  const result = await replay(artifact, file, timeoutMs);
-  if ('hang' in result) return { kept, verdict: undefined, isFailing: true, stale: [], ...result };
+  const replayed = await replay(artifact, file, timeoutMs);
+  if ('hang' in replayed) return { kept, verdict: undefined, isFailing: true, stale: [], ...replayed };
+  const { scenario, result } = replayed;
   const then = recordedViolation(artifact);
   const verdict = then === undefined ? undefined : verdictOf(artifact, then, result);
-  const stale = staleReasons(kept.hits, verdict, result);
+  const stale = staleReasons(scenario, kept.hits, verdict, result);
   return { kept, verdict, isFailing: result.verdict === 'failed', stale, wallMs: result.wallMs };
 }
 
@@ -119,14 +128,18 @@ function print(output: Output, reports: readonly RegressionReport[]): void {
   for (const { kept, hang } of reports) if (hang !== undefined) output.print(red(`${kept.name}: ${hang}`));
   const unfailed = reports.filter(({ isFailing }) => !isFailing);
   const inconclusive = unfailed.filter(({ verdict }) => verdict?.kind === 'diverged').length;
-  const rest = inconclusive === 0 ? '' : `, ${inconclusive} inconclusive`;
+  const staleCount = reports.filter(({ stale }) => stale.length > 0).length;
+  const rest = [
+    inconclusive === 0 ? '' : `, ${inconclusive} inconclusive`,
+    staleCount === 0 ? '' : `, ${staleCount} possibly stale`,
+  ].join('');
   output.print(`${unfailed.length - inconclusive} of ${reports.length} pass on this build${rest}`);
   const warnings = reports.flatMap(({ kept, stale }) => stale.map((reason) => `${kept.name} may be stale: ${reason}`));
   if (warnings.length === 0) return;
   for (const warning of warnings) output.print(yellow(`warning: ${warning}`));
   output.print('A stale regression can pass although its bug is back. To check, put the bug back and run this again.');
-  output.print('If the regression still catches the bug, remove the bug and update its file with --keep FILE.');
-  output.print('Otherwise, replace it with a run from a new hunt.');
+  output.print('If a fault has moved but the regression still catches the bug, update its file with --keep FILE.');
+  output.print('In the other cases, correct the property, or replace the regression with a run from a new hunt.');
 }
 
 function faultsOf({ plan }: KeptRegression['artifact']): string {
@@ -158,34 +171,41 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
   if (existsSync(target) && resolve(target) !== resolve(file))
     throw new UsageError(`--name ${name}: ${target} already exists. Choose another name.`);
   const scenario = await openOrigin(artifact.scenario.origin, file);
-  const hits = await hitsOf(output, artifact, file, timeoutOf(flags.seedTimeout, artifact));
+  const result = await replayToKeep(output, artifact, file, timeoutOf(flags.seedTimeout, artifact));
+  const hits = result && faultHitsOf(result);
+  const isFailing = result?.verdict === 'failed';
+  if (hits !== undefined && !isFailing) warnAboutMisses(output, artifact, hits);
+  const { origin } = artifact.scenario;
+  // The hash stays that of the code that produced the fingerprint. Otherwise `replay` would take a fix for nondeterminism.
+  const moved = { ...originOf(scenario, target), ...(origin.kind === 'file' && { hash: origin.hash }) };
   mkdirSync(folder, { recursive: true });
   writeArtifact(target, {
     ...withoutOriginalDigest(artifact),
-    scenario: { ...artifact.scenario, origin: originOf(scenario, target) },
+    scenario: { ...artifact.scenario, origin: moved },
     regression: { name, broke, ...(planted === undefined ? {} : { planted }), ...(hits && { hits }) },
   });
   output.print(`kept      ${target}`);
-  output.print('A fix can move the faults to other work. Check that this regression still fails without your fix.');
+  output.print(
+    isFailing
+      ? `The run fails on this build. After you have fixed the bug, run: orrery regressions ${quoted(folder)}`
+      : 'A fix can move the faults to other work. Put the bug back once, and check that this regression fails.',
+  );
   return EXIT.fine;
 }
 
 /** A run that cannot be replayed here, for example without its database server, is still worth keeping. */
-async function hitsOf(
+async function replayToKeep(
   output: Output,
   artifact: Artifact,
   file: string,
   timeoutMs: number,
-): Promise<FaultHits | undefined> {
+): Promise<RunResult | undefined> {
   const skip = (reason: string): undefined =>
     void output.note(`warning: could not record what the faults hit: ${reason}`);
   if (hasDied(artifact)) return skip('the saved run did not finish');
   try {
-    const result = await replay(artifact, file, timeoutMs);
-    if ('hang' in result) return skip(result.hang);
-    const hits = faultHitsOf(result);
-    if (result.verdict !== 'failed') warnAboutMisses(output, artifact, hits);
-    return hits;
+    const replayed = await replay(artifact, file, timeoutMs);
+    return 'hang' in replayed ? skip(replayed.hang) : replayed.result;
   } catch (error) {
     return skip((error as Error).message);
   }

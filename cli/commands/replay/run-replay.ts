@@ -95,6 +95,11 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   if (flags.picture !== undefined) await drawPicture(output, files, flags.picture, replay.scenario.name, first, flags);
   const isRepeated = flags.verify === undefined || (await verify(output, placed, replay.spec, first, options));
   const verdict = compare(output, replay, first, flags);
+  const regression = replay.artifact?.regression;
+  if (regression !== undefined && verdict !== undefined) {
+    for (const reason of staleReasons(placed.scenario, regression.hits, verdict, first.result))
+      output.note(`warning: ${regression.name} may be stale: ${reason}`);
+  }
   files.write(flags.json, () => documentOf(replay.scenario.name, first, verdict, story));
   return files.exitCode(exitCodeFor(replay, first, isRepeated, verdict, flags.until === undefined));
 }
@@ -196,7 +201,7 @@ async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
 }
 
 /** A minimised artifact also records the original failure. Returns that failure as a separate artifact. */
-function originalOf(file: string, { minimised, cause: _cause, ...small }: Artifact): Artifact {
+function originalOf(file: string, { minimised, cause: _cause, regression: _regression, ...small }: Artifact): Artifact {
   if (minimised === undefined)
     throw new UsageError(`--original does not apply, because ${file} is not a minimised artifact`);
   const { arrivals: _arrivals, cutAtMs: _cut, digest: _digest, recordings: _recordings, ...rest } = small;
@@ -266,10 +271,6 @@ function compare(
   }
   const verdict = verdictOf(artifact, then, result);
   reportVerdict(output, artifact, result, verdict);
-  // A regression records the hits of its minimised run. Without hits, the first difference is all there is to report.
-  const hits = flags.original === true ? undefined : artifact.regression?.hits;
-  for (const reason of hits === undefined ? [] : staleReasons(hits, verdict, result))
-    output.note(`warning: this regression may be stale: ${reason}`);
   return verdict;
 }
 
