@@ -93,6 +93,7 @@ test.each(['attempt-reported', 'execution-changed'])(
     expect([violationAt(2, 'PENDING'), violationAt(3, 'FAILED')]).toEqual([undefined, undefined]);
     expect(violationAt(2, 'FAILED')).toContain('expected PENDING');
     expect(violationAt(3, 'PENDING')).toContain('expected FAILED');
+    expect(violationAt(4, 'PENDING')).toContain('maxAttempts is 2');
     const started: Observed = ['n1', 50, 'work-started', { input: { executionId: 't=1', attempt: 1 } }];
     expect(violationAt(2, 'PENDING', ['handed-over'], [started])).toContain('expected FAILED');
     expect(violationAt(2, 'PENDING', ['handed-over'])).toBeUndefined();

@@ -40,6 +40,7 @@ function failuresRetriedByClass(setup: Setup): Monitor {
       (earlier) => earlier < attempt && (mayRestart || !started.has(`${executionId} ${earlier}`)),
     );
     const spent = attempt - Math.min(free.length, HAND_OVERS_MAX);
+    if (spent > maxAttempts) return `${executionId} ran attempt ${attempt}, but maxAttempts is ${maxAttempts}`;
     const expected = never.includes(String(task.simulate.exitCode)) || spent === maxAttempts ? 'FAILED' : 'PENDING';
     return state === expected ? undefined : `${executionId} is ${state} after attempt ${attempt}, expected ${expected}`;
   });
