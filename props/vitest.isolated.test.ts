@@ -123,6 +123,15 @@ describe('simulate', () => {
     warn.mockRestore();
   });
 
+  it('fails on a warning only with failOnWarnings', async () => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    const idle = { ...forgets, faults: 'none', properties: { always: { idle: () => ({}) } } };
+    expect(await failureOf(idle, { seeds: 2, failOnWarnings: true })).toContain('always.idle checked nothing');
+    await simulateSeeds('idle', import.meta.filename, idle, { seeds: 2 }, undefined);
+    await simulateSeeds('idle', import.meta.filename, idle, { failOnWarnings: true }, '1..1');
+    warn.mockRestore();
+  });
+
   it('reruns the failing seed when ORRERY_SEEDS is set', async () => {
     const seed = /seed (\d+)/.exec(await failureOf(forgets, { seeds: 100, shrinkRuns: 0 }))?.[1];
     expect(await failureOf(forgets, {}, `${seed}..${seed}`)).toContain(`seed ${seed} failed`);

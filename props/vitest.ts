@@ -46,6 +46,8 @@ export interface SimulateOptions extends ExploreOptions {
   readonly timeoutMs?: number;
   /** The directory where a failing run's artifact is saved. Default: `orrery-out`. */
   readonly out?: string;
+  /** Fails the test if the hunt warns about something that it did not test. Default: false. */
+  readonly failOnWarnings?: boolean;
 }
 
 const OUT = 'orrery-out';
@@ -78,6 +80,7 @@ const SERVERS_OPTIONS = [
   'shrinkRuns',
   'timeoutMs',
   'out',
+  'failOnWarnings',
 ];
 
 /**
@@ -101,7 +104,8 @@ export function simulateServers<State = undefined>(
  */
 export function simulateServers(
   name: string,
-  definition: ServersDefinition & Pick<SimulateOptions, 'seeds' | 'plan' | 'shrinkRuns' | 'timeoutMs' | 'out'>,
+  definition: ServersDefinition &
+    Pick<SimulateOptions, 'seeds' | 'plan' | 'shrinkRuns' | 'timeoutMs' | 'out' | 'failOnWarnings'>,
 ): void;
 export function simulateServers(
   name: string,
@@ -209,11 +213,14 @@ async function runTest(
         .map((line) => `${scenario.name}: ${line}`)
         .join('\n'),
     );
-  if (warnings.length > 0) console.warn(warnings.map((warning) => `${scenario.name}: warning: ${warning}`).join('\n'));
+  const warningLines = warnings.map((warning) => `${scenario.name}: warning: ${warning}`);
+  if (warningLines.length > 0) console.warn(warningLines.join('\n'));
   const missing = onlySeeds === undefined ? neverReached(scenario, exploration) : [];
   const reasons = [
     ...ruledOut.map((fault) => `${scenario.name}: ${describeRuledOut(fault)}`),
     ...(missing.length > 0 ? [describeMissing(scenario.name, missing, exploration.seedsRun)] : []),
+    // A rerun of a few seeds is not expected to test everything.
+    ...(options.failOnWarnings === true && onlySeeds === undefined ? warningLines : []),
   ];
   if (reasons.length > 0) throw new SimulationFailure(reasons.join('\n'));
 }

@@ -1,3 +1,4 @@
+import { randomStream } from '../../runtime/random.js';
 import { IS_DEFAULT } from '../define-scenario.js';
 import { isActivityType } from '../faults/aiming/activity.js';
 import { hasOnlyProcesses } from '../faults/aiming/process-plan.js';
@@ -153,7 +154,7 @@ interface Budget {
   /** The kinds of faults that seeds choose from. */
   readonly entries: readonly FaultEntry[];
   /**
-   * Some of the `entries` are impossible because of `maxDown`, `maxDiskLost` or `maxFaults`. This lists their names.
+   * The `entries` that are impossible because of `maxDown`, `maxDiskLost` or `maxFaults`, or that have no target.
    * The hunt does not warn that they were never injected, unless the scenario lists them explicitly.
    */
   readonly excluded: readonly string[];
@@ -197,9 +198,19 @@ function budgetOf(scenario: Scenario, { seed, setup }: SeededSetup, plan: FaultP
     ruledOut: [...kinds, ...dropped, ...plannedOverBudget(kept, setup, limit)],
     planned,
     entries,
-    excluded: entries.filter((entry) => whyNeverDrawn(entry, palette, limit) !== undefined).map(({ name }) => name),
+    excluded: entries
+      .filter((entry) => whyNeverDrawn(entry, palette, limit) !== undefined || !hasTarget(entry, palette))
+      .map(({ name }) => name),
     serversStayUp: staysUp && entries.some(takesDown) ? `${limit}. Set it to 1 or more` : undefined,
   };
+}
+
+const TARGET_DRAWS = 20;
+
+/** False if the cluster has nothing for this kind of fault to hit. For example, a ring needs three servers. */
+function hasTarget(entry: FaultEntry, { context }: FaultPalette): boolean {
+  const random = randomStream('targets');
+  return Array.from({ length: TARGET_DRAWS }).some(() => entry.draw(random, context) !== undefined);
 }
 
 function takesDown({ costPerNode, name }: FaultEntry): boolean {

@@ -111,8 +111,13 @@ function warningsOfProperty(usage: Usage, property: string, mustCheck: boolean):
     ...sentence('refers to nodes that no run had', unknownNodes, nodes),
     ...sentence('refers to actors that it never found', [...unfound, ...unknownActors], actors),
   ];
-  const isIdle = mustCheck && !isTripwire(usage, property) && warnings.length === 0 && facts('exercised').length === 0;
+  const isIdle = mustCheck && warnings.length === 0 && hasCheckedNothing(usage, property);
   return isIdle ? ['checked nothing in any run'] : warnings;
+}
+
+/** @param property A name with its section, such as `always.movedOnce`. */
+export function hasCheckedNothing(usage: Usage, property: string): boolean {
+  return !isTripwire(usage, property) && usage.factsOf(property, 'exercised').length === 0;
 }
 
 /**

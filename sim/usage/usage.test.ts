@@ -98,6 +98,13 @@ describe('faults', () => {
     expect(await neverInjected({ maxDiskLost: 0 })).not.toMatch(/-rot/);
   });
 
+  it('get no warning if the cluster is too small for them and the scenario does not name them', async () => {
+    const warningsOn = async (servers: number) =>
+      (await run(bank({ faults: {} }, Array<'server'>(servers).fill('server')), { seeds: 1 })).warnings?.join();
+    expect(await warningsOn(3)).toContain('partition-ring');
+    expect(await warningsOn(2)).not.toContain('partition-ring');
+  });
+
   it('are counted by kind', async () => {
     const { faults, ruledOut, warnings } = await run(bank({}), { plan: { faults: [crashOf('n1')] } });
     expect([faults, ruledOut, warnings]).toEqual([{ crash: { count: 10, seeds: 10 } }, [], []]);

@@ -30,7 +30,7 @@ For each failed seed, the hunt writes an artifact to the --out folder and prints
 
 Exit codes: 0 all seeds passed, 1 a property failed, 2 usage error, 3 a run is not deterministic,
 4 the hunt was vacuous: a \`sometimes\` property was never reached, the fault budget rules out a requested fault,
-a check of a built-in scenario excused everything, or there was a warning with --fail-on-warnings.
+a check of a built-in scenario excused everything in 100 seeds, or there was a warning with --fail-on-warnings.
 If several apply, the precedence is 3, 1, 4.`;
 
 export function registerHuntCommand(program: Command): void {

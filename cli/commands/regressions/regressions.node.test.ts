@@ -120,16 +120,19 @@ describe('a regression', () => {
     expect(await keepIn('failing')).not.toContain('Put the bug back');
     writeScenario('partition', 'a', 210, Infinity);
     expect(await keepIn('passing')).toContain('Put the bug back');
+    replaceProperties("{ always: { other: () => ({ end: () => 'another bug' }) } }");
+    expect(await keepIn('failing-otherwise')).toContain('Put the bug back');
   });
 
   it.each([
     ['{}', ['the scenario no longer has the property paid']],
+    ['{ eventually: { paid: () => ({ ends: () => "late" }) } }', ['the property paid checked nothing']],
     [
-      '{ eventually: { paid: () => ({ exemptionCounts: () => ({ outage: { checked: 0, excused: 1 } }) }) } }',
+      '{ eventually: { paid: () => ({ end() {}, exemptionCounts: () => ({ outage: { checked: 0, excused: 1 } }) }) } }',
       ['the property paid excused everything that it saw'],
     ],
     [
-      '{ eventually: { paid: () => ({ exemptionCounts: () => ({ a: { checked: 0, excused: 1 }, b: { checked: 1, excused: 0 } }) }) } }',
+      '{ eventually: { paid: () => ({ end() {}, exemptionCounts: () => ({ a: { checked: 0, excused: 1 }, b: { checked: 1, excused: 0 } }) }) } }',
       [],
     ],
   ])('says whether its property still checks anything, given %s', async (properties, stale) => {
@@ -178,5 +181,60 @@ describe('a regression', () => {
     });
     expect(stderr).toContain('the default folder is in node_modules');
     expect(readdirSync(join(installed, 'props/regressions'))).toEqual(['unpaid.json']);
+  });
+});
+
+describe('a minimised regression, which stops at its violation', () => {
+  /** The node observes `amount` at `atMs`. A negative amount is the bug. */
+  function writeLedger(atMs: number, amount: number, excuses = false): void {
+    writeFileSync(
+      join(folder, 'ledger.ts'),
+      `import { actor, messages } from 'orrery';
+import { scenario } from 'orrery/sim';
+const definition = actor(messages('ledger', { book: {} }), {
+  init: () => ({}),
+  start(context) { context.setTimer('book', ${atMs}, { type: 'book' }); },
+  on: { book(context) { context.observe({ type: 'booked', amount: ${amount} }); } },
+});
+export default scenario({
+  name: 'ledger', faultMs: 1000, healMs: 9000, faults: 'none',
+  programs: { server: () => [{ name: 'ledger', definition, params: null }] },
+  setup: () => ({ nodes: [{ id: 'a', program: 'server', params: null, role: 'server' }], workload: [] }),
+  properties: { always: {
+    positive: () => ({
+      watches: ['booked'],
+      observe: ({ observation }) => (observation.amount < 0 && !${excuses} ? 'negative' : undefined),
+      exemptionCounts: () => ({ warmUp: { checked: ${Number(!excuses)}, excused: ${Number(excuses)} } }),
+    }),
+    small: () => ({ watches: ['booked'], observe: ({ observation }) => (observation.amount > 9 ? 'large' : undefined) }),
+  } },
+});`,
+    );
+  }
+  const check = () => orrery('regressions', 'cut', '--fail-on-warnings');
+
+  beforeAll(async () => {
+    writeLedger(100, -1);
+    await orrery('hunt', 'ledger.ts', '--seeds', '1..1', '--out', 'ledger', '--minimise');
+    await orrery('regressions', 'cut', '--keep', 'ledger/ledger-1-small.json', '--name', 'negative', '--broke', 'sign');
+    expect(JSON.parse(readFileSync(join(folder, 'cut/negative.json'), 'utf8')).cutAtMs).toBeLessThan(5000);
+  });
+
+  it('fails if the bug now shows later, and so does `orrery replay --uncut`', async () => {
+    writeLedger(5000, -1);
+    expect(await check()).toMatchObject({ code: 1, stdout: expect.stringContaining('reproduces at') });
+    const replay = (...options: readonly string[]) => orrery('replay', 'cut/negative.json', ...options);
+    expect(await replay()).toMatchObject({ code: 0, stderr: expect.stringContaining('add --uncut') });
+    expect((await replay('--uncut')).code).toBe(1);
+  });
+
+  it.each([1, 10])('passes after the fix, with a later amount of %d', async (amount) => {
+    writeLedger(5000, amount);
+    expect((await check()).code).toBe(0);
+  });
+
+  it('is stale if its property excuses everything', async () => {
+    writeLedger(100, -1, true);
+    expect(await check()).toMatchObject({ code: 5, stdout: expect.stringContaining('positive excused everything') });
   });
 });

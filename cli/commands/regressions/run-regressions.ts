@@ -4,9 +4,8 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { readArtifact, writeArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { faultHitsOf, type FaultHits } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
-import type { Scenario } from '../../../sim/scenario.js';
-import { readRegressions, runSpecOf, type KeptRegression } from '../../../sim/artifact/regressions.js';
-import { PlacedRun } from '../../../sim/placement/placed-run.js';
+import { isSameFailure } from '../../../sim/properties/broken-property.js';
+import { readRegressions, type KeptRegression } from '../../../sim/artifact/regressions.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { originOf } from '../../../testing/simulate/failure-artifact.js';
 import { openOrigin } from '../../../testing/simulate/open-scenario.js';
@@ -15,25 +14,12 @@ import { quoted } from '../../../terminal/orrery-command.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import type { RegressionsFlags } from './flags.js';
-import { describeMisses, staleReasons } from '../../runs/staleness.js';
-import { findDeath, runOrHang, timeoutOf } from '../replay/hang.js';
-import { describeVerdict, hasDied, recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
+import { checkRegression, type RegressionReport } from './check-regression.js';
+import { tryReplay } from './replay-artifact.js';
+import { describeMisses } from '../../runs/staleness.js';
+import { timeoutOf } from '../replay/hang.js';
+import { describeVerdict, hasDied, recordedViolation } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
-
-/**
- * The result of replaying one saved failure on this build. `verdict` is undefined if the replay hung, or if the file
- * records no violation.
- */
-interface RegressionReport {
-  readonly kept: KeptRegression;
-  readonly verdict: ReplayVerdict | undefined;
-  readonly isFailing: boolean;
-  /** Set if the run did not finish. */
-  readonly hang?: string;
-  /** Why the run may pass even if its bug is back. */
-  readonly stale: readonly string[];
-  readonly wallMs: number;
-}
 
 const SCHEMA_VERSION = 1;
 const NAME = /^[a-z0-9-]{3,80}$/;
@@ -53,7 +39,7 @@ export async function runRegressions(given: string | undefined, flags: Regressio
     return EXIT.fine;
   }
   const reports: RegressionReport[] = [];
-  for (const kept of all) reports.push(await runOnce(kept, timeoutOf(flags.seedTimeout, kept.artifact)));
+  for (const kept of all) reports.push(await checkRegression(kept, timeoutOf(flags.seedTimeout, kept.artifact)));
   print(output, reports);
   const files = new OutputFiles(output);
   files.write(flags.json, () => documentOf(reports));
@@ -76,44 +62,12 @@ function exitCodeFor(reports: readonly RegressionReport[], { failOnWarnings }: R
 }
 
 function checkFlags(flags: RegressionsFlags): void {
-  if (flags.keep !== undefined) {
-    if (flags.failOnWarnings === true) throw new UsageError('--fail-on-warnings cannot be used with --keep');
-    return;
-  }
+  if (flags.failOnWarnings === true && (flags.keep ?? flags.list) !== undefined)
+    throw new UsageError('--fail-on-warnings cannot be used with --keep or --list');
+  if (flags.keep !== undefined) return;
   for (const option of ['name', 'broke', 'planted'] as const) {
     if (flags[option] !== undefined) throw new UsageError(`--${option} requires --keep ARTIFACT`);
   }
-}
-
-async function replay(
-  artifact: Artifact,
-  file: string,
-  timeoutMs: number,
-): Promise<
-  { readonly scenario: Scenario; readonly result: RunResult } | { readonly hang: string; readonly wallMs: number }
-> {
-  const scenario = await openOrigin(artifact.scenario.origin, file);
-  const placed = await PlacedRun.load(scenario.reference, { kind: 'inline' }, false);
-  const startedMs = performance.now();
-  const spec = runSpecOf(artifact);
-  const { maxSteps, memoryMb } = artifact.limits ?? {};
-  const options = { keepTrace: true, maxSteps };
-  const settings = { isGuarded: false, limits: { timeoutMs, ...(memoryMb === undefined ? {} : { memoryMb }) } };
-  const death = hasDied(artifact) ? await findDeath(placed, scenario.reference, spec, options, settings) : undefined;
-  const outcome = death === undefined ? await runOrHang(placed, spec, options, timeoutMs, false) : { hang: death };
-  if ('hang' in outcome) return { hang: outcome.hang.violation.message, wallMs: performance.now() - startedMs };
-  return { scenario: placed.scenario, result: outcome.ended.result };
-}
-
-async function runOnce(kept: KeptRegression, timeoutMs: number): Promise<RegressionReport> {
-  const { artifact, file } = kept;
-  const replayed = await replay(artifact, file, timeoutMs);
-  if ('hang' in replayed) return { kept, verdict: undefined, isFailing: true, stale: [], ...replayed };
-  const { scenario, result } = replayed;
-  const then = recordedViolation(artifact);
-  const verdict = then === undefined ? undefined : verdictOf(artifact, then, result);
-  const stale = staleReasons(scenario, kept.hits, verdict, result);
-  return { kept, verdict, isFailing: result.verdict === 'failed', stale, wallMs: result.wallMs };
 }
 
 function print(output: Output, reports: readonly RegressionReport[]): void {
@@ -139,7 +93,7 @@ function print(output: Output, reports: readonly RegressionReport[]): void {
   for (const warning of warnings) output.print(yellow(`warning: ${warning}`));
   output.print('A stale regression can pass although its bug is back. To check, put the bug back and run this again.');
   output.print('If a fault has moved but the regression still catches the bug, update its file with --keep FILE.');
-  output.print('In the other cases, correct the property, or replace the regression with a run from a new hunt.');
+  output.print('Otherwise, restore the property, or replace the regression with a run from a new hunt.');
 }
 
 function faultsOf({ plan }: KeptRegression['artifact']): string {
@@ -173,8 +127,10 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
   const scenario = await openOrigin(artifact.scenario.origin, file);
   const result = await replayToKeep(output, artifact, file, timeoutOf(flags.seedTimeout, artifact));
   const hits = result && faultHitsOf(result);
-  const isFailing = result?.verdict === 'failed';
-  if (hits !== undefined && !isFailing) warnAboutMisses(output, artifact, hits);
+  const then = recordedViolation(artifact);
+  const showsBug =
+    then !== undefined && result?.violations.some((violation) => isSameFailure(violation, then)) === true;
+  if (hits !== undefined && !showsBug) warnAboutMisses(output, artifact, hits);
   const { origin } = artifact.scenario;
   // The hash stays that of the code that produced the fingerprint. Otherwise `replay` would take a fix for nondeterminism.
   const moved = { ...originOf(scenario, target), ...(origin.kind === 'file' && { hash: origin.hash }) };
@@ -186,7 +142,7 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
   });
   output.print(`kept      ${target}`);
   output.print(
-    isFailing
+    showsBug
       ? `The run fails on this build. After you have fixed the bug, run: orrery regressions ${quoted(folder)}`
       : 'A fix can move the faults to other work. Put the bug back once, and check that this regression fails.',
   );
@@ -200,15 +156,10 @@ async function replayToKeep(
   file: string,
   timeoutMs: number,
 ): Promise<RunResult | undefined> {
-  const skip = (reason: string): undefined =>
-    void output.note(`warning: could not record what the faults hit: ${reason}`);
-  if (hasDied(artifact)) return skip('the saved run did not finish');
-  try {
-    const replayed = await replay(artifact, file, timeoutMs);
-    return 'hang' in replayed ? skip(replayed.hang) : replayed.result;
-  } catch (error) {
-    return skip((error as Error).message);
-  }
+  const result = hasDied(artifact) ? 'the saved run did not finish' : await tryReplay(artifact, file, timeoutMs);
+  if (typeof result !== 'string') return result;
+  output.note(`warning: could not record what the faults hit: ${result}`);
+  return undefined;
 }
 
 /** The fix itself can shift the timing. Later replays cannot notice that, because they compare with this one. */

@@ -30,7 +30,7 @@ export function registerReplayCommand(program: Command): void {
     .option('-s, --seed <N>', 'the seed to run (required with a scenario)', seedNumber)
     .option('--original', 'for a minimised artifact: replay the original run instead')
     .option('--plan <file>', "inject the faults from this plan instead of the seed's own")
-    .option('--uncut', 'with --plan: run to the end of the scenario even if the artifact ends earlier')
+    .option('--uncut', 'run to the end of the scenario even if the artifact ends earlier')
     .option('--until <node:step>', 'stop after this step')
     .option('--break <node:step>', "wait for a debugger and pause in this step's code")
     .option('--state <node/actor>', "show this actor's state instead of the run")

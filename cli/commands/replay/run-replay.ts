@@ -97,7 +97,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   const verdict = compare(output, replay, first, flags);
   const regression = replay.artifact?.regression;
   if (regression !== undefined && verdict !== undefined) {
-    for (const reason of staleReasons(placed.scenario, regression.hits, verdict, first.result))
+    for (const reason of staleReasons(regression.hits, verdict, first.result))
       output.note(`warning: ${regression.name} may be stale: ${reason}`);
   }
   files.write(flags.json, () => documentOf(replay.scenario.name, first, verdict, story));
@@ -154,7 +154,6 @@ function checkFlags(flags: ReplayFlags): void {
   if (flags.state === undefined && (flags.at !== undefined || flags.diff !== undefined)) {
     throw new UsageError('--at and --diff require --state NODE/ACTOR');
   }
-  if (flags.uncut === true && flags.plan === undefined) throw new UsageError('--uncut requires --plan FILE');
   checkOutputFile('--json', json);
   checkOutputFile('--picture', picture);
   if (flags.export !== undefined) checkOutputFile('--export etcd-raft', fileOfExport(flags.export));
@@ -183,9 +182,10 @@ async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
     const artifact = flags.original === true ? originalOf(what, written) : written;
     const scenario = await openOrigin(artifact.scenario.origin, what);
     const spec = runSpecOf(artifact);
-    if (flags.plan === undefined) return { scenario, spec, artifact };
-    // A different fault plan gives a different run, so the result is not compared with the saved run.
-    const { cutAtMs: _cut, ...uncut } = spec;
+    const { cutAtMs, ...uncut } = spec;
+    // A longer run or a different fault plan gives a different run, so the result is not compared with the saved run.
+    if (flags.plan === undefined)
+      return flags.uncut === true && cutAtMs !== undefined ? { scenario, spec: uncut } : { scenario, spec, artifact };
     const given = readPlan(flags.plan);
     const version = artifact.plan.processes?.version;
     const plan = version === undefined ? given : { ...given, processes: { version, ...given.processes } };
@@ -271,6 +271,10 @@ function compare(
   }
   const verdict = verdictOf(artifact, then, result);
   reportVerdict(output, artifact, result, verdict);
+  if (verdict.kind === 'no-longer-fails' && artifact.cutAtMs !== undefined)
+    output.note(
+      `this run stops at ${artifact.cutAtMs} ms, like the recorded one; add --uncut to see whether it fails later`,
+    );
   return verdict;
 }
 

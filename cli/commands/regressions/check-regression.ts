@@ -1,0 +1,66 @@
+import type { KeptRegression } from '../../../sim/artifact/regressions.js';
+import { isSameFailure } from '../../../sim/properties/broken-property.js';
+import type { Violation } from '../../../sim/properties/property.js';
+import { Usage } from '../../../sim/properties/usage.js';
+import type { RunResult } from '../../../sim/run.js';
+import type { Scenario } from '../../../sim/scenario.js';
+import { hasCheckedNothing } from '../../../sim/usage/findings.js';
+import { staleReasons } from '../../runs/staleness.js';
+import { recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
+import { replayArtifact, tryReplay } from './replay-artifact.js';
+
+/**
+ * The result of replaying one saved failure on this build. `verdict` is undefined if the replay hung, or if the file
+ * records no violation.
+ */
+export interface RegressionReport {
+  readonly kept: KeptRegression;
+  readonly verdict: ReplayVerdict | undefined;
+  readonly isFailing: boolean;
+  /** Set if the run did not finish. */
+  readonly hang?: string;
+  /** Why the run may pass even if its bug is back. */
+  readonly stale: readonly string[];
+  readonly wallMs: number;
+}
+
+export async function checkRegression(kept: KeptRegression, timeoutMs: number): Promise<RegressionReport> {
+  const { artifact, file } = kept;
+  const replayed = await replayArtifact(artifact, file, timeoutMs);
+  if ('hang' in replayed) return { kept, verdict: undefined, isFailing: true, stale: [], ...replayed };
+  const { scenario, result } = replayed;
+  const then = recordedViolation(artifact);
+  const verdict = then && verdictOf(artifact, then, result);
+  const stale = staleReasons(kept.hits, verdict, result);
+  const report = { kept, verdict, isFailing: result.verdict === 'failed', stale, wallMs: result.wallMs };
+  if (then === undefined || report.isFailing) return report;
+
+  // A minimised run stops at its violation, but a change in timing can make the same bug show later.
+  const { cutAtMs, ...uncut } = artifact;
+  const whole = cutAtMs === undefined ? result : await tryReplay(uncut, file, timeoutMs);
+  if (typeof whole === 'string')
+    return { ...report, stale: [...stale, `the run cannot continue after ${cutAtMs} ms: ${whole}`] };
+  const wallMs = result.wallMs + (whole === result ? 0 : whole.wallMs);
+  // Other failures do not count, because the minimiser never checked that the rest of this run is valid.
+  if (whole.violations.some((violation) => isSameFailure(violation, then)))
+    return { kept, verdict: verdictOf(artifact, then, whole), isFailing: true, stale: [], wallMs };
+  const unchecked = whyUnchecked(scenario, then, whole);
+  return { ...report, stale: unchecked === undefined ? stale : [unchecked, ...stale], wallMs };
+}
+
+/** Says why the property that once failed could not have failed in this run. */
+function whyUnchecked({ properties }: Scenario, { property, kind }: Violation, whole: RunResult): string | undefined {
+  // These are the simulator's own checks, which every run has.
+  if (kind === 'crash') return undefined;
+  const section = (['always', 'eventually'] as const).find((name) => Object.hasOwn(properties[name] ?? {}, property));
+  if (section === undefined) return `the scenario no longer has the property ${property}`;
+  // A run that another failure has ended has no final counts.
+  if (whole.verdict === 'failed') return undefined;
+  if (section === 'eventually' && whole.progressNotOwed !== undefined)
+    return `the property ${property} was not checked: ${whole.progressNotOwed}`;
+  const usage = new Usage(whole.usage);
+  const name = `${section}.${property}`;
+  if (usage.factsOf(name, 'excused').length > 0 && usage.factsOf(name, 'checked').length === 0)
+    return `the property ${property} excused everything that it saw`;
+  return hasCheckedNothing(usage, name) ? `the property ${property} checked nothing` : undefined;
+}
