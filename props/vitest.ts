@@ -46,7 +46,7 @@ export interface SimulateOptions extends ExploreOptions {
   readonly timeoutMs?: number;
   /** The directory where a failing run's artifact is saved. Default: `orrery-out`. */
   readonly out?: string;
-  /** Fails the test if the hunt warns about something that it did not test. Default: false. */
+  /** Fails the test if the hunt prints a warning. Default: false. */
   readonly failOnWarnings?: boolean;
 }
 

@@ -55,7 +55,7 @@ export function registerHuntCommand(program: Command): void {
       'continue until n distinct failures are found (by property or state)',
       wholeNumber(1, 10_000),
     )
-    .option('--fail-on-warnings', 'exit with 4 if the hunt warns about something that it did not test')
+    .option('--fail-on-warnings', 'exit with 4 if the hunt prints a warning')
     .option('--by-cause', 'group failures by handler and required faults (up to 60 extra runs per failure)')
     .option('--from <artifact>', 'start every seed from a point in this failing run, instead of from a scenario')
     .option(

@@ -1,10 +1,10 @@
 import type { KeptRegression } from '../../../sim/artifact/regressions.js';
-import { isSameFailure } from '../../../sim/properties/broken-property.js';
 import type { Violation } from '../../../sim/properties/property.js';
 import { Usage } from '../../../sim/properties/usage.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { Scenario } from '../../../sim/scenario.js';
 import { hasCheckedNothing } from '../../../sim/usage/findings.js';
+import { quoted } from '../../../terminal/orrery-command.js';
 import { staleReasons } from '../../runs/staleness.js';
 import { recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
 import { replayArtifact, tryReplay } from './replay-artifact.js';
@@ -31,21 +31,34 @@ export async function checkRegression(kept: KeptRegression, timeoutMs: number): 
   const { scenario, result } = replayed;
   const then = recordedViolation(artifact);
   const verdict = then && verdictOf(artifact, then, result);
-  const stale = staleReasons(kept.hits, verdict, result);
-  const report = { kept, verdict, isFailing: result.verdict === 'failed', stale, wallMs: result.wallMs };
-  if (then === undefined || report.isFailing) return report;
+  const report = {
+    kept,
+    verdict,
+    isFailing: result.verdict === 'failed',
+    stale: staleReasons(kept.hits, verdict, result),
+  };
+  if (then === undefined || report.isFailing) return { ...report, wallMs: result.wallMs };
 
   // A minimised run stops at its violation, but a change in timing can make the same bug show later.
+  const startedMs = performance.now();
   const { cutAtMs, ...uncut } = artifact;
   const whole = cutAtMs === undefined ? result : await tryReplay(uncut, file, timeoutMs);
-  if (typeof whole === 'string')
-    return { ...report, stale: [...stale, `the run cannot continue after ${cutAtMs} ms: ${whole}`] };
-  const wallMs = result.wallMs + (whole === result ? 0 : whole.wallMs);
-  // Other failures do not count, because the minimiser never checked that the rest of this run is valid.
-  if (whole.violations.some((violation) => isSameFailure(violation, then)))
-    return { kept, verdict: verdictOf(artifact, then, whole), isFailing: true, stale: [], wallMs };
-  const unchecked = whyUnchecked(scenario, then, whole);
-  return { ...report, stale: unchecked === undefined ? stale : [unchecked, ...stale], wallMs };
+  const doubt =
+    typeof whole === 'string'
+      ? `the run cannot continue after ${cutAtMs} ms: ${whole}`
+      : (describeLaterFailure(file, whole) ?? whyUnchecked(scenario, then, whole));
+  const stale = doubt === undefined ? report.stale : [doubt, ...report.stale];
+  return { ...report, stale, wallMs: result.wallMs + performance.now() - startedMs };
+}
+
+/**
+ * The minimiser may have removed requests that the rest of the run needs. A later failure is therefore only a warning,
+ * and the checks at the end of the run do not count.
+ */
+function describeLaterFailure(file: string, { violations }: RunResult): string | undefined {
+  const later = violations.find(({ foundAtEnd }) => foundAtEnd === undefined);
+  if (later === undefined) return undefined;
+  return `${later.property} fails at ${later.atMs} ms, after the saved run has ended; see orrery replay ${quoted(file)} --uncut`;
 }
 
 /** Says why the property that once failed could not have failed in this run. */
@@ -54,8 +67,6 @@ function whyUnchecked({ properties }: Scenario, { property, kind }: Violation, w
   if (kind === 'crash') return undefined;
   const section = (['always', 'eventually'] as const).find((name) => Object.hasOwn(properties[name] ?? {}, property));
   if (section === undefined) return `the scenario no longer has the property ${property}`;
-  // A run that another failure has ended has no final counts.
-  if (whole.verdict === 'failed') return undefined;
   if (section === 'eventually' && whole.progressNotOwed !== undefined)
     return `the property ${property} was not checked: ${whole.progressNotOwed}`;
   const usage = new Usage(whole.usage);

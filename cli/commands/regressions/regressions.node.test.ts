@@ -204,6 +204,7 @@ export default scenario({
     positive: () => ({
       watches: ['booked'],
       observe: ({ observation }) => (observation.amount < 0 && !${excuses} ? 'negative' : undefined),
+      end: () => 'the ledger was never closed',
       exemptionCounts: () => ({ warmUp: { checked: ${Number(!excuses)}, excused: ${Number(excuses)} } }),
     }),
     small: () => ({ watches: ['booked'], observe: ({ observation }) => (observation.amount > 9 ? 'large' : undefined) }),
@@ -220,16 +221,24 @@ export default scenario({
     expect(JSON.parse(readFileSync(join(folder, 'cut/negative.json'), 'utf8')).cutAtMs).toBeLessThan(5000);
   });
 
-  it('fails if the bug now shows later, and so does `orrery replay --uncut`', async () => {
+  it('is stale if the bug now shows later, and `orrery replay --uncut` fails', async () => {
     writeLedger(5000, -1);
-    expect(await check()).toMatchObject({ code: 1, stdout: expect.stringContaining('reproduces at') });
+    expect(await check()).toMatchObject({
+      code: 5,
+      stdout: expect.stringMatching(/positive fails at 5\d{3}\b.*--uncut/),
+    });
     const replay = (...options: readonly string[]) => orrery('replay', 'cut/negative.json', ...options);
     expect(await replay()).toMatchObject({ code: 0, stderr: expect.stringContaining('add --uncut') });
-    expect((await replay('--uncut')).code).toBe(1);
+    expect(await replay('--uncut')).toMatchObject({ code: 1, stdout: expect.stringMatching(/: negative$/m) });
   });
 
-  it.each([1, 10])('passes after the fix, with a later amount of %d', async (amount) => {
-    writeLedger(5000, amount);
+  it('is stale if another property ends the longer run', async () => {
+    writeLedger(5000, 10);
+    expect(await check()).toMatchObject({ code: 5, stdout: expect.stringMatching(/small fails at 5\d{3}\b/) });
+  });
+
+  it('passes after the fix, even if a check at the end of the run needs a request that was removed', async () => {
+    writeLedger(5000, 1);
     expect((await check()).code).toBe(0);
   });
 

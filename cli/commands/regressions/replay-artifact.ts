@@ -7,12 +7,12 @@ import { openOrigin } from '../../../testing/simulate/open-scenario.js';
 import { hasDied } from '../../runs/verdict.js';
 import { findDeath, runOrHang } from '../replay/hang.js';
 
-export interface Finished {
+interface Finished {
   readonly scenario: Scenario;
   readonly result: RunResult;
 }
 
-export interface Unfinished {
+interface Unfinished {
   readonly hang: string;
   readonly wallMs: number;
 }
