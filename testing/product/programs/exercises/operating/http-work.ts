@@ -1,5 +1,6 @@
 // Tasks that send HTTP requests, to servers in this process.
-import { createServer } from 'node:http';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { createServer, type ClientRequest } from 'node:http';
 import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { api, submitFile } from '../api.js';
 import { expect, expectGaps, expectMs, expectSoon, REACTION_MS, resultsOf } from '../expect.js';
 
 const ORIGINS = TARGET_PORTS.map((port) => `http://${hostname()}:${port}`);
+const REQUEST_CHANNEL = 'http.client.request.start';
 
 export async function httpTasks(scheduler: Scheduler): Promise<void> {
   // The server responds to a first attempt with the status in the path, or not at all for 0.
@@ -23,13 +25,19 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
     [0, 200, [300]],
   ];
   const arrivals: { runId: unknown; atMs: number }[] = [];
+  const unanswered: unknown[] = [];
+  // After a timeout, the backoff starts when the client aborts. The network can delay the server's view of that.
+  const watchForAbort = (message: unknown): void => {
+    const { request } = message as { request: ClientRequest };
+    if (request.path !== '/0' || String(request.getHeader('orrery-attempt')) !== '1') return;
+    request.on('close', () => arrivals.push({ runId: request.getHeader('idempotency-key'), atMs: performance.now() }));
+  };
+  subscribe(REQUEST_CHANNEL, watchForAbort);
   const server = createServer((request, response) => {
     const { headers, method, url } = request;
     const status = headers['orrery-attempt'] === '1' ? Number(url!.slice(1)) : 200;
-    const arrival = { runId: headers['idempotency-key'], atMs: performance.now() };
-    arrivals.push(arrival);
-    // The timeout starts before the request arrives, so the backoff is measured from the abort.
-    if (status === 0) response.on('close', () => (arrival.atMs = performance.now()));
+    if (status > 0) arrivals.push({ runId: headers['idempotency-key'], atMs: performance.now() });
+    else unanswered.push(headers['idempotency-key']);
     expect(
       'a request',
       [method, headers['x-team'], Number(headers['orrery-fencing-token']) > 0],
@@ -62,9 +70,11 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
       gapsMs,
     );
   }
+  expect('the requests without a response', unanswered, [ids[cases.length - 1]]);
   const { history } = await api<Execution>(`GET tasks/${ids[cases.length - 1]}`);
   const { startedMs, endedMs } = history[0]!;
   expectMs('an attempt without a response', endedMs - startedMs, 1_000);
+  unsubscribe(REQUEST_CHANNEL, watchForAbort);
   server.close().closeAllConnections();
 }
 
