@@ -227,6 +227,8 @@ async function clusterPartsOf(
       : [];
     const logs = new NodeLogs(config, archive);
     const scheduler = await schedulerPart(config, functions, log, logs.buffer, archive !== undefined);
+    // The HTTP server is already listening, and would serve empty logs while the other components start.
+    parts.unshift({ started: (node) => logs.open(node) });
     // Components start in order, so a node without peers raises the cluster version before it submits or accepts work.
     parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler, logs);
     if (etcd !== undefined) parts.push(etcd.rangeWarmUpPart());

@@ -38,7 +38,7 @@ export class NodeLogs implements NodePart {
     }
   }
 
-  started(node: RunningNode): void {
+  open(node: RunningNode): void {
     this.#node = node;
     BY_NODE.set(node, this);
     if (this.archive !== undefined && existsSync(this.#unarchivedFile)) void this.load();

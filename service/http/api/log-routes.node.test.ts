@@ -33,8 +33,8 @@ function post(name: string, path: string, body: object): Promise<Response> {
   return fetch(new URL(path, node.url()), { method: 'POST', headers, body: JSON.stringify(body) });
 }
 
-/** Opens a session, and lets it receive a new run of the task. Resolves with the session's handle. */
-async function assign(name: string, id: string): Promise<object> {
+/** Opens a session, and lets it receive a new run of the task. */
+async function assign(name: string, id: string) {
   const send = async (request: object) =>
     (await (await post(name, '/api/v1/worker', request)).json()) as Record<string, unknown>;
   const handler = id.replace(':', '-');
@@ -46,8 +46,8 @@ async function assign(name: string, id: string): Promise<object> {
   const polled = send({ type: 'poll', session, epoch, member, cursor: 0, waitMs: 30_000 });
   const tasks = [{ id, schedule: 'now', run: { function: handler } }];
   await node.fetch(tokenOf('operator'), 'tasks?submission=s', JSON.stringify({ tasks }));
-  await polled;
-  return { session, epoch, member };
+  const [{ work }] = (await polled).commands;
+  return { handle: { session, epoch, member }, fencingToken: work.fencingToken };
 }
 
 function write(name: string, executionId: string, firstLine: number, ...texts: string[]): Promise<Response> {
@@ -99,7 +99,7 @@ test.each([
 });
 
 test('after its session has ended, a token can still write to its own attempt, and to no other', async () => {
-  const handle = await assign('worker', 'ended');
+  const { handle } = await assign('worker', 'ended');
   await node.fetch(tokenOf('operator'), 'tasks/ended=s/cancel', '');
   await post('worker', '/api/v1/worker', { type: 'close', ...handle });
   await node.fetch(
@@ -133,3 +133,32 @@ test('bad input is refused', async () => {
   expect((await write('worker', 'later=s', 9, 'x'.repeat(8_193))).status).toBe(400);
   expect((await write('worker', 'later=s', 9, ...Array<string>(40).fill('x'.repeat(8_000)))).status).toBe(413);
 });
+
+test('a restarted member accepts the late lines of an attempt whose snooze it has stored', async () => {
+  const { handle, fencingToken } = await assign('worker', 'snoozed');
+  const attempt = { executionId: 'snoozed=s', fencingToken };
+  await node.stop();
+  await node.start({ tokens: node.file('named-tokens.json') });
+  const send = async (request: object) =>
+    (await post('worker', '/api/v1/worker', { session: handle.session, ...request })).json();
+  let epoch = 1;
+  const resume = () => send({ type: 'resume', epoch: ++epoch, attempts: [attempt], slots: 1, offer: {} });
+  const { member } = await vi.waitUntil(() => resume().then((resumed) => 'member' in resumed && resumed), 30_000);
+  const results = [{ ...attempt, ok: false, error: 'later', mayHaveHappened: true, snoozeMs: 600_000 }];
+  expect(await send({ type: 'report', epoch, member, results })).toMatchObject({ type: 'reported' });
+  const chunks = [{ ...attempt, attempt: 1, firstLine: 0, lines: [{ atMs: 1, stream: 'info', text: 'late' }] }];
+  expect((await post('other', '/api/v1/worker/logs', { chunks })).status).toBe(403);
+  expect((await post('worker', '/api/v1/worker/logs', { chunks })).status).toBe(200);
+}, 60_000);
+
+test('a member that is still starting accepts lines', async () => {
+  await assign('worker', 'early');
+  await node.stop();
+  node.logged.length = 0;
+  const started = node.start({ tokens: node.file('named-tokens.json') });
+  const isListening = () => node.logged.some(({ message }) => message === 'http-listens');
+  await vi.waitUntil(isListening, { interval: 1, timeout: 30_000 });
+  const response = await write('worker', 'early=s', 0, 'early');
+  await started;
+  expect(response.status, await response.text()).toBe(200);
+}, 60_000);

@@ -22,7 +22,7 @@ export class AttemptOwners {
     peers.serve(OWNER_REQUEST, async (key) => this.#ownerOf(key as string) ?? null);
   }
 
-  /** Call when an attempt is sent to a worker. That saves reading its run. */
+  /** Call when an attempt is sent to a worker, and when its snooze is stored. */
   remember(id: AttemptId, owner: string): void {
     if (this.#recent.size >= REMEMBERED) [this.#earlier, this.#recent] = [this.#recent, new Map<string, string>()];
     this.#recent.set(keyOf(id), owner);
@@ -36,8 +36,10 @@ export class AttemptOwners {
     const holder =
       run?.history.find(({ attempt }) => attempt === id.attempt) ?? (run?.attempt === id.attempt ? run.claim : null);
     const isRecorded = holder !== null && isSessionOf(holder.worker, owner);
-    // A snooze or a durable run's wait leaves no record of its worker. Only the member that sent the attempt knows it.
-    if (!isRecorded && (run === null || !(await this.#isKnownToPeer(id, owner)))) return false;
+    // A snooze or a durable run's wait leaves no record of its worker. Only the members that sent the attempt or stored
+    // its result know it. This member may have stored the result during the read.
+    const isKnown = isRecorded || this.#ownerOf(keyOf(id)) === owner;
+    if (!isKnown && (run === null || !(await this.#isKnownToPeer(id, owner)))) return false;
     this.remember(id, owner);
     return true;
   }

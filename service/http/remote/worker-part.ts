@@ -1,12 +1,15 @@
 import { z } from 'zod';
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { DeadLetterAnswer, LocalClient, RunningNode } from '../../../runtime/node/index.js';
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../../runtime/node/real-time.js';
 import type { Message } from '../../../runtime/schema/data.js';
+import { schedulerObservation } from '../../../scheduler/observations.js';
 import {
   responseTimeoutMs,
   SESSIONS_ACTOR,
   workerRequests,
   type SessionRequest,
+  type SessionsState,
 } from '../../../scheduler/remote/index.js';
 import type { WorkerRequest, WorkerResponse } from '../../../scheduler/remote-client/index.js';
 import { decodeOpaqueLine, responseEncoderOf, WORKER_PATH } from '../../control/wire.js';
@@ -37,11 +40,12 @@ export class WorkerPart implements NodePart {
     response: workerResponse,
     handle: (asked) => this.#serve(asked),
   });
+  readonly observedTypes = ['attempt-snoozed'];
   readonly owners = new AttemptOwners();
   /** The callbacks of the requests in flight, by question id. */
   readonly #waiting = new Map<number, (response: WorkerResponse) => void>();
   #client: LocalClient | undefined;
-  #member = '';
+  #node: RunningNode | undefined;
   /** Runs from the first request on, so that a node without remote workers can sleep. */
   #timer: NodeJS.Timeout | undefined;
 
@@ -52,8 +56,20 @@ export class WorkerPart implements NodePart {
   ) {}
 
   started(node: RunningNode): void {
-    this.#member = node.node;
+    this.#node = node;
     this.#client = node.connect((questionId, message) => this.#waiting.get(questionId)?.(responseIn(message)));
+  }
+
+  /** A snooze leaves no record of its worker, and the member that sent the attempt may have stopped since. */
+  observed(record: ObservedRecord): void {
+    const snoozed = schedulerObservation(record, 'attempt-snoozed');
+    if (snoozed?.worker === undefined) return;
+    const { executionId, attempt, token, worker } = snoozed;
+    const owner = this.#node?.stateOf(
+      SESSIONS_ACTOR,
+      ({ sessions }: SessionsState) => sessions.get(worker)?.record.owner,
+    );
+    if (owner !== undefined) this.owners.remember({ executionId, attempt, fencingToken: token }, owner);
   }
 
   /** Sends the workers to other members. Their sessions stay open, so their attempts continue. */
@@ -71,7 +87,7 @@ export class WorkerPart implements NodePart {
     if (outage !== undefined) {
       const refusal = replyWith(unavailable(outage), asked);
       // Another member would only forward a request of this member's session, so its worker has to resume.
-      return 'member' in request && request.member === this.#member ? refusal : unready(refusal);
+      return 'member' in request && request.member === this.#node?.node ? refusal : unready(refusal);
     }
     const response = await this.#ask(request, asked);
     for (const command of response.type === 'commands' ? response.commands : [])
