@@ -85,6 +85,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   makeDirectory(config.dataDirectory, 0o700);
   const tls = config.tls && new certificates!.CertificateFiles('tls', config.tls, log);
   const archive = isMember(config) ? new ArchivePart(config, log) : undefined;
+  const logs = archive && new NodeLogs(config, archive);
   let isStarting = true;
   const condition = { status: () => status.status(), findOutage, isStarting: () => isStarting };
   const parts: readonly NodePart[] = [
@@ -95,8 +96,10 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     disks,
     ...(membership === undefined ? [] : [membership]),
     quorum,
+    // The run logs must be open before the servers listen.
+    ...(logs === undefined ? [] : [logs]),
     ...(apiServerParts?.(config, condition, log, tls, archive?.peers) ?? []),
-    ...(await clusterPartsOf(config, options, () => halt.hasHalted, archive)),
+    ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, archive !== undefined)),
     upgradePart(config, log, membership),
     healing,
     fakeTimersPart(log),
@@ -129,9 +132,11 @@ export async function startHostedNode(
   ignoreFakeTimers();
   const halt = { hasHalted: false };
   const status = new StatusPart(config);
+  const logs = new NodeLogs(config, undefined);
   const parts = [
     status,
-    ...(await clusterPartsOf(config, options, () => halt.hasHalted)),
+    logs,
+    ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, false)),
     upgradePart(config, options.log),
     refusedWritesPart(options.log),
   ];
@@ -211,26 +216,26 @@ async function clusterPartsOf(
   config: NodeConfig,
   { log, functions = new Map(), isControlled = true }: ConfiguredNodeOptions,
   hasHalted: () => boolean,
-  archive?: ArchivePart,
+  logs: NodeLogs | undefined,
+  hasArchive: boolean,
 ): Promise<readonly NodePart[]> {
   const parts: NodePart[] = [resultsPart(), capacityWarningsPart(config.coordinator, log)];
   const coordinator = await loadCoordinator(config);
   const etcd = config.etcd && { settings: config.etcd, ...(await import('../etcd/etcd-part.js')) };
   if (config.stores.includes(config.node)) parts.push(storePart(coordinator, config));
   if (etcd !== undefined) parts.push(etcd.etcdPart(config, etcd.settings, log));
-  if (isMember(config)) {
+  // Only a member has run logs.
+  if (logs !== undefined) {
     const member = memberPart(coordinator, config);
     // A controlled node has a configuration file, to which a reload may add `tasks`.
     const readsTasks = isControlled || config.tasks !== undefined;
     const definitions = readsTasks
       ? [(await import('../definitions/submit-definitions.js')).definitionsPart(config, log)]
       : [];
-    const logs = new NodeLogs(config, archive);
-    const scheduler = await schedulerPart(config, functions, log, logs.buffer, archive !== undefined);
-    // The HTTP server is already listening, and would serve empty logs while the other components start.
-    parts.unshift({ started: (node) => logs.open(node) });
+    const scheduler = await schedulerPart(config, functions, log, logs.buffer, hasArchive);
     // Components start in order, so a node without peers raises the cluster version before it submits or accepts work.
-    parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler, logs);
+    parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler);
+    parts.push({ handOver: () => logs.flush() });
     if (etcd !== undefined) parts.push(etcd.rangeWarmUpPart());
   } else if (config.tasks !== undefined) {
     const reason = `${config.node} only holds the store; move "tasks" to a member, or list this node under "members"`;

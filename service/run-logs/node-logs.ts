@@ -38,14 +38,14 @@ export class NodeLogs implements NodePart {
     }
   }
 
-  open(node: RunningNode): void {
+  started(node: RunningNode): void {
     this.#node = node;
     BY_NODE.set(node, this);
     if (this.archive !== undefined && existsSync(this.#unarchivedFile)) void this.load();
   }
 
-  /** Stores the last lines. The scheduler has stopped its attempts by now. */
-  async handOver(): Promise<void> {
+  /** Stores the last lines. Call this after the scheduler has stopped its attempts. */
+  async flush(): Promise<void> {
     await settledWithin(this.buffer.close(), CLOSE_TIMEOUT_MS);
   }
 

@@ -12,7 +12,7 @@ Examples:
 
 Each result is "no longer fails", "reproduces", "reproduces at another step" or "diverged" (inconclusive).
 A warning names each regression that may be stale: its faults no longer hit the same work, its property checks
-nothing, or a minimised run fails when it continues past the time of its violation.
+nothing, or a minimised run fails when it continues to the end of the scenario.
 
 Exit codes: 0 none fails, 1 one fails or hangs, 2 usage error, 5 one diverged (or may be stale, with --fail-on-warnings).`;
 

@@ -134,22 +134,29 @@ test('bad input is refused', async () => {
   expect((await write('worker', 'later=s', 9, ...Array<string>(40).fill('x'.repeat(8_000)))).status).toBe(413);
 });
 
-test('a restarted member accepts the late lines of an attempt whose snooze it has stored', async () => {
-  const { handle, fencingToken } = await assign('worker', 'snoozed');
-  const attempt = { executionId: 'snoozed=s', fencingToken };
-  await node.stop();
-  await node.start({ tokens: node.file('named-tokens.json') });
-  const send = async (request: object) =>
-    (await post('worker', '/api/v1/worker', { session: handle.session, ...request })).json();
-  let epoch = 1;
-  const resume = () => send({ type: 'resume', epoch: ++epoch, attempts: [attempt], slots: 1, offer: {} });
-  const { member } = await vi.waitUntil(() => resume().then((resumed) => 'member' in resumed && resumed), 30_000);
-  const results = [{ ...attempt, ok: false, error: 'later', mayHaveHappened: true, snoozeMs: 600_000 }];
-  expect(await send({ type: 'report', epoch, member, results })).toMatchObject({ type: 'reported' });
-  const chunks = [{ ...attempt, attempt: 1, firstLine: 0, lines: [{ atMs: 1, stream: 'info', text: 'late' }] }];
-  expect((await post('other', '/api/v1/worker/logs', { chunks })).status).toBe(403);
-  expect((await post('worker', '/api/v1/worker/logs', { chunks })).status).toBe(200);
-}, 60_000);
+test.each(['stays', 'closes'])(
+  'a restarted member accepts the late lines of an attempt whose snooze it has stored, if the session %s',
+  async (fate) => {
+    const { handle, fencingToken } = await assign('worker', fate);
+    const attempt = { executionId: `${fate}=s`, fencingToken };
+    await node.stop();
+    await node.start({ tokens: node.file('named-tokens.json') });
+    const send = async (request: object) =>
+      (await post('worker', '/api/v1/worker', { session: handle.session, ...request })).json();
+    let epoch = 1;
+    const resume = () => send({ type: 'resume', epoch: ++epoch, attempts: [attempt], slots: 1, offer: {} });
+    const resumed = await vi.waitUntil(() => resume().then((reply) => reply.code !== 'unavailable' && reply), 30_000);
+    expect(resumed).toMatchObject({ type: 'session' });
+    const results = [{ ...attempt, ok: false, error: 'later', mayHaveHappened: true, snoozeMs: 600_000 }];
+    const { member } = resumed;
+    expect(await send({ type: 'report', epoch, member, results })).toMatchObject({ type: 'reported' });
+    if (fate === 'closes') expect(await send({ type: 'close', epoch, member })).toMatchObject({ type: 'closed' });
+    const chunks = [{ ...attempt, attempt: 1, firstLine: 0, lines: [{ atMs: 1, stream: 'info', text: 'late' }] }];
+    expect((await post('other', '/api/v1/worker/logs', { chunks })).status).toBe(403);
+    expect((await post('worker', '/api/v1/worker/logs', { chunks })).status).toBe(200);
+  },
+  60_000,
+);
 
 test('a member that is still starting accepts lines', async () => {
   await assign('worker', 'early');

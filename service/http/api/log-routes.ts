@@ -141,8 +141,7 @@ async function appendWorkerLogs(
     return plainText(413, `chunks: have ${length} characters, ${counted}, and ${limit}; send fewer lines at a time`);
   }
   const logs = await logsOf(node);
-  if (logs === undefined)
-    return retryLater(503, 'this node is still starting, or only holds the store; use another member');
+  if (logs === undefined) return retryLater(503, 'this node only holds the store; use a member');
   const given = await mapInBatches(chunks, (chunk) => owners.wasGiven(scheduler, chunk, name));
   const failure = given.find((one) => typeof one === 'object');
   if (failure !== undefined) return retryLater(503, failure.error);

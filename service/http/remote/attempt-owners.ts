@@ -5,6 +5,8 @@ import { settledWithin } from '../../client/settled-within.js';
 import type { LogChunk } from '../../run-logs/lines.js';
 
 type AttemptId = Pick<LogChunk, 'executionId' | 'attempt' | 'fencingToken'>;
+/** The name of a token, or a worker's session. Members of 0.4.0 ignore a session in a peer's response. */
+type Holder = string | { readonly session: string };
 
 /** Between one and two times this many attempts are remembered. Each takes at most 1 kB. */
 const REMEMBERED = 10_000;
@@ -13,48 +15,57 @@ const PEER_TIMEOUT_MS = 2_000;
 
 /** Knows which token was given an attempt. Only that token may add to the attempt's log. */
 export class AttemptOwners {
-  #recent = new Map<string, string>();
-  #earlier = new Map<string, string>();
+  #recent = new Map<string, Holder>();
+  #earlier = new Map<string, Holder>();
   #peers: Peers | undefined;
 
   shareWith(peers: Peers): void {
     this.#peers = peers;
-    peers.serve(OWNER_REQUEST, async (key) => this.#ownerOf(key as string) ?? null);
+    peers.serve(OWNER_REQUEST, async (key) => this.#holderOf(key as string) ?? null);
   }
 
-  /** Call when an attempt is sent to a worker, and when its snooze is stored. */
-  remember(id: AttemptId, owner: string): void {
-    if (this.#recent.size >= REMEMBERED) [this.#earlier, this.#recent] = [this.#recent, new Map<string, string>()];
-    this.#recent.set(keyOf(id), owner);
+  /** Call when an attempt is sent to a worker. That saves reading its run. */
+  remember(id: AttemptId, holder: Holder): void {
+    if (this.#recent.size >= REMEMBERED) [this.#earlier, this.#recent] = [this.#recent, new Map<string, Holder>()];
+    this.#recent.set(keyOf(id), holder);
+  }
+
+  /** Call when a snooze is stored, which leaves no record of its worker. The member that sent the attempt may be gone. */
+  rememberSnooze(id: AttemptId, session: string): void {
+    if (this.#holderOf(keyOf(id)) === undefined) this.remember(id, { session });
   }
 
   async wasGiven(client: SchedulerClient, id: AttemptId, owner: string): Promise<boolean | RequestFailure> {
-    if (this.#ownerOf(keyOf(id)) === owner) return true;
+    if (belongsTo(this.#holderOf(keyOf(id)), owner)) return true;
     const reply = await client.ask({ type: 'show', executionId: id.executionId });
     if (!reply.ok) return reply;
     const run = reply.result.type === 'shown' ? reply.result.execution : null;
-    const holder =
+    const recorded =
       run?.history.find(({ attempt }) => attempt === id.attempt) ?? (run?.attempt === id.attempt ? run.claim : null);
-    const isRecorded = holder !== null && isSessionOf(holder.worker, owner);
-    // A snooze or a durable run's wait leaves no record of its worker. Only the members that sent the attempt or stored
-    // its result know it. This member may have stored the result during the read.
-    const isKnown = isRecorded || this.#ownerOf(keyOf(id)) === owner;
-    if (!isKnown && (run === null || !(await this.#isKnownToPeer(id, owner)))) return false;
+    const isRecorded = recorded !== null && isSessionOf(recorded.worker, owner);
+    if (!isRecorded && (run === null || !(await this.#isKnownToMember(id, owner)))) return false;
     this.remember(id, owner);
     return true;
   }
 
-  #ownerOf(key: string): string | undefined {
+  #holderOf(key: string): Holder | undefined {
     return this.#recent.get(key) ?? this.#earlier.get(key);
   }
 
-  async #isKnownToPeer(id: AttemptId, owner: string): Promise<boolean> {
+  /** A snooze or a durable run's wait leaves no record. Only the members that sent or stored it know its worker. */
+  async #isKnownToMember(id: AttemptId, owner: string): Promise<boolean> {
     const peers = this.#peers;
     const asked = peers
       ?.connected()
       .map((peer) => settledWithin(peers.ask(peer, OWNER_REQUEST, keyOf(id)), PEER_TIMEOUT_MS));
-    return (await Promise.all(asked ?? [])).includes(owner);
+    const answers = (await Promise.all(asked ?? [])) as (Holder | null | undefined)[];
+    // This member may have stored the snooze in the meantime.
+    return [...answers, this.#holderOf(keyOf(id))].some((holder) => belongsTo(holder, owner));
   }
+}
+
+function belongsTo(holder: Holder | null | undefined, owner: string): boolean {
+  return typeof holder === 'string' ? holder === owner : isSessionOf(holder?.session ?? '', owner);
 }
 
 function keyOf({ executionId, attempt, fencingToken }: AttemptId): string {

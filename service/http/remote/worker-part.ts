@@ -9,7 +9,6 @@ import {
   SESSIONS_ACTOR,
   workerRequests,
   type SessionRequest,
-  type SessionsState,
 } from '../../../scheduler/remote/index.js';
 import type { WorkerRequest, WorkerResponse } from '../../../scheduler/remote-client/index.js';
 import { decodeOpaqueLine, responseEncoderOf, WORKER_PATH } from '../../control/wire.js';
@@ -45,7 +44,7 @@ export class WorkerPart implements NodePart {
   /** The callbacks of the requests in flight, by question id. */
   readonly #waiting = new Map<number, (response: WorkerResponse) => void>();
   #client: LocalClient | undefined;
-  #node: RunningNode | undefined;
+  #member = '';
   /** Runs from the first request on, so that a node without remote workers can sleep. */
   #timer: NodeJS.Timeout | undefined;
 
@@ -56,20 +55,15 @@ export class WorkerPart implements NodePart {
   ) {}
 
   started(node: RunningNode): void {
-    this.#node = node;
+    this.#member = node.node;
     this.#client = node.connect((questionId, message) => this.#waiting.get(questionId)?.(responseIn(message)));
   }
 
-  /** A snooze leaves no record of its worker, and the member that sent the attempt may have stopped since. */
   observed(record: ObservedRecord): void {
     const snoozed = schedulerObservation(record, 'attempt-snoozed');
     if (snoozed?.worker === undefined) return;
     const { executionId, attempt, token, worker } = snoozed;
-    const owner = this.#node?.stateOf(
-      SESSIONS_ACTOR,
-      ({ sessions }: SessionsState) => sessions.get(worker)?.record.owner,
-    );
-    if (owner !== undefined) this.owners.remember({ executionId, attempt, fencingToken: token }, owner);
+    this.owners.rememberSnooze({ executionId, attempt, fencingToken: token }, worker);
   }
 
   /** Sends the workers to other members. Their sessions stay open, so their attempts continue. */
@@ -87,7 +81,7 @@ export class WorkerPart implements NodePart {
     if (outage !== undefined) {
       const refusal = replyWith(unavailable(outage), asked);
       // Another member would only forward a request of this member's session, so its worker has to resume.
-      return 'member' in request && request.member === this.#node?.node ? refusal : unready(refusal);
+      return 'member' in request && request.member === this.#member ? refusal : unready(refusal);
     }
     const response = await this.#ask(request, asked);
     for (const command of response.type === 'commands' ? response.commands : [])

@@ -151,7 +151,7 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
     if (atMs < (emptied?.atMs ?? 0)) return true;
   }
 
-  // Only the member that sent an attempt can vouch for its late lines. The worker reports their loss.
+  // Only the members that sent an attempt or stored its snooze can vouch for its late lines. The worker reports their loss.
   if (
     history.hasLogged('logs-refused') &&
     (history.hasCrash(atMs, Infinity, members) || history.calls('configure').some(({ path }) => members.includes(path)))
