@@ -38,7 +38,7 @@ const LINGER_MS = 40;
 const understood = combineMessages(
   'scripts',
   messages('scripts', {
-    start: { work: workInputType, tag: t.plain },
+    start: { worker: t.string, work: workInputType, tag: t.plain },
     cancel: { token: t.int },
     worked: { token: t.int },
     lingered: { token: t.int },
@@ -64,15 +64,15 @@ interface Attempt {
   busyWith: Extract<Action, { kind: 'append' }> | null;
 }
 
-type State = { readonly worker: string; readonly attempts: Map<number, Attempt> };
+type State = { readonly attempts: Map<number, Attempt> };
 
 const executor = actor(understood, {
-  init: (worker: string): State => ({ worker, attempts: new Map() }),
+  init: (): State => ({ attempts: new Map() }),
   on: {
-    start(context, state, { work, tag }) {
+    start(context, state, { worker, work, tag }) {
       const { durable, executor: call, fencingToken } = withExpandedInput(work);
       const attempt: Attempt = {
-        worker: state.worker,
+        worker,
         work,
         tag,
         script: (call.kind === 'function' ? call.input : []) as readonly Instruction[],
@@ -214,12 +214,14 @@ function emit(context: ScriptContext, { work, scope }: Attempt, fields: Own<Scri
 const scriptEnded = messages('script-ended', { 'script-ended': { workId: t.int, tag: t.plain, result: t.plain } });
 
 /**
- * Adds the executor of scripts to a node, and makes the worker actor `name` pass scripted work to it. The simulator's
+ * Adds the executor of scripts to a node, and makes the named worker actors pass scripted work to it. The simulator's
  * own work cannot make calls while it runs. The id of scripted work is its negated fencing token.
  */
-export function runningScripts(specs: readonly ActorSpec[], name: string): readonly ActorSpec[] {
-  const workers = specs.map((spec) => (spec.name === name ? withContext(takingResults(spec), divertingWork) : spec));
-  return [...workers, { name: EXECUTOR, definition: executor, params: name }];
+export function runningScripts(specs: readonly ActorSpec[], ...names: readonly string[]): readonly ActorSpec[] {
+  const workers = specs.map((spec) =>
+    names.includes(spec.name) ? withContext(takingResults(spec), (context) => divertingWork(context, spec.name)) : spec,
+  );
+  return [...workers, { name: EXECUTOR, definition: executor, params: null }];
 }
 
 function takingResults(spec: ActorSpec): ActorSpec {
@@ -234,14 +236,14 @@ function takingResults(spec: ActorSpec): ActorSpec {
   return { ...spec, definition: { ...definition, messages: all, on } as AnyActorDefinition };
 }
 
-function divertingWork(context: Context): Partial<Context> {
+function divertingWork(context: Context, worker: string): Partial<Context> {
   const to = addressOf(context.node, EXECUTOR);
   return {
     startWork(kind, input, tag) {
       const work = input as WorkInput;
       if (work.executor.kind !== 'function' || work.executor.name !== SCRIPTED_FUNCTION)
         return context.startWork(kind, input, tag);
-      context.send(to, { type: 'start', work, tag: (tag ?? null) as Plain });
+      context.send(to, { type: 'start', worker, work, tag: (tag ?? null) as Plain });
       return -work.fencingToken;
     },
     abortWork: (workId) => (workId < 0 ? undefined : context.abortWork(workId)),
