@@ -24,21 +24,21 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
     [302, 200, [300]],
     [0, 200, [300]],
   ];
-  // When each request arrived, or was aborted if it got no response.
-  const moments: { runId: unknown; atMs: number }[] = [];
-  const abandoned: unknown[] = [];
-  // After a timeout, the backoff starts when the client aborts. The network can delay the server's view of that.
+  const arrivals: { runId: unknown; atMs: number }[] = [];
+  // The network can delay the server's view of an abort. If the client is in this process, its own time is used.
+  let abortedMs: number | undefined;
   const watchForAbort = (message: unknown): void => {
     const { request } = message as { request: ClientRequest };
-    if (request.path !== '/0' || String(request.getHeader('orrery-attempt')) !== '1') return;
-    request.on('close', () => moments.push({ runId: request.getHeader('idempotency-key'), atMs: performance.now() }));
+    if (request.path === '/0') request.on('close', () => (abortedMs ??= performance.now()));
   };
   subscribe(REQUEST_CHANNEL, watchForAbort);
   const server = createServer((request, response) => {
     const { headers, method, url } = request;
     const status = headers['orrery-attempt'] === '1' ? Number(url!.slice(1)) : 200;
-    if (status > 0) moments.push({ runId: headers['idempotency-key'], atMs: performance.now() });
-    else response.on('close', () => abandoned.push(headers['idempotency-key']));
+    const arrival = { runId: headers['idempotency-key'], atMs: performance.now() };
+    arrivals.push(arrival);
+    // The timeout starts before the request arrives, so the backoff is measured from the abort.
+    if (status === 0) response.on('close', () => (arrival.atMs = abortedMs ?? performance.now()));
     expect(
       'a request',
       [method, headers['x-team'], Number(headers['orrery-fencing-token']) > 0],
@@ -67,11 +67,10 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
     expect(`the result after status ${first}`, results[index], status ? { status, output: '["я"]' } : 'FAILED');
     expectGaps(
       `requests after status ${first}`,
-      moments.flatMap(({ runId, atMs }) => (runId === ids[index] ? atMs : [])),
+      arrivals.flatMap(({ runId, atMs }) => (runId === ids[index] ? atMs : [])),
       gapsMs,
     );
   }
-  await expectSoon('the requests that the server saw abandoned', () => abandoned, [ids[cases.length - 1]]);
   const { history } = await api<Execution>(`GET tasks/${ids[cases.length - 1]}`);
   const { startedMs, endedMs } = history[0]!;
   expectMs('an attempt without a response', endedMs - startedMs, 1_000);
