@@ -5,7 +5,8 @@ import { Reduction } from '../../../sim/hunt/outcomes/reduction.js';
 import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import type { HuntFlags } from './flags.js';
-import { failsOnWarning, hasIdleCheck, reportFailure, reportScenario } from './report.js';
+import { reportFailure, reportScenario, type HuntSummary } from './report.js';
+import { isVacuous } from './vacuous.js';
 import { textOfDocuments } from './run-hunt.js';
 import { processOutput, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
@@ -29,7 +30,7 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
   const output = processOutput(flags.json, flags.report);
   const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, BYTES_MAX)) }));
   const merged = mergeDocuments(read);
-  for (const one of merged) report(output, flags, one);
+  const summaries = merged.map((one) => report(output, flags, one));
   const written = new OutputFiles(output);
   written.write(flags.json, () => textOfDocuments(merged.length === 1, merged));
   written.write(flags.report, () => huntPage(merged));
@@ -38,42 +39,29 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
   const code = exitCodeOf({
     nondeterministic: has(['nondeterministic']),
     failed: has(['failed', 'died']),
-    vacuous: merged.some(
-      ({ isBuiltIn = false, seeds, missing, ruledOut = [], warnings = [], runs }) =>
-        missing.length + ruledOut.length > 0 ||
-        failsOnWarning(flags, { warnings }) ||
-        runs.length === 0 ||
-        hasIdleCheck(isBuiltIn, sumOf(seeds, runs).totals),
-    ),
+    vacuous: summaries.some((summary) => isVacuous(summary, flags)),
     interrupted: merged.some(({ ending }) => ending === 'interrupted'),
   });
   return written.exitCode(code);
 }
 
-function sumOf(seeds: HuntDocument['seeds'], runs: HuntDocument['runs']): Reduction {
+/** Prints the results of one scenario, and returns them. */
+function report(output: Output, flags: HuntFlags, document: HuntDocument): HuntSummary {
+  const failures = document.runs.filter(({ verdict }) => verdict !== 'passed');
+  for (const run of failures.slice(0, FAILURES_SHOWN)) reportFailure(output, { name: document.scenario }, run);
+  if (failures.length > FAILURES_SHOWN) output.print(`and ${failures.length - FAILURES_SHOWN} more failed seeds`);
+  if (failures.length > 0) output.note('the artifacts are on the machines that ran the shards, in their --out folders');
+  const summary = summaryOf(document);
+  reportScenario(output, summary, flags, document.failuresWanted ?? Infinity);
+  return summary;
+}
+
+function summaryOf({ scenario, workers, seeds, runs, groups, missing, ending, ...rest }: HuntDocument): HuntSummary {
   const sum = new Reduction(seeds, Infinity, () => undefined);
   for (const run of runs) sum.add({ run });
   sum.flush();
-  return sum;
-}
-
-function report(
-  output: Output,
-  flags: HuntFlags,
-  { scenario, workers, seeds, runs, groups, missing, ending, confidence, ...rest }: HuntDocument,
-): void {
-  const { totals, reached } = sumOf(seeds, runs);
-  const failures = runs.filter(({ verdict }) => verdict !== 'passed');
-  for (const run of failures.slice(0, FAILURES_SHOWN)) reportFailure(output, { name: scenario }, run);
-  if (failures.length > FAILURES_SHOWN) output.print(`and ${failures.length - FAILURES_SHOWN} more failed seeds`);
-  if (failures.length > 0) output.note('the artifacts are on the machines that ran the shards, in their --out folders');
-  const { faults = {}, ruledOut = [], warnings = [], races, isBuiltIn = false } = rest;
+  const { totals, reached } = sum;
+  const { faults = {}, ruledOut = [], warnings = [], races, confidence, isBuiltIn = false } = rest;
   const summary = { name: scenario, workers, totals, groups, reached, missing, faults, ruledOut, warnings, ending };
-  const estimate = confidence === undefined ? {} : { confidence };
-  reportScenario(
-    output,
-    { ...summary, isBuiltIn, ...estimate, ...(races && { races }) },
-    flags,
-    rest.failuresWanted ?? Infinity,
-  );
+  return { ...summary, isBuiltIn, ...(confidence && { confidence }), ...(races && { races }) };
 }

@@ -9,8 +9,8 @@ import { describeRuledOut } from '../../../sim/usage/findings.js';
 import { reportDeadLetters } from '../../runs/dead-letter-report.js';
 import type { OpenedScenario } from '../../../testing/simulate/open-scenario.js';
 import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
-import { SOMETIMES_AFTER_SEEDS } from '../../../sim/hunt/outcomes/ending.js';
 import type { HuntFlags } from './flags.js';
+import { isVacuous } from './vacuous.js';
 
 const VIOLATIONS_SHOWN = 5;
 const GROUPS_SHOWN = 30;
@@ -54,37 +54,13 @@ export interface HuntSummary extends Omit<
   readonly confidence?: Confidence;
 }
 
-/** True if the time budget ran out before the first seed started. False for a shard that was assigned no seeds. */
-export function hasRunNothing({ totals, ending }: Pick<HuntSummary, 'totals' | 'ending'>): boolean {
-  return totals.seeds === 0 && ending === 'time-budget';
-}
-
-/** A hunt of a built-in scenario is vacuous if one of its checks excused everything. Other scenarios only get a warning. */
-export function hasIdleCheck(isBuiltIn: boolean, { seeds, exemptions = {} }: HuntSummary['totals']): boolean {
-  return (
-    isBuiltIn &&
-    seeds >= SOMETIMES_AFTER_SEEDS &&
-    Object.values(exemptions).some(({ checked, excused }) => checked === 0 && excused > 0)
-  );
-}
-
-/** Whether `--fail-on-warnings` makes a hunt vacuous. */
-export function failsOnWarning(flags: HuntFlags, { warnings = [] }: Pick<HuntSummary, 'warnings'>): boolean {
-  return flags.failOnWarnings === true && warnings.length > 0;
-}
-
 /** Prints the results for one scenario. */
 export function reportScenario(output: Output, report: HuntSummary, flags: HuntFlags, failuresWanted: number): void {
   const { colours } = output;
   const { name: scenario, totals, groups, missing, ending, reached, ruledOut = [], warnings = [] } = report;
   const isBad = totals.failed + totals.nondeterministic > 0;
-  const isVacuous =
-    missing.length > 0 ||
-    ruledOut.length > 0 ||
-    hasIdleCheck(report.isBuiltIn, totals) ||
-    failsOnWarning(flags, report) ||
-    (totals.seeds === 0 && ending !== 'finished');
-  const mark = isBad ? colours.red('FAILED') : isVacuous ? colours.yellow('VACUOUS') : colours.green('ok');
+  const provesNothing = isVacuous(report, flags) || (totals.seeds === 0 && ending === 'interrupted');
+  const mark = isBad ? colours.red('FAILED') : provesNothing ? colours.yellow('VACUOUS') : colours.green('ok');
   output.print(`${mark} ${colours.bold(scenario)}: ${describeTotals(report)}`);
   if (totals.seeds === 0) {
     output.print(`  no seeds were run${ending === 'finished' ? ': this shard is empty' : ', so nothing was tested'}`);

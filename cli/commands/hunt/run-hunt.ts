@@ -13,14 +13,8 @@ import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import { writeFailure } from '../../../testing/simulate/failure-artifact.js';
 import { isBuiltInScenario } from '../../../testing/built-in-scenarios.js';
-import {
-  failsOnWarning,
-  hasIdleCheck,
-  hasRunNothing,
-  reportArtifact,
-  reportFailure,
-  reportScenario,
-} from './report.js';
+import { reportArtifact, reportFailure, reportScenario } from './report.js';
+import { isVacuous } from './vacuous.js';
 import type { HuntFlags } from './flags.js';
 import {
   runSettingsOf,
@@ -89,12 +83,8 @@ export async function runHunt(names: readonly string[], flags: HuntFlags, pool: 
       const code = exitCodeOf({
         nondeterministic: reports.some(({ totals }) => totals.nondeterministic > 0),
         failed: reports.some(({ totals }) => totals.failed > 0),
-        vacuous: reports.some(
-          (report) =>
-            report.missing.length + (report.ruledOut?.length ?? 0) > 0 ||
-            hasRunNothing(report) ||
-            failsOnWarning(flags, report) ||
-            hasIdleCheck(isBuiltInScenario(report.scenario), report.totals),
+        vacuous: reports.some((report) =>
+          isVacuous({ ...report, isBuiltIn: isBuiltInScenario(report.scenario) }, flags),
         ),
         interrupted: signal.aborted || reports.some(({ ending }) => ending === 'interrupted'),
       });
