@@ -41,6 +41,13 @@ describe('the limits of a run', () => {
     expect(replayed.out).toContain('reproduces, as recorded');
   });
 
+  it('also apply to a replay with another fault plan', () => {
+    project.shell(`echo '{ "faults": [] }' > no-faults.json`);
+    const replay = (name: string) => project.orrery('replay', `orrery-out/${name}-1.json`, '--plan', 'no-faults.json');
+    expect(replay('steps')).toMatchObject({ code: 1, out: expect.stringContaining('more than 50 steps') });
+    expect(replay('unwatched').code).toBe(1);
+  });
+
   it('are omitted from the artifact if they are the defaults', () => {
     huntAndReplay('plain', `throw new Error('bug');`, []);
     const text = (name: string): string => project.shell(`cat orrery-out/${name}-1.json`).out;

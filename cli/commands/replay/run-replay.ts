@@ -30,10 +30,13 @@ import { UsageError } from '../../../terminal/usage-error.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
 import { consoleOf, withNarration } from './processes.js';
 
-/** The run to replay, and its artifact if there is one. */
+/** The run to replay. */
 interface Replay {
   readonly scenario: OpenedScenario;
   readonly spec: RunSpec;
+  /** The artifact that the run is based on. Its limits apply even if the options change the run. */
+  readonly source?: Artifact;
+  /** The artifact to compare the result with. */
   readonly artifact?: Artifact;
 }
 
@@ -51,7 +54,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   // An actor that creates a promise is reported as nondeterministic at the end of the run. If that promise rejects, the
   // unhandled rejection must not end the process before the report is printed.
   process.on('unhandledRejection', () => undefined);
-  const settings = runSettingsOf(flags, replay.artifact);
+  const settings = runSettingsOf(flags, replay.source);
   const { limits, isGuarded } = settings;
   const { reference } = replay.scenario;
   const placed = await PlacedRun.load(reference, { kind: 'inline' }, isGuarded);
@@ -66,7 +69,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   };
   // No timeout applies while the user is in a debugger.
   const timeoutMs = flags.break === undefined ? limits.timeoutMs : undefined;
-  const hasDiedOnce = replay.artifact !== undefined && hasDied(replay.artifact);
+  const hasDiedOnce = replay.source !== undefined && hasDied(replay.source);
   if (timeoutMs !== undefined && flags.until === undefined && (hasDiedOnce || limits.memoryMb !== undefined)) {
     const death = await findDeath(placed, reference, replay.spec, options, settings);
     if (death !== undefined) return reportHang(output, replay, death, flags);
@@ -183,13 +186,14 @@ async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
     const scenario = await openOrigin(artifact.scenario.origin, what);
     const spec = runSpecOf(artifact);
     const { cutAtMs, ...uncut } = spec;
+    const base = { scenario, source: artifact };
     // A longer run or a different fault plan gives a different run, so the result is not compared with the saved run.
     if (flags.plan === undefined)
-      return flags.uncut === true && cutAtMs !== undefined ? { scenario, spec: uncut } : { scenario, spec, artifact };
+      return flags.uncut === true && cutAtMs !== undefined ? { ...base, spec: uncut } : { ...base, spec, artifact };
     const given = readPlan(flags.plan);
     const version = artifact.plan.processes?.version;
     const plan = version === undefined ? given : { ...given, processes: { version, ...given.processes } };
-    return { scenario, spec: { ...(flags.uncut === true ? uncut : spec), plan } };
+    return { ...base, spec: { ...(flags.uncut === true ? uncut : spec), plan } };
   }
   if (flags.original === true) throw new UsageError('--original requires a minimised artifact');
   if (flags.seed === undefined) {
