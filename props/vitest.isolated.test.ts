@@ -132,6 +132,14 @@ describe('simulate', () => {
     warn.mockRestore();
   });
 
+  it('warns about an unknown option', async () => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    const options = { seeds: 1, failOnWarning: true };
+    await simulateSeeds('typo', import.meta.filename, { ...forgets, faults: 'none' }, options, undefined);
+    expect(warn).toHaveBeenCalledWith(expect.stringMatching(/warning: failOnWarning: .*did you mean "failOnWarnings"/));
+    warn.mockRestore();
+  });
+
   it('reruns the failing seed when ORRERY_SEEDS is set', async () => {
     const seed = /seed (\d+)/.exec(await failureOf(forgets, { seeds: 100, shrinkRuns: 0 }))?.[1];
     expect(await failureOf(forgets, {}, `${seed}..${seed}`)).toContain(`seed ${seed} failed`);

@@ -66,6 +66,8 @@ export function simulate(name: string, scenario: Scenario | ScenarioReference, o
   declareTest(name, options, (place) => runTest(place, scenario, options, process.env[SEEDS_VARIABLE]));
 }
 
+const COMMON_OPTIONS = ['seeds', 'plan', 'shrinkRuns', 'timeoutMs', 'out', 'failOnWarnings'];
+const SIMULATE_OPTIONS = [...COMMON_OPTIONS, 'placement', 'isGuarded', 'runTimeoutMs'];
 const SERVERS_OPTIONS = [
   'servers',
   'client',
@@ -75,12 +77,7 @@ const SERVERS_OPTIONS = [
   'healMs',
   'latencyMs',
   'properties',
-  'seeds',
-  'plan',
-  'shrinkRuns',
-  'timeoutMs',
-  'out',
-  'failOnWarnings',
+  ...COMMON_OPTIONS,
 ];
 
 /**
@@ -213,7 +210,9 @@ async function runTest(
         .map((line) => `${scenario.name}: ${line}`)
         .join('\n'),
     );
-  const warningLines = warnings.map((warning) => `${scenario.name}: warning: ${warning}`);
+  // Released versions of `simulate` ignore an unknown option, so it is not an error.
+  const unknown = servers === undefined ? validateOptionNames(options, SIMULATE_OPTIONS) : undefined;
+  const warningLines = warnings.concat(unknown ?? []).map((warning) => `${scenario.name}: warning: ${warning}`);
   if (warningLines.length > 0) console.warn(warningLines.join('\n'));
   const missing = onlySeeds === undefined ? neverReached(scenario, exploration) : [];
   const reasons = [
