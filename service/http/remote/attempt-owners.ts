@@ -24,7 +24,7 @@ export class AttemptOwners {
     peers.serve(OWNER_REQUEST, async (key) => this.#holderOf(key as string) ?? null);
   }
 
-  /** Call when an attempt is sent to a worker. That saves reading its run. */
+  /** Call when an attempt is sent to a worker, so that `wasGiven` need not read the run. */
   remember(id: AttemptId, holder: Holder): void {
     if (this.#recent.size >= REMEMBERED) [this.#earlier, this.#recent] = [this.#recent, new Map<string, Holder>()];
     this.#recent.set(keyOf(id), holder);
@@ -32,7 +32,7 @@ export class AttemptOwners {
 
   /** Call when a snooze is stored, which leaves no record of its worker. The member that sent the attempt may be gone. */
   rememberSnooze(id: AttemptId, session: string): void {
-    if (this.#holderOf(keyOf(id)) === undefined) this.remember(id, { session });
+    this.remember(id, this.#holderOf(keyOf(id)) ?? { session });
   }
 
   async wasGiven(client: SchedulerClient, id: AttemptId, owner: string): Promise<boolean | RequestFailure> {
@@ -52,7 +52,7 @@ export class AttemptOwners {
     return this.#recent.get(key) ?? this.#earlier.get(key);
   }
 
-  /** A snooze or a durable run's wait leaves no record. Only the members that sent or stored it know its worker. */
+  /** A snooze or a wait leaves no record. Only the members that sent the attempt or stored its end know its worker. */
   async #isKnownToMember(id: AttemptId, owner: string): Promise<boolean> {
     const peers = this.#peers;
     const asked = peers

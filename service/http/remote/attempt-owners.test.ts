@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { AttemptOwners } from './attempt-owners.js';
+
+const attemptOf = (executionId: string) => ({ executionId, attempt: 1, fencingToken: 7 });
+/** A snoozed run has no record of its worker. */
+const client = {
+  ask: async () => ({ ok: true, result: { type: 'shown', execution: { attempt: 0, claim: null, history: [] } } }),
+};
+
+it('remembers the owner of a long attempt from the time of its snooze', async () => {
+  const owners = new AttemptOwners();
+  const sendOthers = (prefix: string) => {
+    for (let index = 0; index < 10_000; index++) owners.remember(attemptOf(`${prefix}-${index}`), 'other');
+  };
+  owners.remember(attemptOf('long'), 'mailer');
+  sendOthers('before');
+  owners.rememberSnooze(attemptOf('long'), 'session');
+  sendOthers('after');
+  const wasGivenTo = (owner: string) => owners.wasGiven(client as never, attemptOf('long'), owner);
+  expect([await wasGivenTo('mailer'), await wasGivenTo('other')]).toEqual([true, false]);
+});
