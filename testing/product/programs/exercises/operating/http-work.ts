@@ -27,6 +27,7 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
   const arrivals: { runId: unknown; atMs: number }[] = [];
   // The network can delay the server's view of an abort. If the client is in this process, its own time is used.
   let abortedMs: number | undefined;
+  let isClosed = false;
   const watchForAbort = (message: unknown): void => {
     const { request } = message as { request: ClientRequest };
     if (request.path === '/0') request.on('close', () => (abortedMs ??= performance.now()));
@@ -38,7 +39,12 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
     const arrival = { runId: headers['idempotency-key'], atMs: performance.now() };
     arrivals.push(arrival);
     // The timeout starts before the request arrives, so the backoff is measured from the abort.
-    if (status === 0) response.on('close', () => (arrival.atMs = abortedMs ?? performance.now()));
+    if (status === 0) {
+      response.on('close', () => {
+        arrival.atMs = abortedMs ?? performance.now();
+        isClosed = true;
+      });
+    }
     expect(
       'a request',
       [method, headers['x-team'], Number(headers['orrery-fencing-token']) > 0],
@@ -63,6 +69,7 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
   const ids = await submitFile(urls.map(define));
   const results = await resultsOf(ids.map((id) => scheduler.run(id)));
   expect('a request that is not allowed', results.at(-1), 'FAILED');
+  await expectSoon('whether the request without a response was aborted', () => isClosed, true);
   for (const [index, [first, status, gapsMs]] of cases.entries()) {
     expect(`the result after status ${first}`, results[index], status ? { status, output: '["я"]' } : 'FAILED');
     expectGaps(
