@@ -257,7 +257,7 @@ describe('documents that cannot be merged', () => {
   const first = documentOf({ index: 1, of: 2 });
 
   it.each([
-    ['a missing shard', [first], 'shards 2/2 are missing'],
+    ['a missing shard', [first], 'shard 2/2 is missing'],
     ['a duplicate shard', [first, first], 'shard 1/2 is already in 1.json'],
     ['a different range', [first, documentOf({ index: 2, of: 2 }, { first: 1, last: 60 })], '2.json: made-up: seeds'],
     [

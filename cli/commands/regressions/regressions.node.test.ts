@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runHere } from '../../../dist/cli/command-line.fixture.js';
+import { readArtifact, writeArtifact } from '../../../sim/artifact/artifact.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'orrery-regressions-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -105,6 +106,15 @@ describe('a regression', () => {
     expect((await replay()).stderr).not.toContain('stale');
     writeScenario('partition', 'a', 50);
     expect((await replay()).stderr).toMatch(/may be stale: outage no longer hits .*"pay from a to b"/);
+  });
+
+  it('gets a warning from `orrery replay --plan` about a fault that hits nothing', async () => {
+    const file = join(kept, 'unpaid.json');
+    const replay = () => orrery('replay', file, '--plan', file);
+    writeScenario('partition', 'a', 210, Infinity);
+    expect((await replay()).stderr).not.toContain('hit nothing');
+    writeScenario('partition', 'a', 50);
+    expect((await replay()).stderr).toMatch(/pay.ts .*has changed[^]*these faults hit nothing: outage/);
   });
 
   it('passes `orrery replay` if it was kept after the fix', async () => {
@@ -229,7 +239,20 @@ export default scenario({
     });
     const replay = (...options: readonly string[]) => orrery('replay', 'cut/negative.json', ...options);
     expect(await replay()).toMatchObject({ code: 0, stderr: expect.stringContaining('add --uncut') });
+    expect((await replay('--plan', 'cut/negative.json')).stderr).toContain('add --uncut');
     expect(await replay('--uncut')).toMatchObject({ code: 1, stdout: expect.stringMatching(/: negative$/m) });
+  });
+
+  it('gets the warning about its faults from `orrery replay --uncut` too', async () => {
+    writeLedger(5000, 1);
+    const source = join(folder, 'ledger.ts');
+    writeFileSync(source, readFileSync(source, 'utf8').replace("'the ledger was never closed'", 'undefined'));
+    const artifact = readArtifact(join(folder, 'cut/negative.json'));
+    const regression = { ...artifact.regression!, hits: { outage: ['pay from a to b'] } };
+    writeArtifact(join(folder, 'cut/moved.json'), { ...artifact, regression });
+    const { stderr } = await orrery('replay', 'cut/moved.json', '--uncut');
+    rmSync(join(folder, 'cut/moved.json'));
+    expect(stderr).toContain('may be stale: outage no longer hits');
   });
 
   it('is stale if another property ends the longer run', async () => {

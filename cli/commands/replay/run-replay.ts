@@ -18,13 +18,13 @@ import { processOutput, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import { findDeath, runOrHang, timeoutOf, type Hang } from './hang.js';
+import { doubtsAbout } from './doubts.js';
 import { exportEvents, fileOfExport } from './export.js';
 import type { ReplayFlags } from './flags.js';
 import { reportDifference, reportFingerprint, reportRun, reportVerdict, reportViolation } from './report.js';
 import { reportState } from './state.js';
 import { storyOfReplay } from './story.js';
 import { hasDied, recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
-import { staleReasons } from '../../runs/staleness.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
@@ -34,7 +34,7 @@ import { consoleOf, withNarration } from './processes.js';
 interface Replay {
   readonly scenario: OpenedScenario;
   readonly spec: RunSpec;
-  /** The artifact that the run is based on. Its limits apply even if the options change the run. */
+  /** The artifact that the run is based on, even if the options change the run. */
   readonly source?: Artifact;
   /** The artifact to compare the result with. */
   readonly artifact?: Artifact;
@@ -50,7 +50,7 @@ export async function runReplay(what: string, flags: ReplayFlags): Promise<numbe
 
 async function runOnce(what: string, flags: ReplayFlags, output: Output): Promise<number> {
   const replay = await replayOf(what, flags);
-  if (replay.artifact !== undefined) warnOfChanges(output, replay.artifact, replay.scenario);
+  if (replay.source !== undefined) warnOfChanges(output, replay.source, replay.scenario);
   // An actor that creates a promise is reported as nondeterministic at the end of the run. If that promise rejects, the
   // unhandled rejection must not end the process before the report is printed.
   process.on('unhandledRejection', () => undefined);
@@ -87,7 +87,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   if (state === undefined)
     reportRun(output, replay.scenario.name, first, {
       ...flags,
-      originalSeed: replay.artifact?.minimised?.original.seed,
+      originalSeed: replay.source?.minimised?.original.seed,
       story: flags.lines === undefined ? story : undefined,
     });
   else await fromEventLoop(() => reportState(output, placed, replay.spec, first.result, state, flags));
@@ -98,11 +98,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   if (flags.picture !== undefined) await drawPicture(output, files, flags.picture, replay.scenario.name, first, flags);
   const isRepeated = flags.verify === undefined || (await verify(output, placed, replay.spec, first, options));
   const verdict = compare(output, replay, first, flags);
-  const regression = replay.artifact?.regression;
-  if (regression !== undefined && verdict !== undefined) {
-    for (const reason of staleReasons(regression.hits, verdict, first.result))
-      output.note(`warning: ${regression.name} may be stale: ${reason}`);
-  }
+  for (const doubt of doubtsAbout(replay, first.result, verdict, flags)) output.note(doubt);
   files.write(flags.json, () => documentOf(replay.scenario.name, first, verdict, story));
   return files.exitCode(exitCodeFor(replay, first, isRepeated, verdict, flags.until === undefined));
 }
@@ -275,10 +271,6 @@ function compare(
   }
   const verdict = verdictOf(artifact, then, result);
   reportVerdict(output, artifact, result, verdict);
-  if (verdict.kind === 'no-longer-fails' && artifact.cutAtMs !== undefined)
-    output.note(
-      `this run stops at ${artifact.cutAtMs} ms, like the recorded one; add --uncut to see whether it fails later`,
-    );
   return verdict;
 }
 

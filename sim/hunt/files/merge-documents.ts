@@ -192,5 +192,6 @@ function requireEachShardOnce(parts: readonly Part[]): void {
     .map((index) => `${index}/${of}`)
     .join(', ');
   const more = absent.length > 10 ? ` and ${absent.length - 10} more` : '';
-  throw new BadInputError(`${parts[0]!.document.scenario}: shards ${list}${more} are missing; pass all shards`);
+  const missing = absent.length === 1 ? `shard ${list} is missing` : `shards ${list}${more} are missing`;
+  throw new BadInputError(`${parts[0]!.document.scenario}: ${missing}; pass all shards`);
 }
