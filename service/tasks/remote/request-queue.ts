@@ -66,7 +66,7 @@ export class RequestQueue {
   readonly #requests: Lane = { queued: [], batches: new Set(), isFlushing: false };
   /** Watches have their own POSTs, because they keep a POST open. */
   readonly #watches: Lane = { queued: [], batches: new Set(), isFlushing: false };
-  /** Calls that have failed at every address. They wait for the next tick, so that they cannot cause a busy loop. */
+  /** Calls that wait for the next tick. Those that have failed at every address could otherwise cause a busy loop. */
   #postponed: Call[] = [];
   readonly #failover: Failover;
   #failovers = 0;
@@ -252,8 +252,8 @@ export class RequestQueue {
       call.timeouts = Math.min(UNKNOWN_OUTCOME_TIMEOUTS, Math.ceil(this.#timeoutsSince(call)) + 1);
   }
 
-  #timeoutsSince({ sinceTick }: Call): number {
-    return Math.max(1, this.#tick - sinceTick) / Math.ceil(this.cluster.requestTimeoutMs / TICK_MS + 1);
+  #timeoutsSince({ sinceTick }: Call, tick = this.#tick): number {
+    return Math.max(1, tick - sinceTick) / Math.ceil(this.cluster.requestTimeoutMs / TICK_MS + 1);
   }
 
   #failOver(reason: string): void {
@@ -264,9 +264,17 @@ export class RequestQueue {
     if (backoffMs === 0) return;
     this.#stopBackoff = this.clock.after(backoffMs, () => {
       this.#stopBackoff = undefined;
+      this.#holdExpiringCalls();
       this.#flushSoon(this.#requests);
       this.#flushSoon(this.#watches);
     });
+  }
+
+  /** A try just before the timeout could still be connecting when it is aborted. That would make the outcome unknown. */
+  #holdExpiringCalls(): void {
+    const isExpiring = (call: Call): boolean => this.#timeoutsSince(call, this.#tick + 1) >= call.timeouts;
+    this.#postponed = this.#postponed.concat(this.#requests.queued.filter(isExpiring));
+    this.#requests.queued = this.#requests.queued.filter((call) => !isExpiring(call));
   }
 
   #fail(call: Call, failure: Failure): void {
