@@ -132,10 +132,9 @@ describe('simulate', () => {
     warn.mockRestore();
   });
 
-  it('warns about an unknown option', async () => {
+  it('warns about an unknown option, even if a seed fails', async () => {
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
-    const options = { seeds: 1, failOnWarning: true };
-    await simulateSeeds('typo', import.meta.filename, { ...forgets, faults: 'none' }, options, undefined);
+    await failureOf(forgets, { shrinkRuns: 0, failOnWarning: true });
     expect(warn).toHaveBeenCalledWith(expect.stringMatching(/warning: failOnWarning: .*did you mean "failOnWarnings"/));
     warn.mockRestore();
   });

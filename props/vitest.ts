@@ -26,6 +26,7 @@ import type { Cause } from '../sim/access/cause.js';
 import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { describeFaultsLeft, Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
+import { SOMETIMES_AFTER_SEEDS } from '../sim/hunt/outcomes/ending.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
 import type { OperationsDefinition } from '../sim/operations/definition.js';
 import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
@@ -53,7 +54,6 @@ export interface SimulateOptions extends ExploreOptions {
 const OUT = 'orrery-out';
 const SHRINK_RUNS = 500;
 const TIMEOUT_MS = 600_000;
-const SOMETIMES_AFTER_SEEDS = 100;
 /** Set this environment variable to a range `A..B` to override the seeds of every test. */
 const SEEDS_VARIABLE = 'ORRERY_SEEDS';
 
@@ -185,6 +185,9 @@ async function runTest(
   onlySeeds: string | undefined,
   servers?: ServersTest,
 ): Promise<void> {
+  // Released versions of `simulate` ignore an unknown option, so it is not an error.
+  const unknown = servers === undefined ? validateOptionNames(options, SIMULATE_OPTIONS) : undefined;
+  if (unknown !== undefined) console.warn(`simulate: warning: ${unknown}`);
   const chosen = onlySeeds === undefined ? options : { ...options, seeds: parseSeedRange(onlySeeds) };
   const exploration = await (servers?.explore(chosen) ?? explore(given, chosen));
   const scenario = await scenarioOf(given);
@@ -210,9 +213,7 @@ async function runTest(
         .map((line) => `${scenario.name}: ${line}`)
         .join('\n'),
     );
-  // Released versions of `simulate` ignore an unknown option, so it is not an error.
-  const unknown = servers === undefined ? validateOptionNames(options, SIMULATE_OPTIONS) : undefined;
-  const warningLines = warnings.concat(unknown ?? []).map((warning) => `${scenario.name}: warning: ${warning}`);
+  const warningLines = warnings.map((warning) => `${scenario.name}: warning: ${warning}`);
   if (warningLines.length > 0) console.warn(warningLines.join('\n'));
   const missing = onlySeeds === undefined ? neverReached(scenario, exploration) : [];
   const reasons = [

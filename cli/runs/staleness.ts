@@ -27,11 +27,6 @@ export function staleReasons(
   ];
 }
 
-/** Returns the names of the planned faults that hit nothing. */
-export function idleFaults({ faults }: RunResult['plan'], hits: FaultHits): readonly string[] {
-  return faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
-}
-
 /** Says for each fault what it used to hit and no longer hits. */
 export function describeMisses(before: FaultHits, now: FaultHits): readonly string[] {
   return Object.entries(missedHits(before, now)).map(([fault, missed]) => {

@@ -117,6 +117,14 @@ describe('a regression', () => {
     expect((await replay()).stderr).toMatch(/pay.ts .*has changed[^]*these faults hit nothing: outage/);
   });
 
+  it('gets no such warning about a node that crashes before its first turn', async () => {
+    writeScenario('partition', 'a', 200, Infinity);
+    const fault = { name: 'down', fault: 'crash', at: { ms: 0 }, forMs: 50, target: { kind: 'node', node: 'b' } };
+    writeFileSync(join(folder, 'down.json'), JSON.stringify({ faults: [{ ...fault, params: {} }] }));
+    const { code, stderr } = await orrery('replay', 'pay.ts', '--seed', '1', '--plan', 'down.json');
+    expect([code, stderr]).toEqual([0, '']);
+  });
+
   it('passes `orrery replay` if it was kept after the fix', async () => {
     writeScenario('partition', 'a', 210, Infinity);
     await orrery('regressions', 'after-fix', '--keep', join(kept, 'unpaid.json'));

@@ -16,7 +16,7 @@ import { checkOutputFile } from '../../files/output-path.js';
 import type { RegressionsFlags } from './flags.js';
 import { checkRegression, type RegressionReport } from './check-regression.js';
 import { tryReplay } from './replay-artifact.js';
-import { describeMisses, idleFaults } from '../../runs/staleness.js';
+import { describeMisses } from '../../runs/staleness.js';
 import { timeoutOf } from '../replay/hang.js';
 import { describeVerdict, hasDied, recordedViolation } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -91,10 +91,11 @@ function print(output: Output, reports: readonly RegressionReport[]): void {
   const warnings = reports.flatMap(({ kept, stale }) => stale.map((reason) => `${kept.name} may be stale: ${reason}`));
   if (warnings.length === 0) return;
   for (const warning of warnings) output.print(yellow(`warning: ${warning}`));
-  output.print('A stale regression can pass although its bug is back. If it fails later, the bug may be back already.');
   output.print(
-    'If a fault has moved, put the bug back. If the regression catches it, update the file with --keep FILE.',
+    'A stale regression can pass although its bug is back. If the longer run fails, look for the bug first.',
   );
+  output.print('If a fault has moved, check that the regression still catches the bug when you put it back.');
+  output.print('If it does, remove the bug again and update the file with --keep FILE.');
   output.print('Otherwise, correct the scenario, or replace the regression with a run from a new hunt.');
 }
 
@@ -168,7 +169,7 @@ async function replayToKeep(
 function warnAboutMisses(output: Output, { plan, minimised, regression }: Artifact, hits: FaultHits): void {
   for (const miss of describeMisses(regression?.hits ?? {}, hits))
     output.note(`warning: ${miss}. The file now records what the fault hits on this build.`);
-  const missed = idleFaults(plan, hits);
+  const missed = plan.faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
   if (missed.length === 0) return;
   output.note(`warning: these faults hit nothing on this build: ${missed.join(', ')}.`);
   output.note(

@@ -1,16 +1,16 @@
 import type { Artifact } from '../../../sim/artifact/artifact.js';
 import { faultHitsOf } from '../../../sim/artifact/fault-hits.js';
+import { faultEntry } from '../../../sim/faults/registry.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { RunSpec } from '../../../sim/scenario.js';
-import { idleFaults, staleReasons } from '../../runs/staleness.js';
-import type { ReplayVerdict } from '../../runs/verdict.js';
+import { staleReasons } from '../../runs/staleness.js';
+import { recordedViolation, verdictOf } from '../../runs/verdict.js';
 import type { ReplayFlags } from './flags.js';
 
 /** Returns the reasons why a replay may have passed although its bug is still there. */
 export function doubtsAbout(
   { spec, source }: { readonly spec: RunSpec; readonly source?: Artifact },
   result: RunResult,
-  verdict: ReplayVerdict | undefined,
   flags: ReplayFlags,
 ): readonly string[] {
   if (result.verdict === 'failed' || flags.until !== undefined) return [];
@@ -20,11 +20,21 @@ export function doubtsAbout(
       `this run stops at ${spec.cutAtMs} ms, like the recorded one; add --uncut to see whether it fails later`,
     );
   if (flags.plan !== undefined) {
-    const idle = idleFaults(result.plan, faultHitsOf(result));
+    const idle = idleFaults(result);
     if (idle.length > 0) doubts.push(`warning: these faults hit nothing: ${idle.join(', ')}`);
   } else if (source?.regression !== undefined) {
     const { name, hits } = source.regression;
+    const then = recordedViolation(source);
+    const verdict = then && verdictOf(source, then, result);
     doubts.push(...staleReasons(hits, verdict, result).map((reason) => `warning: ${name} may be stale: ${reason}`));
   }
   return doubts;
+}
+
+/** A fault on a node counts once it is injected, because the trace does not show everything that it affects. */
+function idleFaults(result: RunResult): readonly string[] {
+  const hits = new Map(Object.entries(faultHitsOf(result)));
+  return result.plan.faults
+    .filter(({ name, fault }) => (faultEntry(fault).concerns === 'nodes' ? !hits.has(name) : !hits.get(name)?.length))
+    .map(({ name }) => name);
 }

@@ -77,7 +77,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   const outcome = await runOrHang(placed, replay.spec, options, timeoutMs, isGuarded);
   if ('hang' in outcome) return reportHang(output, replay, outcome.hang, flags);
   const first = await withNarration(placed, replay.spec, options, outcome.ended, limits.timeoutMs);
-  for (const warning of serverWarnings(replay.artifact, first.result)) output.note(warning);
+  for (const warning of serverWarnings(replay.source, first.result)) output.note(warning);
   const isStoryWanted = (flags.lines === undefined && flags.state === undefined) || flags.json !== undefined;
   const hasStory = isStoryWanted && flags.until === undefined && timeoutMs !== undefined;
   const story = hasStory
@@ -98,7 +98,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   if (flags.picture !== undefined) await drawPicture(output, files, flags.picture, replay.scenario.name, first, flags);
   const isRepeated = flags.verify === undefined || (await verify(output, placed, replay.spec, first, options));
   const verdict = compare(output, replay, first, flags);
-  for (const doubt of doubtsAbout(replay, first.result, verdict, flags)) output.note(doubt);
+  for (const doubt of doubtsAbout(replay, first.result, flags)) output.note(doubt);
   files.write(flags.json, () => documentOf(replay.scenario.name, first, verdict, story));
   return files.exitCode(exitCodeFor(replay, first, isRepeated, verdict, flags.until === undefined));
 }
