@@ -127,6 +127,8 @@ describe('simulate', () => {
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
     const idle = { ...forgets, faults: 'none', properties: { always: { idle: () => ({}) } } };
     expect(await failureOf(idle, { seeds: 2, failOnWarnings: true })).toContain('always.idle checked nothing');
+    const misspelled = { seeds: 1, failOnWarnings: true, shrinkRun: 0 };
+    expect(await failureOf({ ...forgets, faults: 'none' }, misspelled)).toContain('did you mean "shrinkRuns"');
     await simulateSeeds('idle', import.meta.filename, idle, { seeds: 2 }, undefined);
     await simulateSeeds('idle', import.meta.filename, idle, { failOnWarnings: true }, '1..1');
     warn.mockRestore();

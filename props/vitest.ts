@@ -187,7 +187,8 @@ async function runTest(
 ): Promise<void> {
   // Released versions of `simulate` ignore an unknown option, so it is not an error.
   const unknown = servers === undefined ? validateOptionNames(options, SIMULATE_OPTIONS) : undefined;
-  if (unknown !== undefined) console.warn(`simulate: warning: ${unknown}`);
+  const optionWarning = unknown === undefined ? undefined : `simulate: warning: ${unknown}`;
+  if (optionWarning !== undefined) console.warn(optionWarning);
   const chosen = onlySeeds === undefined ? options : { ...options, seeds: parseSeedRange(onlySeeds) };
   const exploration = await (servers?.explore(chosen) ?? explore(given, chosen));
   const scenario = await scenarioOf(given);
@@ -220,7 +221,7 @@ async function runTest(
     ...ruledOut.map((fault) => `${scenario.name}: ${describeRuledOut(fault)}`),
     ...(missing.length > 0 ? [describeMissing(scenario.name, missing, exploration.seedsRun)] : []),
     // A rerun of a few seeds is not expected to test everything.
-    ...(options.failOnWarnings === true && onlySeeds === undefined ? warningLines : []),
+    ...(options.failOnWarnings === true && onlySeeds === undefined ? warningLines.concat(optionWarning ?? []) : []),
   ];
   if (reasons.length > 0) throw new SimulationFailure(reasons.join('\n'));
 }

@@ -14,11 +14,19 @@ export function differencesOf(then: MadeBy, now: MadeBy): readonly string[] {
   return then.build === now.build ? versions : [...versions, "Orrery's code has changed"];
 }
 
-/** Warns about each database whose installed server is not the one that the artifact recorded. */
-export function serverWarnings(artifact: Artifact | undefined, { recordings = {} }: RunResult): readonly string[] {
+/**
+ * Warns about each database whose installed server is not the one that the artifact recorded.
+ * @param isRecordedRun False if options changed the run. The recorded replies then no longer fit.
+ */
+export function serverWarnings(
+  artifact: Artifact | undefined,
+  { recordings = {} }: RunResult,
+  isRecordedRun: boolean,
+): readonly string[] {
+  const advice = isRecordedRun ? '. To replay the recorded replies, set ORRERY_DATABASES=recorded' : '';
   return Object.entries(recordings).flatMap(([node, { server }]) => {
     const recorded = artifact?.recordings?.[node]?.server ?? server;
     if (recorded === server) return [];
-    return `warning: ${node} ran ${recorded} and now runs ${server}, so the run may differ. To replay the recorded replies, set ORRERY_DATABASES=recorded`;
+    return `warning: ${node} ran ${recorded} and now runs ${server}, so the run may differ${advice}`;
   });
 }

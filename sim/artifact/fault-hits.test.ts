@@ -30,6 +30,14 @@ const twoPayments = scenario({
   properties: {},
 });
 
+function hitsOf(fault: string, params: object, atMs: number, target: object) {
+  const faults = [{ name: 'outage', fault, at: { ms: atMs }, forMs: 800, target, params }];
+  return faultHitsOf(runInline(twoPayments, { seed: 1, plan: { faults } }, { calendar: noCalendar, keepTrace: true }))
+    .outage;
+}
+
+const LINK = { kind: 'links', from: ['a'], to: ['b'] };
+
 test.each([
   ['drop', {}],
   ['corrupt', {}],
@@ -37,12 +45,20 @@ test.each([
   ['duplicate', {}],
   ['replay', { minMs: 900, maxMs: 900 }],
 ])('%s does not hit a message that it lets through unchanged', (fault, params) => {
-  const hitsWith = (ppm: number) => {
-    const target = { kind: 'links', from: ['a'], to: ['b'] };
-    const faults = [{ name: 'outage', fault, at: { ms: 100 }, forMs: 800, target, params: { ppm, ...params } }];
-    return faultHitsOf(runInline(twoPayments, { seed: 1, plan: { faults } }, { calendar: noCalendar, keepTrace: true }))
-      .outage;
-  };
+  const hitsWith = (ppm: number) => hitsOf(fault, { ppm, ...params }, 100, LINK);
   expect(hitsWith(1_000_000)).toEqual(['pay from a to b']);
   expect(hitsWith(1)).toEqual([]);
+});
+
+test.each([
+  ['slow-link', { extraMs: 50 }],
+  ['hold', { order: 'sent' }],
+  ['reorder', { ppm: 1_000_000, extraMs: 50 }],
+])('%s with a type hits only messages of that type', (fault, params) => {
+  expect(hitsOf(fault, { ...params, type: 'pay' }, 100, LINK)).toEqual(['pay from a to b']);
+  expect(hitsOf(fault, { ...params, type: 'refund' }, 100, LINK)).toEqual([]);
+});
+
+test('a crash hits a node that has had no turn', () => {
+  expect(hitsOf('crash', {}, 0, { kind: 'node', node: 'b' })).toContain('b before its first turn');
 });

@@ -1,5 +1,6 @@
 import { nodeOf } from '../../runtime/actor/address.js';
 import { FaultSchedule } from '../faults/fault-schedule.js';
+import type { FaultPlan } from '../faults/plan.js';
 import { faultEntry } from '../faults/registry.js';
 import type { ResolvedTarget } from '../faults/world-control.js';
 import type { RunResult, TraceRecord } from '../run.js';
@@ -7,7 +8,7 @@ import type { RunResult, TraceRecord } from '../run.js';
 /**
  * What each injected fault hit, by the fault's name. Saved regressions store these strings, so their form is fixed:
  * - `TYPE from NODE to NODE`: a message that the fault dropped, or may have affected on its links or nodes while it lasted.
- * - `NODE after ACTOR: TYPE`: the last turn of a node before the fault.
+ * - `NODE after ACTOR: TYPE`: the last turn of a node before the fault, or else `NODE before its first turn`.
  * - `NODE after observing TYPE`: the last observation of that node.
  *
  * They contain no times or step numbers, because almost every change to the code shifts those.
@@ -23,6 +24,8 @@ interface Injection {
   readonly name: string;
   readonly fault: string;
   readonly target: ResolvedTarget;
+  /** The only message type that the fault affects, if its parameters name one. */
+  readonly type: string | undefined;
   readonly fromUs: number;
   untilUs: number;
   readonly hits: Set<string>;
@@ -44,10 +47,11 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
     const target = schedule.resolve(planned.target, entry, indexes.get(triggeredBy));
     const hits = new Set<string>();
     for (const { id } of target.nodes.map((index) => setup.nodes[index]!)) {
-      if (lastTurns.has(id)) hits.add(`${id} after ${lastTurns.get(id)}`);
+      hits.add(lastTurns.has(id) ? `${id} after ${lastTurns.get(id)}` : `${id} before its first turn`);
       if (lastObservations.has(id)) hits.add(`${id} after observing ${lastObservations.get(id)}`);
     }
-    injections.set(name, { name, fault, target, fromUs: atUs, untilUs: entry.lasts ? Infinity : atUs, hits });
+    const type = typeof planned.params['type'] === 'string' ? planned.params['type'] : undefined;
+    injections.set(name, { name, fault, target, type, fromUs: atUs, untilUs: entry.lasts ? Infinity : atUs, hits });
   };
   for (const record of trace) {
     if (record.kind === 'step') lastTurns.set(record.node, record.what);
@@ -60,12 +64,13 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
         makesCopies &&
         record.kind === 'delivery' &&
         delivered.size === delivered.add(`${from} ${record.sentAtUs} ${record.sequence}`).size;
-      for (const { name, fault, target, fromUs, untilUs, hits } of injections.values()) {
+      for (const { name, fault, target, type = record.type, fromUs, untilUs, hits } of injections.values()) {
         const mayAffect = COPYING_FAULTS.has(fault) ? isCopy : !DROPPING_FAULTS.has(fault);
         const isHit =
           record.kind === 'lost'
             ? record.by === name
             : mayAffect &&
+              record.type === type &&
               record.sentAtUs >= fromUs &&
               record.sentAtUs < untilUs &&
               covers(target, indexes.get(from), indexes.get(to));
@@ -80,6 +85,11 @@ export function faultHitsOf({ plan, setup, trace = [] }: RunResult): FaultHits {
 function covers({ nodes, links }: ResolvedTarget, sender = -1, receiver = -1): boolean {
   if (sender === receiver) return false;
   return nodes.includes(receiver) || links.some(({ from, to }) => from.includes(sender) && to.includes(receiver));
+}
+
+/** Returns the names of the faults that were never injected, or that hit nothing. */
+export function idleFaults({ faults }: FaultPlan, hits: FaultHits): readonly string[] {
+  return faults.map(({ name }) => name).filter((name) => !Object.hasOwn(hits, name) || hits[name]!.length === 0);
 }
 
 /** Returns the saved hits that a replay lacks. New hits do not matter: a run that passes lasts longer than one that fails. */

@@ -108,6 +108,14 @@ describe('a regression', () => {
     expect((await replay()).stderr).toMatch(/may be stale: outage no longer hits .*"pay from a to b"/);
   });
 
+  it('gets a warning from `orrery replay --uncut` if it records no hits and the run differs', async () => {
+    const artifact = readArtifact(join(folder, kept, 'unpaid.json'));
+    const { hits: _hits, ...regression } = artifact.regression!;
+    writeArtifact(join(folder, 'found/no-hits.json'), { ...artifact, regression, cutAtMs: 1500 });
+    writeScenario('partition', 'a', 50);
+    expect((await orrery('replay', 'found/no-hits.json', '--uncut')).stderr).toContain('may no longer hit');
+  });
+
   it('gets a warning from `orrery replay --plan` about a fault that hits nothing', async () => {
     const file = join(kept, 'unpaid.json');
     const replay = () => orrery('replay', file, '--plan', file);

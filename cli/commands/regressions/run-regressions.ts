@@ -2,7 +2,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 import { readArtifact, writeArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
-import { faultHitsOf, type FaultHits } from '../../../sim/artifact/fault-hits.js';
+import { faultHitsOf, idleFaults, type FaultHits } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
 import { isSameFailure } from '../../../sim/properties/broken-property.js';
 import { readRegressions, type KeptRegression } from '../../../sim/artifact/regressions.js';
@@ -92,7 +92,7 @@ function print(output: Output, reports: readonly RegressionReport[]): void {
   if (warnings.length === 0) return;
   for (const warning of warnings) output.print(yellow(`warning: ${warning}`));
   output.print(
-    'A stale regression can pass although its bug is back. If the longer run fails, look for the bug first.',
+    'A stale regression can pass although its bug is back. If a property fails later, look for the bug first.',
   );
   output.print('If a fault has moved, check that the regression still catches the bug when you put it back.');
   output.print('If it does, remove the bug again and update the file with --keep FILE.');
@@ -169,7 +169,7 @@ async function replayToKeep(
 function warnAboutMisses(output: Output, { plan, minimised, regression }: Artifact, hits: FaultHits): void {
   for (const miss of describeMisses(regression?.hits ?? {}, hits))
     output.note(`warning: ${miss}. The file now records what the fault hits on this build.`);
-  const missed = plan.faults.map(({ name }) => name).filter((name) => !hits[name]?.length);
+  const missed = idleFaults(plan, hits);
   if (missed.length === 0) return;
   output.note(`warning: these faults hit nothing on this build: ${missed.join(', ')}.`);
   output.note(

@@ -1,6 +1,5 @@
 import type { Artifact } from '../../../sim/artifact/artifact.js';
-import { faultHitsOf } from '../../../sim/artifact/fault-hits.js';
-import { faultEntry } from '../../../sim/faults/registry.js';
+import { faultHitsOf, idleFaults } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { RunSpec } from '../../../sim/scenario.js';
 import { staleReasons } from '../../runs/staleness.js';
@@ -20,7 +19,7 @@ export function doubtsAbout(
       `this run stops at ${spec.cutAtMs} ms, like the recorded one; add --uncut to see whether it fails later`,
     );
   if (flags.plan !== undefined) {
-    const idle = idleFaults(result);
+    const idle = idleFaults(result.plan, faultHitsOf(result));
     if (idle.length > 0) doubts.push(`warning: these faults hit nothing: ${idle.join(', ')}`);
   } else if (source?.regression !== undefined) {
     const { name, hits } = source.regression;
@@ -29,12 +28,4 @@ export function doubtsAbout(
     doubts.push(...staleReasons(hits, verdict, result).map((reason) => `warning: ${name} may be stale: ${reason}`));
   }
   return doubts;
-}
-
-/** A fault on a node counts once it is injected, because the trace does not show everything that it affects. */
-function idleFaults(result: RunResult): readonly string[] {
-  const hits = new Map(Object.entries(faultHitsOf(result)));
-  return result.plan.faults
-    .filter(({ name, fault }) => (faultEntry(fault).concerns === 'nodes' ? !hits.has(name) : !hits.get(name)?.length))
-    .map(({ name }) => name);
 }

@@ -77,7 +77,8 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   const outcome = await runOrHang(placed, replay.spec, options, timeoutMs, isGuarded);
   if ('hang' in outcome) return reportHang(output, replay, outcome.hang, flags);
   const first = await withNarration(placed, replay.spec, options, outcome.ended, limits.timeoutMs);
-  for (const warning of serverWarnings(replay.source, first.result)) output.note(warning);
+  for (const warning of serverWarnings(replay.source, first.result, replay.artifact !== undefined))
+    output.note(warning);
   const isStoryWanted = (flags.lines === undefined && flags.state === undefined) || flags.json !== undefined;
   const hasStory = isStoryWanted && flags.until === undefined && timeoutMs !== undefined;
   const story = hasStory
