@@ -155,7 +155,6 @@ function requireSameHunt([first, ...others]: readonly Part[]): void {
     build: one.build,
     sometimes: one.sometimes,
     explore: one.explore,
-    strategy: one.explore,
     'distinct failures': one.failuresWanted,
     shards: one.shard?.of ?? 1,
   });
