@@ -56,6 +56,15 @@ it('fails on a warning only with --fail-on-warnings, also after shards are merge
   expect(await orrery('hunt', '--merge', 'shard.json', '--fail-on-warnings')).toMatchObject(vacuous);
 });
 
+it('exits with 130 after merging a hunt that was interrupted before its first seed', async () => {
+  writeFileSync(join(folder, 'idle.ts'), SHARED + 'export default scenario({ ...base, properties: {} });');
+  await orrery('hunt', './idle.ts', '--seeds', '2', '--workers', '1', '--shard', '1/1', '--json', 'stopped.json');
+  const file = join(folder, 'stopped.json');
+  const { usage: _usage, ...finished } = JSON.parse(readFileSync(file, 'utf8'));
+  writeFileSync(file, JSON.stringify({ ...finished, runs: [], ending: 'interrupted' }));
+  expect((await orrery('hunt', '--merge', 'stopped.json')).code).toBe(130);
+});
+
 it('finds the scenario of a test in a file that does not export it', async () => {
   const tests = `import { beforeAll, describe, expect, it } from 'vitest';
 import { simulate, simulateSeeds } from 'orrery/vitest';
