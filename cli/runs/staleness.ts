@@ -1,16 +1,15 @@
+import type { Artifact } from '../../sim/artifact/artifact.js';
 import { faultHitsOf, missedHits, type FaultHits } from '../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../sim/run.js';
-import { describeSteps, type ReplayVerdict } from './verdict.js';
+import { findDivergence } from '../../sim/trace/run-digest.js';
+import { describeSteps } from './verdict.js';
 
 const HITS_SHOWN = 3;
 
 /** Returns the reasons to doubt that a passing replay would still catch its bug. */
-export function staleReasons(
-  hits: FaultHits | undefined,
-  verdict: ReplayVerdict | undefined,
-  result: RunResult,
-): readonly string[] {
+export function staleReasons({ regression, violations, digest }: Artifact, result: RunResult): readonly string[] {
   if (result.verdict === 'failed') return [];
+  const hits = regression?.hits;
   if (hits !== undefined) {
     // There is nothing to miss if the run was kept on a build where its faults already hit nothing.
     if (result.plan.faults.length > 0 && Object.values(hits).every((ofFault) => ofFault.length === 0))
@@ -18,7 +17,8 @@ export function staleReasons(
     return describeMisses(hits, faultHitsOf(result));
   }
   // An artifact that was copied into the folder, or kept by an older release, has only the digest of its trace.
-  const divergence = verdict?.divergence;
+  if (violations.length === 0 || digest === undefined) return [];
+  const divergence = findDivergence(digest, result.trace ?? []);
   if (divergence === undefined) return [];
   const differsAtUs = (divergence.atMs ?? 0) * 1000;
   if (!result.trace?.some((record) => record.kind === 'fault' && record.atUs > differsAtUs)) return [];

@@ -15,7 +15,7 @@ export function isVacuous(findings: Findings, { failOnWarnings }: Pick<HuntFlags
     // A shard that was assigned no seeds ends as `finished`.
     (totals.seeds === 0 && ending === 'time-budget') ||
     (failOnWarnings === true && warnings.length > 0) ||
-    // Other scenarios only get a warning.
+    // A user's scenario only gets a warning about a check that excused everything.
     (isBuiltIn && hasIdleCheck(totals))
   );
 }

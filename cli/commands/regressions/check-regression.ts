@@ -35,7 +35,7 @@ export async function checkRegression(kept: KeptRegression, timeoutMs: number): 
     kept,
     verdict,
     isFailing: result.verdict === 'failed',
-    stale: staleReasons(kept.hits, verdict, result),
+    stale: staleReasons(artifact, result),
   };
   if (then === undefined || report.isFailing) return { ...report, wallMs: result.wallMs };
 

@@ -3,7 +3,6 @@ import { faultHitsOf, idleFaults } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { RunSpec } from '../../../sim/scenario.js';
 import { staleReasons } from '../../runs/staleness.js';
-import { recordedViolation, verdictOf } from '../../runs/verdict.js';
 import type { ReplayFlags } from './flags.js';
 
 /** Returns the reasons why a replay may have passed although its bug is still there. */
@@ -22,10 +21,8 @@ export function doubtsAbout(
     const idle = idleFaults(result.plan, faultHitsOf(result));
     if (idle.length > 0) doubts.push(`warning: these faults hit nothing: ${idle.join(', ')}`);
   } else if (source?.regression !== undefined) {
-    const { name, hits } = source.regression;
-    const then = recordedViolation(source);
-    const verdict = then && verdictOf(source, then, result);
-    doubts.push(...staleReasons(hits, verdict, result).map((reason) => `warning: ${name} may be stale: ${reason}`));
+    const { name } = source.regression;
+    doubts.push(...staleReasons(source, result).map((reason) => `warning: ${name} may be stale: ${reason}`));
   }
   return doubts;
 }

@@ -270,7 +270,7 @@ export class RequestQueue {
     });
   }
 
-  /** A try just before the timeout could still be connecting when it is aborted. That would make the outcome unknown. */
+  /** A retry just before the timeout could still be connecting when it is aborted. That would make the outcome unknown. */
   #holdExpiringCalls(): void {
     const isExpiring = (call: Call): boolean => this.#timeoutsSince(call, this.#tick + 1) >= call.timeouts;
     this.#postponed = this.#postponed.concat(this.#requests.queued.filter(isExpiring));
