@@ -29,9 +29,8 @@ function only(name, comment, from, may, { builtins = false } = {}) {
 const ORDER = {
   scheduler: `model options observations store definitions task-files upgrade capacity election clock effects requests rollouts retention durable
     discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index exports service`,
-  service: `packaging parsing requests coordinator-client log process values journal config tracing client lifecycle certificates membership status backup
-    autoscaling self-healing definitions etcd metrics run-logs executors durable control archive recording http grpc node outbox tasks guards
-    raft-client`,
+  service: `packaging parsing log process values journal config tracing client lifecycle certificates membership status backup
+    autoscaling self-healing definitions etcd metrics run-logs executors durable control archive recording http grpc node outbox tasks guards`,
   sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties define-scenario faults access trace usage guard
     world minimise exploration artifact search explanation recording index loading process database placement user-index operations hunt exports`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks
@@ -130,27 +129,33 @@ const layers = [
   only(
     'protocols',
     'A protocol imports the runtime core and protocols.',
-    { path: '^protocols/', pathNot: [test, fixture] },
-    [coreOf('runtime'), '^protocols/', ...coreLibraries],
+    { path: coreOf('protocols'), pathNot: [test, fixture] },
+    [coreOf('runtime'), coreOf('protocols'), ...coreLibraries],
+  ),
+  only(
+    'protocols-node',
+    'The clients for async code import the runtime and protocols, and nothing of the scheduler.',
+    { path: '^protocols/node/', pathNot: [test, fixture] },
+    ['^runtime/', '^protocols/'],
   ),
   only(
     'protocol-fixtures',
     'The fixtures of a protocol may also import fast-check.',
-    { path: `^protocols/.*${fixture}` },
-    [coreOf('runtime'), '^protocols/', ...propsLibraries],
+    { path: `${coreOf('protocols')}.*${fixture}` },
+    [coreOf('runtime'), coreOf('protocols'), ...propsLibraries],
   ),
   {
     name: 'protocol-through-its-index',
     comment: 'Another protocol is imported through its index only.',
     severity: 'error',
-    from: { path: '^protocols/([^/]+)(?:/|$)', pathNot: test },
+    from: { path: '^protocols/([^/]+)(?:/|$)', pathNot: [test, '^protocols/node/'] },
     to: { path: '^protocols/[^/]+/', pathNot: ['^protocols/$1/', '^protocols/[^/]+/index\\.ts$'] },
   },
   only(
     'scheduler-core',
     'The scheduler core imports the runtime core, protocols and itself.',
     { path: coreOf('scheduler'), pathNot: test },
-    [coreOf('runtime'), '^protocols/', coreOf('scheduler'), ...coreLibraries],
+    [coreOf('runtime'), coreOf('protocols'), coreOf('scheduler'), ...coreLibraries],
   ),
   only(
     'scheduler-old-names',
@@ -189,7 +194,7 @@ const layers = [
     'props-core',
     'Properties import the runtime core, protocols, the scheduler core and the simulator.',
     { path: coreOf('props'), pathNot: test },
-    [coreOf('runtime'), '^protocols/', coreOf('scheduler'), '^sim/', coreOf('props'), ...propsLibraries],
+    [coreOf('runtime'), coreOf('protocols'), coreOf('scheduler'), '^sim/', coreOf('props'), ...propsLibraries],
   ),
   only(
     'props-vitest',

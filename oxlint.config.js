@@ -161,7 +161,7 @@ const overrides = [
     },
   },
   {
-    files: ['runtime/node/**/*.ts', 'service/**/*.ts'],
+    files: ['runtime/node/**/*.ts', 'protocols/node/**/*.ts', 'service/**/*.ts'],
     excludeFiles: [...tests, '**/*.fixture.ts', 'runtime/node/real-time.ts', '**/threads/worker.ts'],
     rules: {
       'no-restricted-globals': ['error', ...fakeableGlobals],
@@ -176,7 +176,7 @@ const overrides = [
     },
   },
   // Actors import `orrery/coordinator` and `orrery/raft`, so these must not load real-time.js, which needs Node's modules.
-  { files: ['service/{coordinator-client,raft-client,requests}/*.ts'], rules: { 'no-restricted-globals': 'off' } },
+  { files: ['protocols/node/**/*.ts', 'runtime/node/requests/*.ts'], rules: { 'no-restricted-globals': 'off' } },
   { files: tests, rules: { 'max-lines-per-function': 'off' } },
   { files: ['**/*.{cjs,cts}'], rules: { 'typescript/no-require-imports': 'off' } },
   {

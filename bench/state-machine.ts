@@ -6,7 +6,7 @@ import { startNode, type RunningNode } from '../runtime/node/index.js';
 import { stateToPlain } from '../runtime/schema/state-image.js';
 import { RecordCodec } from '../runtime/storage/format/record-codec.js';
 import { toGraph } from '../protocols/raft/state-machine/graph.js';
-import { raftClient, raftMember, stateMachine, type AnyStateMachine } from '../service/raft-client/index.js';
+import { raftClient, raftMember, stateMachine, type AnyStateMachine } from '../protocols/node/raft/index.js';
 import { processOutput, renderTable } from '../terminal/output.js';
 import { freePort } from '../test-support/free-port.js';
 import { median, medianRatio } from './medians.js';

@@ -94,6 +94,6 @@ it('orrery/coordinator loads nothing of a real node, so that actors can import i
   const importsOf = (entry: string): string[] =>
     loadedBy(...script(`import ${JSON.stringify(join(root, 'dist', entry))};`)).urls;
   const pure = new Set(importsOf('protocols/recipes/index.js'));
-  const added = importsOf('service/coordinator-client/index.js').filter((url) => !pure.has(url));
+  const added = importsOf('protocols/node/coordinator/index.js').filter((url) => !pure.has(url));
   expect(added.filter((url) => /^node:|runtime.node/.test(url))).toEqual([expect.stringMatching(/request-error.js$/)]);
 });

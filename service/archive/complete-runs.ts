@@ -4,7 +4,7 @@ import { detachedBytesIn, keys } from '../../scheduler/store/index.js';
 import { mayBeDurable } from './database/journals.js';
 import type { StoredRuns } from './database/operations.js';
 import type { Feed } from './store-feed.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 /** A group of runs ends with the one that takes it beyond this size. */
 const GROUP_BYTES = 2_000_000;

@@ -1,6 +1,6 @@
 import type { ArchiveRecord, SearchQuery } from '../client/node-archive.js';
 import type { Call } from './database/operations.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 const PAGE_RUNS = tunableCount(1_000);
 const PAGE_BYTES = 1_000_000;

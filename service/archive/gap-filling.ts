@@ -9,7 +9,7 @@ import { journalOf, mayBeDurable } from './database/journals.js';
 import type { Call } from './database/operations.js';
 import { gapsOutside } from './gaps.js';
 import { GAPS_REQUEST, JOURNAL_REQUEST, LOGS_REQUEST, RUNS_REQUEST, type Peers } from './peers.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 /** Pages are small, because they share a connection with the coordinator's heartbeats. */
 const PAGE_BYTES = 256_000;

@@ -5,7 +5,7 @@ import type { Message, Plain } from '../../runtime/schema/data.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { VERSION_12 } from '../../scheduler/model/index.js';
 import { PEERS_CLIENT, RELAY_ACTOR } from './relay.js';
-import { tunableMs } from '../requests/tunable.js';
+import { tunableMs } from '../../runtime/node/requests/tunable.js';
 
 /** The names of the requests that one member's archive sends to another's. */
 export const GAPS_REQUEST = 'archive-gaps';

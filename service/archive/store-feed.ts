@@ -21,7 +21,7 @@ import {
 } from '../../scheduler/store/index.js';
 import { STORE_ID_KEY } from '../client/node-archive.js';
 import { FOLLOWER_CLIENT, RELAY_ACTOR, type Taken } from './relay.js';
-import { tunableCount, tunableMs } from '../requests/tunable.js';
+import { tunableCount, tunableMs } from '../../runtime/node/requests/tunable.js';
 
 const TIMEOUT_MS = tunableMs(10_000);
 const PAGE_MAX = tunableCount(1_000);

@@ -3,7 +3,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../runtime/node/real-time.js';
 import { CHANGE_RELAY_ACTOR, type WatchMessage } from './change-relay.js';
-import { tunableMs } from '../requests/tunable.js';
+import { tunableMs } from '../../runtime/node/requests/tunable.js';
 
 /** The timeout for requests to the store. It is longer than a leader election takes. */
 const TIMEOUT_MS = tunableMs(20_000);

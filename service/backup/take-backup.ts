@@ -4,7 +4,7 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { archiveOf, type ArchiveRecord, type Gap } from '../client/node-archive.js';
 import { BackupWriter, readLastRecord } from './backup-file.js';
 import { StoreReader } from './store-reader.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 const PAGE_ENTRIES_MAX = tunableCount(200);
 

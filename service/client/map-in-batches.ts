@@ -1,4 +1,4 @@
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 /** The number of concurrent requests. It is below the limit for one control connection. */
 const BATCH_SIZE = tunableCount(50);

@@ -7,7 +7,7 @@ import type { SearchQuery, WithGaps } from './node-archive.js';
 import type { Listed } from './run-search.js';
 import type { RequestFailure, SchedulerClient, SchedulerReply } from './scheduler-client.js';
 import { withoutUndefined } from './without-undefined.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 const PAGE_RUNS = tunableCount(200);
 

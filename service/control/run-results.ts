@@ -10,7 +10,7 @@ import { SchedulerClient } from '../client/scheduler-client.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { inNodeContext } from '../process/async-context.js';
 import type { ControlReply } from './control-protocol.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 export interface ResultListener {
   /**

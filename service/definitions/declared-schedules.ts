@@ -6,7 +6,7 @@ import { declaredId, executionIdOf, isSameTask } from '../../scheduler/model/ind
 import { changedFields } from '../../scheduler/definitions/index.js';
 import { findFieldNeedingOrder } from '../../scheduler/upgrade/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 type SchedulesRequest = Extract<SchedulerRequest, { type: 'schedules' }>;
 

@@ -2,7 +2,7 @@ import type { TaskDefinition } from '../../scheduler/model/index.js';
 import { encodeLine } from '../control/wire.js';
 import type { Driver } from './drivers.js';
 import { CHANNEL } from './listener.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 /** SQL that creates the outbox's two tables in PostgreSQL 13 or later, if they are missing. Run it in a migration. */
 export const OUTBOX_TABLES: string = `

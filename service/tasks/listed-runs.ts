@@ -10,7 +10,7 @@ import { TaskRejected } from './errors.js';
 import { whyFailed, type Run, type Runs } from './runs.js';
 import { requireKnown } from './task-options.js';
 import { decodeValue } from '../values/decode.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 /** Selects the runs that `Scheduler.runs` lists. */
 export interface RunFilter {

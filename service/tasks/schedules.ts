@@ -7,7 +7,7 @@ import { TaskRejected } from './errors.js';
 import type { Run, Runs, RunState } from './runs.js';
 import { requireKnown, timeMsOf } from './task-options.js';
 import type { Stored } from '../values/stored.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 /** How a run of a schedule ended. */
 export interface ScheduleResult {

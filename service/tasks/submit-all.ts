@@ -1,5 +1,5 @@
 import { WEB_CLOCK, type Clock } from './clock.js';
-import { tunableCount } from '../requests/tunable.js';
+import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 /** The maximum number of submissions in flight. The node receives those of one event loop turn as one request. */
 const BATCH_SIZE = tunableCount(1_000);

@@ -3,8 +3,8 @@ import assert from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startNode } from '../../runtime/node/index.js';
 import { observe } from '../../sim/process/observe.js';
-import { BACKENDS } from '../../service/coordinator-client/backends.fixture.js';
-import { CoordinationError, coordinatorClient, type Held } from '../../service/coordinator-client/index.js';
+import { BACKENDS } from '../../protocols/node/coordinator/backends.fixture.js';
+import { CoordinationError, coordinatorClient, type Held } from '../../protocols/node/coordinator/index.js';
 
 const STEP_MS = 50;
 /** Work that outlasts the TTL occurs only early in a process's life, so that a healed run ends soon. */

@@ -8,7 +8,7 @@ import type { PlannedFault } from '../../sim/faults/plan.js';
 import { runInlineAsync } from '../../sim/process/microtasks.js';
 import { nodeProcess } from '../../sim/process/node-process.js';
 import type { Scenario } from '../../sim/scenario.js';
-import { BACKENDS } from '../../service/coordinator-client/backends.fixture.js';
+import { BACKENDS } from '../../protocols/node/coordinator/backends.fixture.js';
 
 const MAIN = fileURLToPath(new URL('../../dist/testing/coordination/contender.fixture.js', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];

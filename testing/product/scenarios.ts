@@ -40,7 +40,7 @@ function programFile(name: string): URL {
 
 function replacementsFor({ archive }: Application): Record<string, URL> {
   const own = [
-    'service/requests/tunable',
+    'runtime/node/requests/tunable',
     'service/config/history-limits',
     'scheduler/options',
     'runtime/actor/deployed-node',

@@ -7,7 +7,7 @@ import {
 } from '../../client/log-archive.js';
 import { insertRows, queryAmong, usingIndex, writeAcceptable, type Database, type SqlValue } from './sql.js';
 import { addToTotals } from './totals.js';
-import { tunableCount } from '../../requests/tunable.js';
+import { tunableCount } from '../../../runtime/node/requests/tunable.js';
 
 /** The estimated size of a row and its index entries, apart from its strings. */
 const ROW_BYTES = 80;

@@ -5,7 +5,7 @@ import { dropGapsBefore } from './coverage.js';
 import { MINUTE_MS, ROLLUP_SIZES_MS } from './rollups.js';
 import { queryAmong, usingIndex, type Database } from './sql.js';
 import { addToTotals, readTotals, type Kind, type Total } from './totals.js';
-import { tunableCount } from '../../requests/tunable.js';
+import { tunableCount } from '../../../runtime/node/requests/tunable.js';
 
 /** One step deletes at most this many runs, so that queries and writes need not wait long. */
 const RUNS_PER_STEP = tunableCount(2_000);

@@ -5,7 +5,7 @@ import { LineReader } from '../../control/lines.js';
 import type { Caller } from '../../client/roles.js';
 import { encodeLine, KEEP_ALIVE_MS, type FailureLine, type Refusal } from '../../control/wire.js';
 import { SWEEP_MS, type Connection, type ConnectionPool } from './connection-pool.js';
-import { tunableCount } from '../../requests/tunable.js';
+import { tunableCount } from '../../../runtime/node/requests/tunable.js';
 
 /** A connection stops reading while its unanswered requests weigh this much. An ordinary request weighs 1. */
 const MAX_WEIGHT = 1_024;

@@ -1,6 +1,6 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { Resumption } from '../../durable/port.js';
-import { tunableCount } from '../../requests/tunable.js';
+import { tunableCount } from '../../../runtime/node/requests/tunable.js';
 import type { JournalEnd } from './attempt-journal.js';
 
 /** A shorter journal is cheap to replay, and replaying it shows mistakes in the function early. */

@@ -1,4 +1,4 @@
-// Replaces service/requests/tunable.ts.
+// Replaces runtime/node/requests/tunable.ts.
 import { application } from '../environment.js';
 
 export function tunableCount(count: number): number {

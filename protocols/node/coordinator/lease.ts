@@ -1,6 +1,6 @@
 import type { Claim } from './claim.js';
 import { ask, askOnce, isLeaseGone, newRequestId } from './requests.js';
-import { repeat } from '../requests/signals.js';
+import { repeat } from '../../../runtime/node/requests/signals.js';
 
 /** The holder gives up this share of the TTL before the store does, to allow for clock drift and to let work stop. */
 const MARGIN = 0.1;

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ActorSpec } from '../../runtime/actor/actor.js';
-import { startNode, type RunningNode } from '../../runtime/node/index.js';
+import type { ActorSpec } from '../../../runtime/actor/actor.js';
+import { startNode, type RunningNode } from '../../../runtime/node/index.js';
 import type { Backend } from './backends.fixture.js';
 import { cachedView, COORDINATOR_ACTOR, shardedLocks, type Held } from './index.js';
 

@@ -1,9 +1,9 @@
-import type { Compare } from '../../protocols/coordinator/index.js';
-import type { RequestOptions } from '../../runtime/node/request-error.js';
-import type { RunningNode } from '../../runtime/node/running-node.js';
+import type { Compare } from '../../coordinator/index.js';
+import type { RequestOptions } from '../../../runtime/node/request-error.js';
+import type { RunningNode } from '../../../runtime/node/running-node.js';
 import { CoordinationError } from './coordination-error.js';
 import { askOnce, newRequestId } from './requests.js';
-import { LinkedController, repeat } from '../requests/signals.js';
+import { LinkedController, repeat } from '../../../runtime/node/requests/signals.js';
 
 /** What a function receives while it holds a lock or leads an election. */
 export interface Held {

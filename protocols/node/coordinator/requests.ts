@@ -3,10 +3,10 @@ import {
   type CoordinatorAnswer,
   type CoordinatorRequest,
   type KeyValue,
-} from '../../protocols/coordinator/index.js';
-import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
-import type { RunningNode } from '../../runtime/node/running-node.js';
-import { FinalRequestError, retry, retryRead } from '../requests/retry.js';
+} from '../../coordinator/index.js';
+import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
+import type { RunningNode } from '../../../runtime/node/running-node.js';
+import { FinalRequestError, retry, retryRead } from '../../../runtime/node/requests/retry.js';
 
 type Replies = {
   txn: 'txn-done';

@@ -42,7 +42,7 @@ export {
   type ViewParams,
   type ViewRequest,
   type WatchEvent,
-} from '../../protocols/recipes/index.js';
+} from '../../recipes/index.js';
 export { coordinatorClient, type CoordinatorClient, type WriteOptions } from './client.js';
 export { CoordinationError } from './coordination-error.js';
 export type { Held, HoldOptions } from './claim.js';

@@ -1,6 +1,6 @@
 // The same tests run on every coordinator. The clusters run concurrently, because they mostly wait for timers.
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { RunningNode } from '../../runtime/node/index.js';
+import type { RunningNode } from '../../../runtime/node/index.js';
 import { BACKENDS } from './backends.fixture.js';
 import { aborted, failCoordinator, Holder, startCluster, type Cluster } from './cluster.fixture.js';
 import { coordinatorClient, type CoordinatorClient, type WatchEvent } from './index.js';

@@ -1,4 +1,4 @@
-import { RequestError, timeoutMsOf, type RequestOptions } from '../../runtime/node/request-error.js';
+import { RequestError, timeoutMsOf, type RequestOptions } from '../request-error.js';
 import { sleep } from './signals.js';
 
 /** What one attempt may use. Pass it to `RunningNode.ask`. */

@@ -1,9 +1,9 @@
-import type { RaftAnswer } from '../../protocols/raft/messages.js';
-import { decode, type Encoded } from '../../protocols/raft/state-machine/requests.js';
-import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
-import { RequestError } from '../../runtime/node/request-error.js';
-import type { RunningNode } from '../../runtime/node/running-node.js';
-import { copyPlain } from '../../runtime/schema/data.js';
+import type { RaftAnswer } from '../../raft/messages.js';
+import { decode, type Encoded } from '../../raft/state-machine/requests.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import { RequestError } from '../../../runtime/node/request-error.js';
+import type { RunningNode } from '../../../runtime/node/running-node.js';
+import { copyPlain } from '../../../runtime/schema/data.js';
 
 /** The most that one stream holds for a consumer that is busy. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;

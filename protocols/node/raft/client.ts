@@ -1,14 +1,14 @@
-import type { RaftMessage, RaftMessageOf } from '../../protocols/raft/messages.js';
-import { RAFT_ACTOR } from '../../protocols/raft/raft.js';
-import type { RaftState, Role } from '../../protocols/raft/state.js';
-import type { CommandContext } from '../../protocols/raft/state-machine/definition.js';
-import { decode, encode, type Call, type Outcome } from '../../protocols/raft/state-machine/requests.js';
-import type { TypedMachine } from '../../protocols/raft/state-machine/state-machine.js';
-import { replicaOfMember } from '../../protocols/raft/state-machine/upgrade.js';
-import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
-import type { RunningNode } from '../../runtime/node/running-node.js';
-import { checkOptions, REQUEST_OPTIONS } from '../requests/options.js';
-import { retry, retryRead, withoutEffect, type AttemptOptions } from '../requests/retry.js';
+import type { RaftMessage, RaftMessageOf } from '../../raft/messages.js';
+import { RAFT_ACTOR } from '../../raft/raft.js';
+import type { RaftState, Role } from '../../raft/state.js';
+import type { CommandContext } from '../../raft/state-machine/definition.js';
+import { decode, encode, type Call, type Outcome } from '../../raft/state-machine/requests.js';
+import type { TypedMachine } from '../../raft/state-machine/state-machine.js';
+import { replicaOfMember } from '../../raft/state-machine/upgrade.js';
+import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
+import type { RunningNode } from '../../../runtime/node/running-node.js';
+import { checkOptions, REQUEST_OPTIONS } from '../../../runtime/node/requests/options.js';
+import { retry, retryRead, withoutEffect, type AttemptOptions } from '../../../runtime/node/requests/retry.js';
 import { streamNotices } from './notices.js';
 
 /** The options of a command. */

@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { RequestError, type RunningNode } from '../../runtime/node/index.js';
-import { writeProject } from '../../sim/process/simulate.fixture.js';
+import { RequestError, type RunningNode } from '../../../runtime/node/index.js';
+import { writeProject } from '../../../sim/process/simulate.fixture.js';
 import { BACKENDS } from './backends.fixture.js';
 import { Holder, startCluster, type Cluster } from './cluster.fixture.js';
 import { coordinatorClient, type CoordinatorClient } from './index.js';
@@ -171,7 +171,7 @@ describe('a client', () => {
 });
 
 it('the program in the manual prints its output and exits by itself', () => {
-  const page = readFileSync(new URL('../../docs/simulation/coordination.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/simulation/coordination.md', import.meta.url), 'utf8');
   const [, program, output] = /```js\n([^]*?)```[^]*?```text\n([^]*?)```/.exec(page) ?? [];
   // Long timers that are still pending at `node.stop()` would keep the process running.
   const pending = `

@@ -1,9 +1,9 @@
-import type { Coordinator } from '../../protocols/coordinator/index.js';
-import { gossipCoordinator } from '../../protocols/gossip/index.js';
-import { leaseCoordinator } from '../../protocols/lease/index.js';
-import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/index.js';
-import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
-import type { Plain } from '../../runtime/schema/data.js';
+import type { Coordinator } from '../../coordinator/index.js';
+import { gossipCoordinator } from '../../gossip/index.js';
+import { leaseCoordinator } from '../../lease/index.js';
+import { replicatedLeaseCoordinator } from '../../lease/replicated/index.js';
+import { raftCoordinator } from '../../raft/coordinator/coordinator.js';
+import type { Plain } from '../../../runtime/schema/data.js';
 
 export interface Backend {
   readonly name: string;

@@ -1,11 +1,11 @@
-import { RequestError } from '../../runtime/node/request-error.js';
-import type { RunningNode } from '../../runtime/node/running-node.js';
-import { checkOptions } from '../requests/options.js';
-import { withoutEffect } from '../requests/retry.js';
+import { RequestError } from '../../../runtime/node/request-error.js';
+import type { RunningNode } from '../../../runtime/node/running-node.js';
+import { checkOptions } from '../../../runtime/node/requests/options.js';
+import { withoutEffect } from '../../../runtime/node/requests/retry.js';
 import { Claim, type Held, type HoldOptions, type Right } from './claim.js';
 import { CoordinationError } from './coordination-error.js';
 import { interruptionOf } from './requests.js';
-import { LinkedController, unlessAborted } from '../requests/signals.js';
+import { LinkedController, unlessAborted } from '../../../runtime/node/requests/signals.js';
 
 const DEFAULT_TTL_MS = 10_000;
 const TTL_MIN_MS = 100;

@@ -1,8 +1,8 @@
-import type { KeyValue } from '../../protocols/coordinator/index.js';
+import type { KeyValue } from '../../coordinator/index.js';
 import type { Claim, Right } from './claim.js';
 import { keepLease, RENEW_AGAIN_AFTER } from './lease.js';
 import { ask, isLeaseGone, newRequestId, readPrefix } from './requests.js';
-import { sleep } from '../requests/signals.js';
+import { sleep } from '../../../runtime/node/requests/signals.js';
 import { eventsFrom } from './watch.js';
 
 /** How often a waiter reads the queue if it cannot watch it, for example at the coordinator's limit of watches. */

@@ -5,15 +5,15 @@
  * @module orrery/raft
  */
 // oxlint-disable-next-line orrery/no-restricted-syntax -- every name in that index is public
-export * from '../../protocols/raft/index.js';
-export { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+export * from '../../raft/index.js';
+export { raftCoordinator } from '../../raft/coordinator/coordinator.js';
 export type {
   CommandContext,
   Commands,
   MachineDefinition,
   Queries,
-} from '../../protocols/raft/state-machine/definition.js';
-export { stateMachine, type TypedMachine } from '../../protocols/raft/state-machine/state-machine.js';
+} from '../../raft/state-machine/definition.js';
+export { stateMachine, type TypedMachine } from '../../raft/state-machine/state-machine.js';
 export {
   raftClient,
   type CommandOptions,

@@ -1,6 +1,6 @@
 import { expectTypeOf, it } from 'vitest';
-import { actor, messages, t } from '../../runtime/index.js';
-import { startNode, type NodeOptions, type RunningNode } from '../../runtime/node/index.js';
+import { actor, messages, t } from '../../../runtime/index.js';
+import { startNode, type NodeOptions, type RunningNode } from '../../../runtime/node/index.js';
 import { raftClient, raftMember, stateMachine, type CommandContext } from './index.js';
 
 interface Booking {

@@ -4,19 +4,19 @@ import {
   type KeyValue,
   type Operation,
   type WatchEvent,
-} from '../../protocols/coordinator/index.js';
-import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
-import type { RunningNode } from '../../runtime/node/running-node.js';
-import { toPlain, type Plain, type PlainInput } from '../../runtime/schema/data.js';
-import { checkOptions, REQUEST_OPTIONS } from '../requests/options.js';
-import { retry } from '../requests/retry.js';
+} from '../../coordinator/index.js';
+import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
+import type { RunningNode } from '../../../runtime/node/running-node.js';
+import { toPlain, type Plain, type PlainInput } from '../../../runtime/schema/data.js';
+import { checkOptions, REQUEST_OPTIONS } from '../../../runtime/node/requests/options.js';
+import { retry } from '../../../runtime/node/requests/retry.js';
 import type { Claim, Held, HoldOptions, Right } from './claim.js';
 import { CoordinationError } from './coordination-error.js';
 import { winElection } from './election.js';
 import { Holders } from './hold.js';
 import { acquireLock } from './lock.js';
 import { ask, askOnce, checkString, interruptionOf, newRequestId, readKey, readPrefix } from './requests.js';
-import { LinkedController } from '../requests/signals.js';
+import { LinkedController } from '../../../runtime/node/requests/signals.js';
 import { eventsFrom, type WatchOptions } from './watch.js';
 
 /** The options of `put` and `delete`. */

@@ -2,11 +2,11 @@ import {
   COORDINATOR_ACTOR,
   type CoordinatorAnswer,
   type CoordinatorRequest,
-} from '../../protocols/coordinator/index.js';
-import type { DeadLetterAnswer, LocalClient } from '../../runtime/node/local-clients.js';
-import { RequestError } from '../../runtime/node/request-error.js';
+} from '../../coordinator/index.js';
+import type { DeadLetterAnswer, LocalClient } from '../../../runtime/node/local-clients.js';
+import { RequestError } from '../../../runtime/node/request-error.js';
 import type { Claim, Right } from './claim.js';
-import { LinkedController, repeat, sleep, unlessAborted } from '../requests/signals.js';
+import { LinkedController, repeat, sleep, unlessAborted } from '../../../runtime/node/requests/signals.js';
 
 /** The campaign is repeated this often, in case the coordinator actor has restarted and forgotten it. */
 const CAMPAIGN_EVERY_MS = 1000;

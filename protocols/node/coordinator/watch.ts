@@ -1,10 +1,10 @@
-import { COORDINATOR_ACTOR, type CoordinatorAnswer, type WatchEvent } from '../../protocols/coordinator/index.js';
-import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
-import type { LocalClient } from '../../runtime/node/local-clients.js';
-import { RequestError } from '../../runtime/node/request-error.js';
-import type { RunningNode } from '../../runtime/node/running-node.js';
+import { COORDINATOR_ACTOR, type CoordinatorAnswer, type WatchEvent } from '../../coordinator/index.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import type { LocalClient } from '../../../runtime/node/local-clients.js';
+import { RequestError } from '../../../runtime/node/request-error.js';
+import type { RunningNode } from '../../../runtime/node/running-node.js';
 import { CoordinationError } from './coordination-error.js';
-import { LinkedController, repeat } from '../requests/signals.js';
+import { LinkedController, repeat } from '../../../runtime/node/requests/signals.js';
 
 /** The options of `watch`. */
 export interface WatchOptions {

@@ -1,4 +1,4 @@
-import { RequestError } from '../../runtime/node/request-error.js';
+import { RequestError } from '../request-error.js';
 
 export const REQUEST_OPTIONS = ['timeoutMs', 'signal'] as const;
 

@@ -7,20 +7,20 @@ export {
   /** @deprecated */ enterJoint,
   /** @deprecated */ leaveJoint,
   /** @deprecated */ type ConfigurationFault,
-} from '../../protocols/raft/configuration/changer.js';
+} from '../../raft/configuration/changer.js';
 export {
   /** @deprecated */ committedIndex,
   /** @deprecated */ configurationType,
   /** @deprecated */ isQuorum,
   /** @deprecated */ voteResult,
-} from '../../protocols/raft/configuration/configuration.js';
+} from '../../raft/configuration/configuration.js';
 export {
   /** @deprecated */ quorumIndex,
   /** @deprecated */ quorumOf,
   /** @deprecated */ voteOfMajority,
   /** @deprecated */ type VoteResult,
-} from '../../protocols/raft/configuration/majority.js';
-export { /** @deprecated */ Digest } from '../../protocols/raft/log/digest.js';
+} from '../../raft/configuration/majority.js';
+export { /** @deprecated */ Digest } from '../../raft/log/digest.js';
 export {
   /** @deprecated */ appendEntry,
   /** @deprecated */ compactTo,
@@ -31,7 +31,7 @@ export {
   /** @deprecated */ requestBytesAt,
   /** @deprecated */ resetLog,
   /** @deprecated */ truncateFrom,
-} from '../../protocols/raft/log/log.js';
-export { /** @deprecated */ NO_ROUND, /** @deprecated */ raftAnswerFields } from '../../protocols/raft/messages.js';
-export { /** @deprecated */ observeRaft } from '../../protocols/raft/observations.js';
-export { /** @deprecated */ SESSION_REQUEST_PREFIX } from '../../protocols/raft/sessions/client-session.js';
+} from '../../raft/log/log.js';
+export { /** @deprecated */ NO_ROUND, /** @deprecated */ raftAnswerFields } from '../../raft/messages.js';
+export { /** @deprecated */ observeRaft } from '../../raft/observations.js';
+export { /** @deprecated */ SESSION_REQUEST_PREFIX } from '../../raft/sessions/client-session.js';
