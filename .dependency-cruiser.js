@@ -30,7 +30,7 @@ const ORDER = {
   scheduler: `model options observations store definitions task-files upgrade capacity election clock effects requests rollouts retention durable
     discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index exports service`,
   service: `packaging parsing log process values journal config tracing client lifecycle certificates membership status backup
-    autoscaling self-healing definitions etcd metrics run-logs executors durable control archive recording http grpc node outbox tasks guards`,
+    autoscaling self-healing definitions etcd metrics run-logs executors control archive recording http grpc node`,
   sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties define-scenario faults access trace usage guard
     world minimise exploration artifact search explanation recording index loading process database placement user-index operations hunt exports`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks
@@ -84,7 +84,7 @@ const layers = [
     name: 'below-testing',
     comment: 'The product and the simulator do not import the test harnesses or terminal output.',
     severity: 'error',
-    from: { path: '^(service|web)/', pathNot: test },
+    from: { path: '^(service|tasks|web)/', pathNot: test },
     to: { path: '^(testing|terminal|cli)/' },
   },
   {
@@ -105,7 +105,7 @@ const layers = [
     name: 'no-test-support-in-the-product',
     comment: 'The product imports test-support/ only in its tests and fixtures.',
     severity: 'error',
-    from: { path: '^(service|web)/', pathNot: [test, fixture] },
+    from: { path: '^(service|tasks|web)/', pathNot: [test, fixture] },
     to: { path: '^test-support/' },
   },
   only(
@@ -165,9 +165,16 @@ const layers = [
   ),
   {
     name: 'service',
-    comment: 'service/ imports anything except sim, props and web.',
+    comment: 'service/ imports neither the library that is built on it, nor sim, props and web.',
     severity: 'error',
     from: { path: '^service/', pathNot: test },
+    to: { path: '^(tasks|sim|props|web)/' },
+  },
+  {
+    name: 'tasks',
+    comment: 'tasks/ imports the runtime, protocols, the scheduler and service/.',
+    severity: 'error',
+    from: { path: '^tasks/', pathNot: test },
     to: { path: '^(sim|props|web)/' },
   },
   only(
@@ -245,7 +252,7 @@ const hygiene = [
     comment: 'Shipped code imports only dependencies that a user installs.',
     severity: 'error',
     from: {
-      path: '^(runtime|protocols|scheduler|service|sim|props|test-support|testing|terminal|cli)/',
+      path: '^(runtime|protocols|scheduler|service|tasks|sim|props|test-support|testing|terminal|cli)/',
       // Fixtures are not shipped. The two modules import optional peers.
       pathNot: [test, '\\.fixture\\.[jt]s$', '^props/vitest\\.ts$', '^service/tracing/spans\\.ts$'],
     },

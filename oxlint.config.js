@@ -161,7 +161,7 @@ const overrides = [
     },
   },
   {
-    files: ['runtime/node/**/*.ts', 'protocols/node/**/*.ts', 'service/**/*.ts'],
+    files: ['runtime/node/**/*.ts', 'protocols/node/**/*.ts', 'service/**/*.ts', 'tasks/**/*.ts'],
     excludeFiles: [...tests, '**/*.fixture.ts', 'runtime/node/real-time.ts', '**/threads/worker.ts'],
     rules: {
       'no-restricted-globals': ['error', ...fakeableGlobals],

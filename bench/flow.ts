@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Turn } from '../runtime/actor/turn.js';
-import { Scheduler, type SubmitOptions } from '../service/tasks/index.js';
+import { Scheduler, type SubmitOptions } from '../tasks/index.js';
 import { processOutput, renderTable } from '../terminal/output.js';
 import { parseFlags, wholeNumbers } from './flags.js';
 import { median } from './medians.js';

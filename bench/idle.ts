@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import type * as Library from '../service/tasks/index.js';
+import type * as Library from '../tasks/index.js';
 import { processOutput, renderTable } from '../terminal/output.js';
 import { parseFlags } from './flags.js';
 
@@ -59,7 +59,7 @@ async function measureInChild(name: string, module: string): Promise<string[]> {
 if (values.help) console.log(HELP);
 else if (values.measure !== undefined) console.log(JSON.stringify(await measure(values.measure)));
 else {
-  const own = measureInChild('this build', fileURLToPath(new URL('../service/tasks/index.js', import.meta.url)));
+  const own = measureInChild('this build', fileURLToPath(new URL('../tasks/index.js', import.meta.url)));
   const rows = await Promise.all([own, ...values.against.map((module) => measureInChild(module, module))]);
   const output = processOutput();
   output.print(renderTable(output, ['BUILD', 'CPU MS', 'WRITE CALLS', 'BYTES WRITTEN'], rows, [1, 2, 3]));

@@ -5,8 +5,8 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
 import { processOutput, renderTable } from '../terminal/output.js';
 import { readJournal } from '../runtime/node/index.js';
-import { Scheduler } from '../service/tasks/index.js';
-import { submitAll } from '../service/tasks/submit-all.js';
+import { Scheduler } from '../tasks/index.js';
+import { submitAll } from '../tasks/submit-all.js';
 import { parseFlags, wholeNumbers } from './flags.js';
 
 const HELP = `Measures the worst case for schedules: one node with many schedules that are all due in the same second.

@@ -1,6 +1,6 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
-import { Scheduler, type SchedulerSettings } from '../../service/tasks/index.js';
+import { Scheduler, type SchedulerSettings } from '../../tasks/index.js';
 import { priorityAndLimitOf } from './queued.js';
 import type { OrderResult, Order } from './orders.js';
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Scheduler } from '../../service/tasks/index.js';
+import { Scheduler } from '../../tasks/index.js';
 import { parseFlags, wholeNumbers } from '../flags.js';
 import { measureSleep, measureSteps } from './measure.js';
 

@@ -1,5 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Scheduler } from '../../service/tasks/index.js';
+import type { Scheduler } from '../../tasks/index.js';
 import { median } from '../medians.js';
 
 const SUBMISSIONS_PER_CALL = 1_000;

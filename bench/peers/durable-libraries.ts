@@ -15,7 +15,7 @@ async function orrery(
   { settings, slots }: Extract<Role, { library: 'orrery' }>,
   step: (index: number) => number,
 ): Promise<RunFunction> {
-  const { Scheduler } = await import('../../service/tasks/index.js');
+  const { Scheduler } = await import('../../tasks/index.js');
   const scheduler = new Scheduler({ ...settings, slots });
   const task = scheduler.durable('steps', async (_input: null, run) => {
     for (let index = 0; index < STEPS_PER_RUN; index++) await run.step('step', () => step(index));

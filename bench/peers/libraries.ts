@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
-import type * as tasks from '../../service/tasks/index.js';
-import type { SchedulerSettings } from '../../service/tasks/index.js';
+import type * as tasks from '../../tasks/index.js';
+import type { SchedulerSettings } from '../../tasks/index.js';
 
 /** The input of every task: when it was submitted, or 0 if its latency is not measured. */
 export type Input = { readonly submittedMs: number; readonly items?: readonly object[] };
@@ -40,7 +40,7 @@ export async function importLibrary(role: Role): Promise<Open> {
 async function orrery(
   settings: SchedulerSettings,
   slots: number,
-  module = '../../service/tasks/index.js',
+  module = '../../tasks/index.js',
 ): Promise<Open> {
   const { Scheduler } = (await import(module)) as typeof tasks;
   return async (handle) => {

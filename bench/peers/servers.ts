@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { generateToken, hashOf, writeTokenList } from '../../service/http/access/token-list.js';
-import { findPostgresql, postgresqlOptions } from '../../service/guards/servers.fixture.js';
+import { findPostgresql, postgresqlOptions } from '../../tasks/guards/servers.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
 import type { Place } from './place.js';
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
-import { findPostgresql } from '../../service/guards/servers.fixture.js';
+import { findPostgresql } from '../../tasks/guards/servers.fixture.js';
 import { requirePeer, type Role } from './libraries.js';
 import type { Place } from './place.js';
 import { startOrreryServer, startPostgresql, startRedis, writeCluster } from './servers.js';
@@ -124,7 +124,7 @@ export function otherRemoteBuild(clone: string): System {
 }
 
 function libraryOf(clone: string): string {
-  return pathToFileURL(join(clone, 'dist/service/tasks/index.js')).href;
+  return pathToFileURL(join(clone, 'dist/tasks/index.js')).href;
 }
 
 async function startRemote(place: Place, program?: string): Promise<readonly Role[]> {

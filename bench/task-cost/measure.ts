@@ -6,7 +6,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { freePort } from '../../test-support/free-port.js';
 import type * as Turns from '../../runtime/actor/turn.js';
-import type * as Library from '../../service/tasks/index.js';
+import type * as Library from '../../tasks/index.js';
 import { startCounting, usage, type Totals } from './counters.js';
 
 const SLOTS = 100;
@@ -19,7 +19,7 @@ type Task = Library.Task<number, unknown>;
 
 const [, , dist = '', nodes, load = '', tasks] = process.argv;
 const importFromBuild = (path: string): Promise<unknown> => import(pathToFileURL(join(dist, path)).href);
-const { Scheduler } = (await importFromBuild('service/tasks/index.js')) as typeof Library;
+const { Scheduler } = (await importFromBuild('tasks/index.js')) as typeof Library;
 const { Turn } = (await importFromBuild('runtime/actor/turn.js')) as typeof Turns;
 
 async function concurrently(callers: number, count: number, call: (number: number) => Promise<unknown>): Promise<void> {

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { build, type Plugin } from 'esbuild';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 
 const root = resolve(import.meta.dirname, '../..');
 

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 
 const root = resolve(import.meta.dirname, '../..');
 const MAIN = join(root, 'dist/cli/main.js');
@@ -38,7 +38,7 @@ function loadedBy(...args: readonly string[]) {
   return { urls, packages: [...packages].sort(), modules, output: stdout + stderr };
 }
 
-const IMPORT = `import { Scheduler } from ${JSON.stringify(join(root, 'dist/service/tasks/index.js'))};`;
+const IMPORT = `import { Scheduler } from ${JSON.stringify(join(root, 'dist/tasks/index.js'))};`;
 const ONE_TASK = `${IMPORT}
 const scheduler = new Scheduler({ folder: 'data' });
 const task = scheduler.handle('greet', (name) => 'Hello, ' + name);

@@ -23,6 +23,7 @@ const TOP_LEVEL_FOLDERS: ReadonlySet<string> = new Set([
   'scheduler',
   'service',
   'sim',
+  'tasks',
   'terminal',
   'test-support',
   'testing',

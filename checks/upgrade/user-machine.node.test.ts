@@ -6,7 +6,7 @@ import { build } from 'esbuild';
 import { expect, it, onTestFinished } from 'vitest';
 import { raftMember } from '../../protocols/raft/index.js';
 import { startNode } from '../../runtime/node/index.js';
-import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
 
 const RELEASE = '0a1b1c1d';

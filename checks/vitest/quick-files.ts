@@ -18,9 +18,9 @@ export const QUICK_FILES = {
     'runtime/node/async-interface.node.test.ts',
     'service/http/api/api.node.test.ts',
     'service/http/api/members.node.test.ts',
-    'service/tasks/everyday.node.test.ts',
+    'tasks/everyday.node.test.ts',
     'sim/disk/disk-in-threads.node.test.ts',
     'testing/handlers/databases.node.test.ts',
   ],
-  isolated: ['examples/01-counter/counter.test.ts', 'service/tasks/fake-timers.isolated.test.ts'],
+  isolated: ['examples/01-counter/counter.test.ts', 'tasks/fake-timers.isolated.test.ts'],
 } as const;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { clusterOf } from '../../service/tasks/remote/settings.js';
+import { clusterOf } from '../../tasks/remote/settings.js';
 import { RemoteClient } from './remote-client.js';
 
 type Responder = (response: ServerResponse) => void;

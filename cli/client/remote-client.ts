@@ -3,9 +3,9 @@ import { failOver, newFailover, skipBusyAddresses, type Failover } from '../../s
 import { rowOf, type RequestKind } from '../../service/client/request-table.js';
 import { ControlError, requireSendable, timeoutMsOf } from '../../service/control/control-client.js';
 import { REMOTE_PATH, type ControlRequestBody, type ControlResult } from '../../service/control/control-protocol.js';
-import { MemberRequest, type Failure } from '../../service/tasks/remote/member-request.js';
-import { NodeTransport } from '../../service/tasks/remote/node-transport.js';
-import { isOutcome, Tries, type Outcome } from '../../service/tasks/remote/retry-rule.js';
+import { MemberRequest, type Failure } from '../../tasks/remote/member-request.js';
+import { NodeTransport } from '../../tasks/remote/node-transport.js';
+import { isOutcome, Tries, type Outcome } from '../../tasks/remote/retry-rule.js';
 import type { RemoteNode } from './remote-node.js';
 
 /** The maximum number of connections. It is below the server's limit on concurrent requests per client. */

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { clusterOf, type Cluster, type Remedies } from '../../service/tasks/remote/settings.js';
+import { clusterOf, type Cluster, type Remedies } from '../../tasks/remote/settings.js';
 import { UsageError } from '../../terminal/usage-error.js';
 import type { NodeFlags } from './flags.js';
 

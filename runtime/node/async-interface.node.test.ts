@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
 import { actor } from '../actor/actor.js';
 import { messages, t } from '../schema/schema.js';

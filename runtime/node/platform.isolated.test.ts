@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, fsyncSync, mkdirSync, readdirSync, rename, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 
 vi.mock('node:fs', { spy: true });
 vi.mock('node:child_process', () => ({ execFileSync: vi.fn() }));

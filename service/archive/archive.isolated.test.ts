@@ -10,8 +10,8 @@ import { hashOf, readTokenList, writeTokenList } from '../http/access/token-list
 import { ServedNode, tokenOf } from '../http/served-node.fixture.js';
 import { startConfiguredNode } from '../node/configured-node.js';
 import { freePort } from '../../test-support/free-port.js';
-import type { ListedRun, RunFilter, Scheduler, TaskContext } from '../tasks/index.js';
-import { BACKENDS, temporaryFolder, testScheduler } from '../tasks/open-schedulers.fixture.js';
+import type { ListedRun, RunFilter, Scheduler, TaskContext } from '../../tasks/index.js';
+import { BACKENDS, temporaryFolder, testScheduler } from '../../tasks/open-schedulers.fixture.js';
 import { MemberArchive } from './member-archive.js';
 import { finishedRun, writeArchive } from './runs.fixture.js';
 

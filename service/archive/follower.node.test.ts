@@ -9,7 +9,7 @@ import type { Execution } from '../../scheduler/index.js';
 import { doneKey, type PrunedRuns } from '../../scheduler/store/index.js';
 import { searchRuns } from '../client/run-search.js';
 import type { NodeArchive } from '../client/node-archive.js';
-import { temporaryFolder } from '../tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 import type { Call } from './database/operations.js';
 import { Follower } from './follower.js';
 import { fillGapsFrom, readForPeer } from './gap-filling.js';

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { dueKey, queuedKey, queuePrefix } from '../../scheduler/store/keys.js';
 import { Signals } from '../self-healing/signals.js';
-import { Scheduler } from '../tasks/index.js';
+import { Scheduler } from '../../tasks/index.js';
 import { countWaiting, type ReadKeys } from './scaling.js';
 import { Scaler, type Load } from './scaler.js';
 import { scalingOf, scalingSchema } from '../config/scaling-config.js';

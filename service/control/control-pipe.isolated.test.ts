@@ -5,7 +5,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { IS_WINDOWS, namedPipe } from '../../runtime/node/platform.js';
-import { temporaryFolder } from '../tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 import { connectToPipe, servePipe } from './control-pipe.js';
 
 vi.mock('../../runtime/node/platform.js', { spy: true });

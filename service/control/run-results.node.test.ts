@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LocalClients } from '../../runtime/node/local-clients.js';
 import { CHANGE_RELAY_ACTOR } from '../backup/change-relay.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
-import { BACKENDS, testScheduler } from '../tasks/open-schedulers.fixture.js';
+import { BACKENDS, testScheduler } from '../../tasks/open-schedulers.fixture.js';
 
 const CALLERS = 20_000;
 const TOMORROW = { delayMs: 86_400_000 };

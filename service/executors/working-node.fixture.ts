@@ -5,7 +5,7 @@ import { vi } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { isTerminal, schedulerObservation, type Execution } from '../../scheduler/index.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { randomSubmissionIds, submitTask, unwrapReply } from '../tasks/requests.js';
+import { randomSubmissionIds, submitTask, unwrapReply } from '../../tasks/requests.js';
 import { readConfig, singleNodeConfig } from '../config/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import { readDefinitionsFile } from '../definitions/definitions-file.js';

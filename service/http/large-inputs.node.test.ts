@@ -4,7 +4,7 @@ import { LIMITS } from '../../scheduler/model/limits.js';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 import { ControlClient } from '../control/control-client.js';
 import { RemoteClient } from '../../cli/client/remote-client.js';
-import { clusterOf } from '../tasks/remote/settings.js';
+import { clusterOf } from '../../tasks/remote/settings.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
 import { ServedNode, tokenOf } from './served-node.fixture.js';
 

@@ -7,7 +7,7 @@ import type { StoreClient } from '../../protocols/recipes/client/client.js';
 import { SCHEDULER_ACTOR } from '../../scheduler/index.js';
 import { knownVersion } from '../../scheduler/upgrade/cluster-version.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { Scheduler } from '../tasks/index.js';
+import { Scheduler } from '../../tasks/index.js';
 import { readConfig } from '../config/config.js';
 import { startConfiguredNode } from '../node/configured-node.js';
 

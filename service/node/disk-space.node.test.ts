@@ -3,7 +3,7 @@ import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { Deployment } from '../../checks/docs/verify/deployment.fixture.js';
-import { temporaryFolder, testScheduler } from '../tasks/open-schedulers.fixture.js';
+import { temporaryFolder, testScheduler } from '../../tasks/open-schedulers.fixture.js';
 
 const canMount = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', 'tmpfs', '/tmp']).status === 0;
 if (!canMount) console.warn('skipped: the tests on a small disk, because they need user namespaces');

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { testScheduler } from '../tasks/open-schedulers.fixture.js';
+import { testScheduler } from '../../tasks/open-schedulers.fixture.js';
 
 const HOUR_MS = 3_600_000;
 

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 import { loadPeer, OLDEST_SUPPORTED, type OptionalPeer } from './optional-peers.js';
 
 /** Installs a fake peer dependency with this version and source code in a new project, and loads it. */

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { Scheduler } from '../tasks/index.js';
+import { Scheduler } from '../../tasks/index.js';
 
 /** Creates a sole node with these configuration fields, and removes it after the test. The caller starts it. */
 export function embeddedNode(fields: object): { scheduler: Scheduler; folder: string; logged: string[] } {

@@ -7,7 +7,7 @@ import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { expect, it, onTestFinished } from 'vitest';
 import { traceIn } from '../../scheduler/model/execution/trace.js';
-import { Scheduler } from '../tasks/index.js';
+import { Scheduler } from '../../tasks/index.js';
 
 const traceId = '0123456789abcdef0123456789abcdef';
 const traceparent = `00-${traceId}-00000000000000aa-01`;

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
-import { batched, type DurableContext, type StepContext, type TaskOptions } from '../../service/tasks/index.js';
+import { batched, type DurableContext, type StepContext, type TaskOptions } from '../../tasks/index.js';
 import { DAY_MS, delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
-import type { AttemptEvent, DurableContext } from '../../service/tasks/index.js';
+import type { AttemptEvent, DurableContext } from '../../tasks/index.js';
 import { DAY_MS, delay, fail } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { elapsedMs, startedScheduler } from './test-scheduler.fixture.js';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import type { DurableContext } from '../../service/durable/context.js';
+import type { DurableContext } from '../../tasks/replay/context.js';
 import type { TestSchedulerSettings } from './settings.js';
 import { TestScheduler } from './test-scheduler.js';
 

@@ -9,8 +9,8 @@ import { mock } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { inThread, type Handler } from '../../service/tasks/index.js';
-import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { inThread, type Handler } from '../../tasks/index.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 import type { TestSchedulerSettings } from './settings.js';
 import { elapsedMs, startedScheduler } from './test-scheduler.fixture.js';
 

@@ -14,10 +14,10 @@ import {
   type ConfiguredNode,
   type ConfiguredNodeOptions,
 } from '../../service/node/configured-node.js';
-import { executeDurable } from '../../service/tasks/durable/execute.js';
-import { useEngine } from '../../service/tasks/durable/register.js';
-import type { NodeClient, SchedulerHost } from '../../service/tasks/embedded/host.js';
-import { submissionIds } from '../../service/tasks/requests.js';
+import { executeDurable } from '../../tasks/durable/execute.js';
+import { useEngine } from '../../tasks/durable/register.js';
+import type { NodeClient, SchedulerHost } from '../../tasks/embedded/host.js';
+import { submissionIds } from '../../tasks/requests.js';
 import { HandlerScope } from './handler-scope.js';
 import { memoryDisk, startMemoryNode } from './memory-node.js';
 import { RunningHandlers, type WaitLimits } from './running-handlers.js';

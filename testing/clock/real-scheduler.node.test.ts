@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { PermanentFailure, type Run, type Scheduler } from '../../service/tasks/index.js';
-import { testScheduler } from '../../service/tasks/open-schedulers.fixture.js';
+import { PermanentFailure, type Run, type Scheduler } from '../../tasks/index.js';
+import { testScheduler } from '../../tasks/open-schedulers.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 
 /** Uses each feature in turn, and returns everything that the application saw. Run ids differ, so they are left out. */

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { PermanentFailure, type DurableContext, type Run, type StepContext } from '../../service/tasks/index.js';
+import { PermanentFailure, type DurableContext, type Run, type StepContext } from '../../tasks/index.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { defineTask, type DurableContext, type StepContext } from '../../service/tasks/index.js';
+import { defineTask, type DurableContext, type StepContext } from '../../tasks/index.js';
 import { DAY_MS, delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { FROM_STEP, open } from './retry-from-step.fixture.js';

@@ -3,7 +3,7 @@ import { compileFunction } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
-import { defineTask, PermanentFailure, type DurableContext, type StepContext } from '../../service/tasks/index.js';
+import { defineTask, PermanentFailure, type DurableContext, type StepContext } from '../../tasks/index.js';
 import { TestScheduler } from './test-scheduler.js';
 
 /* A piece of work is one statement of a generated program, for one item of each loop around it. */

@@ -1,6 +1,6 @@
 import { inspect, types } from 'node:util';
 import { DURATION_FORM, parseDurationMs } from '../../runtime/parsing/duration.js';
-import { withoutRemoteSettings, type RemoteSettings, type SchedulerSettings } from '../../service/tasks/settings.js';
+import { withoutRemoteSettings, type RemoteSettings, type SchedulerSettings } from '../../tasks/settings.js';
 import type { WaitLimits } from './running-handlers.js';
 
 /**

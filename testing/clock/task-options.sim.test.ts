@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { FunctionExecutor } from '../../service/executors/function/function-executor.js';
-import { batched, TaskRejected, type StepContext, type TaskOptions } from '../../service/tasks/index.js';
-import { TASK_OPTIONS } from '../../service/tasks/task-options.js';
+import { batched, TaskRejected, type StepContext, type TaskOptions } from '../../tasks/index.js';
+import { TASK_OPTIONS } from '../../tasks/task-options.js';
 import { delay, fail } from '../durable/trial.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { defineTask, Snooze, TaskFailed, type Scheduler } from '../../service/tasks/index.js';
+import { defineTask, Snooze, TaskFailed, type Scheduler } from '../../tasks/index.js';
 import { elapsedMs, START, startedScheduler } from './test-scheduler.fixture.js';
 import { TestScheduler } from './test-scheduler.js';
 import { VirtualClock } from './virtual-clock.js';

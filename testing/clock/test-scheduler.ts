@@ -1,5 +1,5 @@
-import { withHost } from '../../service/tasks/embedded/with-host.js';
-import { Scheduler } from '../../service/tasks/scheduler.js';
+import { withHost } from '../../tasks/embedded/with-host.js';
+import { Scheduler } from '../../tasks/scheduler.js';
 import { MemoryHost, type StoredData } from './memory-host.js';
 import { durationMsOf, LATEST_MS, splitSettings, timeMsOf, type TestSchedulerSettings } from './settings.js';
 

@@ -6,8 +6,8 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { childRunId, type JournalCallOf, type JournalReply } from '../../scheduler/durable/index.js';
 import type { WorkInput } from '../../scheduler/index.js';
 import type { AttemptFailure, TaskDefinition } from '../../scheduler/model/index.js';
-import type { Randomness } from '../../service/durable/port.js';
-import type { SuspendedExecution } from '../../service/tasks/durable/suspended-executions.js';
+import type { Randomness } from '../../tasks/replay/port.js';
+import type { SuspendedExecution } from '../../tasks/durable/suspended-executions.js';
 import { DURABLE, WORK } from '../../service/executors/function/context-keys.js';
 import type {
   DurableAttempt,
@@ -18,7 +18,7 @@ import type {
 import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
 import { JournalLink } from '../../service/executors/function/journal-link.js';
 import type { JournalRecord } from '../../service/journal/records.js';
-import type { TestedAttempt } from '../../service/tasks/durable/execute.js';
+import type { TestedAttempt } from '../../tasks/durable/execute.js';
 import { describeWrite } from './describe-write.js';
 import type { CrashPoint } from './options.js';
 import { withoutRoute } from './trial-node.js';

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
-import type { StepSummary } from '../../service/durable/describe-journal.js';
-import type { Callable } from '../../service/durable/context.js';
-import type { Scheduler } from '../../service/tasks/scheduler.js';
+import type { StepSummary } from '../../service/journal/describe-journal.js';
+import type { Callable } from '../../tasks/replay/context.js';
+import type { Scheduler } from '../../tasks/scheduler.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /**

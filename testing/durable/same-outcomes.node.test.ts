@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { batched, Snooze, type DurableContext, type Scheduler, type TaskFailed } from '../../service/tasks/index.js';
-import { BACKENDS, testScheduler } from '../../service/tasks/open-schedulers.fixture.js';
+import { batched, Snooze, type DurableContext, type Scheduler, type TaskFailed } from '../../tasks/index.js';
+import { BACKENDS, testScheduler } from '../../tasks/open-schedulers.fixture.js';
 import { startedScheduler } from '../clock/test-scheduler.fixture.js';
 import { checkCrashes } from './check-crashes.js';
 import { checkDeploy } from './check-deploy.js';

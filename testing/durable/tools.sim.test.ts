@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { DurableContext } from '../../service/durable/context.js';
-import { defineTask } from '../../service/tasks/index.js';
+import type { DurableContext } from '../../tasks/replay/context.js';
+import { defineTask } from '../../tasks/index.js';
 import { checkCrashes } from './check-crashes.js';
 import { checkDeploy } from './check-deploy.js';
 import type { DefineDurable, Effect, TrialOutcome } from './options.js';

@@ -1,4 +1,4 @@
-import type { DurableContext } from '../../service/durable/context.js';
+import type { DurableContext } from '../../tasks/replay/context.js';
 import type { DefineDurable, DurableTest, Effect } from './options.js';
 import { DurableTestFailed } from './report.js';
 import { runTrial, type Trial, type TrialPlan } from './trial.js';

@@ -10,13 +10,13 @@ import {
   type Execution,
   type TaskDefinition,
 } from '../../scheduler/model/index.js';
-import { FunctionOwner } from '../../service/durable/function-owner.js';
-import { readSteps } from '../../service/durable/read-steps.js';
+import { FunctionOwner } from '../../tasks/replay/function-owner.js';
+import { readSteps } from '../../service/journal/read-steps.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import { Snooze } from '../../service/executors/function/snooze.js';
 import { ownerOfRunningCode } from '../../service/process/user-code.js';
-import { storedInput } from '../../service/tasks/input.js';
-import type { Run } from '../../service/tasks/runs.js';
+import { storedInput } from '../../tasks/input.js';
+import type { Run } from '../../tasks/runs.js';
 import { decodedResult } from '../../service/values/decode.js';
 import { LATEST_MS, timeMsOf } from '../clock/settings.js';
 import {

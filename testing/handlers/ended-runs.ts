@@ -1,6 +1,6 @@
 import type { Execution } from '../../scheduler/index.js';
 import { allSteps, LIMITS, stepsIn, storedValue, type StoredValue } from '../../scheduler/model/index.js';
-import { resultOf } from '../../service/tasks/runs.js';
+import { resultOf } from '../../tasks/runs.js';
 import { encodeValue } from '../../service/values/encode.js';
 import type { RunEnded } from './observations.js';
 

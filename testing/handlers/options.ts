@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { isHostableNodeId } from '../../runtime/node/local-clients.js';
-import type { SubmitOptions } from '../../service/tasks/task-options.js';
+import type { SubmitOptions } from '../../tasks/task-options.js';
 import type { NodeProcessOptions } from '../../sim/process/node-process.js';
 import type { Properties } from '../../sim/properties/property.js';
 import { isDatabase } from '../../sim/world/host/machine.js';

@@ -1,4 +1,4 @@
-import type { DurableContext, DurableFunction } from '../../service/durable/context.js';
+import type { DurableContext, DurableFunction } from '../../tasks/replay/context.js';
 import { isDate } from '../../service/values/kinds.js';
 
 /** Limits the sleeps and timeouts of a durable function. Invalid arguments are passed on, so that they are reported. */

@@ -13,9 +13,9 @@ import type { ControlReply, ControlRequestBody } from '../../service/control/con
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import type { ConfiguredNode, ConfiguredNodeOptions } from '../../service/node/configured-node.js';
 import { schedulerPart } from '../../service/node/scheduler-part.js';
-import { closedBefore } from '../../service/tasks/connection.js';
-import type { NodeClient, SchedulerHost } from '../../service/tasks/embedded/host.js';
-import { submissionIds } from '../../service/tasks/requests.js';
+import { closedBefore } from '../../tasks/connection.js';
+import type { NodeClient, SchedulerHost } from '../../tasks/embedded/host.js';
+import { submissionIds } from '../../tasks/requests.js';
 import type { Process } from '../../sim/process/process.js';
 import { HandlerCalls } from './handler-calls.js';
 import { RELAY_ACTOR } from './relay.js';

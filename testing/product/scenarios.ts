@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
 import type { Program } from '../../runtime/actor/actor.js';
 import type { Random } from '../../runtime/ports.js';
-import { SQL_GUARD_TABLES } from '../../service/guards/index.js';
-import { OUTBOX_TABLES } from '../../service/outbox/table.js';
+import { SQL_GUARD_TABLES } from '../../tasks/guards/index.js';
+import { OUTBOX_TABLES } from '../../tasks/outbox/table.js';
 import { postgres } from '../../sim/database/databases.js';
 import { packageFile } from '../../service/packaging/package-files.js';
 import { seedOf } from '../../sim/draw-setup.js';

@@ -6,7 +6,7 @@
  *
  * @module orrery/testing
  */
-export { declaredTasks } from '../../service/tasks/declared-tasks.js';
+export { declaredTasks } from '../../tasks/declared-tasks.js';
 export type { TestSchedulerSettings } from '../clock/settings.js';
 export { TestScheduler } from '../clock/test-scheduler.js';
 export { checkCrashes, type CrashReport, type CrashTest } from '../durable/check-crashes.js';

@@ -9,7 +9,7 @@ import type { TaskFunction } from '../../service/executors/function/function-exe
 import { hashOf, writeTokenList } from '../../service/http/access/token-list.js';
 import { startConfiguredNode, type ConfiguredNode } from '../../service/node/configured-node.js';
 import { freePort } from '../../test-support/free-port.js';
-import { Scheduler } from '../../service/tasks/index.js';
+import { Scheduler } from '../../tasks/index.js';
 
 const CLUSTER = 'shop';
 /** Each token is the same as its name. */

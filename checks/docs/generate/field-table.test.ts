@@ -16,8 +16,8 @@ import {
   definitionOf,
   scheduleOfSubmission,
   type TaskOptions,
-} from '../../../service/tasks/task-options.js';
-import { broadcastOf, shardsOf } from '../../../service/tasks/workflows/fan-out.js';
+} from '../../../tasks/task-options.js';
+import { broadcastOf, shardsOf } from '../../../tasks/workflows/fan-out.js';
 import { definitionsSchema } from './definitions-schema.js';
 
 type Values = Readonly<Record<string, unknown>>;

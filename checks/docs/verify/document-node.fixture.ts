@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import { runHere } from '../../../cli/command-line.fixture.js';
-import { Scheduler, type Run } from '../../../service/tasks/index.js';
+import { Scheduler, type Run } from '../../../tasks/index.js';
 import { singleNodeConfig } from '../../../service/config/config.js';
 
 export const POLL = { timeout: 30_000 };

@@ -4,11 +4,11 @@ import { compileFunction } from 'node:vm';
 import * as guards from 'orrery/guards';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { hasServer, startPostgresql, startRedis } from '../../../service/guards/servers.fixture.js';
-import type { Handler } from '../../../service/tasks/index.js';
+import { hasServer, startPostgresql, startRedis } from '../../../tasks/guards/servers.fixture.js';
+import type { Handler } from '../../../tasks/index.js';
 import { blocks, DocumentNode } from './document-node.fixture.js';
 
-// service/guards/guards.node.test.ts runs the example for SQLite.
+// tasks/guards/guards.node.test.ts runs the example for SQLite.
 const [POSTGRESQL_EXAMPLE = '', , REDIS_EXAMPLE = ''] = blocks('effects', 'js');
 const node = new DocumentNode();
 beforeAll(() => node.start());

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { freePort } from '../../../test-support/free-port.js';
 import { hasPrograms } from '../../../service/etcd/etcd-cluster.fixture.js';
-import { testScheduler } from '../../../service/tasks/open-schedulers.fixture.js';
+import { testScheduler } from '../../../tasks/open-schedulers.fixture.js';
 import { Deployment, type Started } from './deployment.fixture.js';
 
 const WAIT = { timeout: 90_000, interval: 1_000 };

@@ -1,7 +1,7 @@
 // The drill's application. It submits the runs that are missing, signals each once it waits, and reports to its parent.
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Scheduler, type Run } from '../../../service/tasks/index.js';
+import { Scheduler, type Run } from '../../../tasks/index.js';
 
 export type Report = { readonly succeeded: number } | { readonly heldBack: string };
 

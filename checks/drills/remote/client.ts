@@ -1,6 +1,6 @@
 // One producer, or one process of workers, of the drill. It reports what it does to the drill over IPC.
 import { setTimeout as wait } from 'node:timers/promises';
-import { Scheduler, SchedulerUnavailable } from '../../../service/tasks/index.js';
+import { Scheduler, SchedulerUnavailable } from '../../../tasks/index.js';
 
 export interface ClientSettings {
   readonly kind: 'producer' | 'workers';

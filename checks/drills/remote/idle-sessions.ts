@@ -1,7 +1,7 @@
 // Measures what idle sessions cost the member that holds them all: npm run bench -- sessions [--sessions N] [--seconds N]
 import { readFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
-import { Scheduler } from '../../../service/tasks/index.js';
+import { Scheduler } from '../../../tasks/index.js';
 import { parseFlags, wholeNumbers } from '../../../bench/flags.js';
 import { ServedCluster } from './served-cluster.js';
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Scheduler } from '../../../service/tasks/index.js';
+import { Scheduler } from '../../../tasks/index.js';
 import { runHere } from '../../command-line.fixture.js';
 
 // Tests versions, retry budgets and services on one real node, through the CLI and the library. Runs the examples from

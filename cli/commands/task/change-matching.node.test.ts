@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { freePort } from '../../../test-support/free-port.js';
-import { temporaryFolder, testScheduler } from '../../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder, testScheduler } from '../../../tasks/open-schedulers.fixture.js';
 import { runHere } from '../../command-line.fixture.js';
 
 const WAIT = { timeout: 60_000, interval: 200 };

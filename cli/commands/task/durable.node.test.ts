@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { runHere } from '../../../dist/cli/command-line.fixture.js';
 import { ControlClient, ControlError } from '../../../dist/service/control/control-client.js';
-import { temporaryFolder, testScheduler } from '../../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder, testScheduler } from '../../../tasks/open-schedulers.fixture.js';
 
 const WAIT = { timeout: 30_000, interval: 20 };
 

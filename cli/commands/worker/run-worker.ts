@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { configSchema, type NodeConfig } from '../../../service/config/config.js';
 import { withAbsoluteExecutors } from '../../../service/config/executors-config.js';
-import { SchedulerUnavailable, TaskRejected } from '../../../service/tasks/errors.js';
-import { runWorker, type WorkerProcessOptions } from '../../../service/tasks/remote/worker-process.js';
-import { workerSettingsOf } from '../../../service/tasks/remote/worker-settings.js';
+import { SchedulerUnavailable, TaskRejected } from '../../../tasks/errors.js';
+import { runWorker, type WorkerProcessOptions } from '../../../tasks/remote/worker-process.js';
+import { workerSettingsOf } from '../../../tasks/remote/worker-settings.js';
 import { printError } from '../../../terminal/terminal-text.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { remoteNode } from '../../client/remote-node.js';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startNode } from '../../../runtime/node/index.js';
 import { freePort } from '../../../test-support/free-port.js';
-import { temporaryFolder } from '../../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../../tasks/open-schedulers.fixture.js';
 import { raftClient, raftMember, stateMachine } from './index.js';
 
 const definition = {

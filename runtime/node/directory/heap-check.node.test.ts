@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../service/tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../../tasks/open-schedulers.fixture.js';
 
 const built = (path: string): string => JSON.stringify(new URL(`../../../dist/runtime/${path}.js`, import.meta.url));
 const PROGRAM = `

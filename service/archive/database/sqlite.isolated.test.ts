@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
+import { temporaryFolder } from '../../../tasks/open-schedulers.fixture.js';
 import { archived, finishedRun } from '../runs.fixture.js';
 import { OPERATIONS } from './operations.js';
 import { prepareTables } from './schema.js';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { REMOTE_PATH } from '../../control/control-protocol.js';
-import { Client } from '../../tasks/remote/client.js';
+import { Client } from '../../../tasks/remote/client.js';
 import { ServedNode, tokenOf } from '../served-node.fixture.js';
 
 const node = new ServedNode();

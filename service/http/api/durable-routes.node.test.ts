@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Scheduler } from '../../tasks/index.js';
-import { Client } from '../../tasks/remote/exports.js';
+import { Scheduler } from '../../../tasks/index.js';
+import { Client } from '../../../tasks/remote/exports.js';
 import { hashOf, readTokenList, writeTokenList } from '../access/token-list.js';
 import { ServedNode, tokenOf } from '../served-node.fixture.js';
 

@@ -16,7 +16,7 @@ import type { SchedulerAnswer, SchedulerRequest, Signal } from '../../../schedul
 import type { RequestFailure, SchedulerClient } from '../../client/scheduler-client.js';
 import { RETRY_ACTIONS } from '../../client/retry-preview.js';
 import { FOLLOWS_RUNS, SUBMITS_RUNS } from '../../client/roles.js';
-import { readSteps } from '../../durable/read-steps.js';
+import { readSteps } from '../../journal/read-steps.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonReply, plainText, type Reply, type RouteRequest } from '../route.js';
 import { briefQuery, briefReply, omittedField } from './brief-reply.js';

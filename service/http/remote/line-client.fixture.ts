@@ -1,5 +1,5 @@
 import { decodeLine, encodeLine, LINES_TYPE, REQUESTS_PATH, WORKER_PATH } from '../../control/wire.js';
-import { definitionOf } from '../../tasks/task-options.js';
+import { definitionOf } from '../../../tasks/task-options.js';
 
 export type Line = { readonly id: number | null; readonly ok: boolean; readonly [field: string]: unknown };
 

@@ -1,5 +1,5 @@
 // The plain data that describes a generated application and what its users do.
-import type { ScheduleOptions, SubmitOptions, TaskOptions } from '../../../service/tasks/index.js';
+import type { ScheduleOptions, SubmitOptions, TaskOptions } from '../../../tasks/index.js';
 import type { ValueSpec } from './values.js';
 import type { Exercise, Feature, Theme } from './themes.js';
 

@@ -1,4 +1,4 @@
-import type { TaskOptions } from '../../../service/tasks/index.js';
+import type { TaskOptions } from '../../../tasks/index.js';
 import {
   MANY_ATTEMPTS,
   STEP_KINDS,

@@ -1,7 +1,7 @@
 // The member `n1`, or the remote worker.
 import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { Scheduler } from '../../../service/tasks/index.js';
+import { Scheduler } from '../../../tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { insist } from './insist.js';
 import { CAPACITY_BYTES, CONNECTION, readPlan, TOKEN } from './plan.js';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DurableContext, Scheduler, Workflow } from '../../../service/tasks/index.js';
+import type { DurableContext, Scheduler, Workflow } from '../../../tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { value, VALUES } from './plan.js';
 

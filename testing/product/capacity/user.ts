@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Scheduler, type Run } from '../../../service/tasks/index.js';
+import { Scheduler, type Run } from '../../../tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { insist } from './insist.js';
 import { CONNECTION, readPlan, TOKEN, value, VALUES, type Writer } from './plan.js';

@@ -1,7 +1,7 @@
 import { request, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { CLUSTER_TOKEN_PREFIX, generateToken, hashOf } from '../../../../service/http/access/token-list.js';
-import { Scheduler, type SchedulerSettings } from '../../../../service/tasks/index.js';
+import { Scheduler, type SchedulerSettings } from '../../../../tasks/index.js';
 import { reportLog } from '../../application/observations.js';
 import { API_PORT, application, TOKEN } from '../environment.js';
 

@@ -9,7 +9,7 @@ import {
   type HandlerContext,
   type LogOptions,
   type Scheduler,
-} from '../../../../service/tasks/index.js';
+} from '../../../../tasks/index.js';
 import { collect } from '../host/probes.js';
 import {
   expect,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { TaskFailed, type Run, type Scheduler, type Task, type TaskOptions } from '../../../../service/tasks/index.js';
+import { TaskFailed, type Run, type Scheduler, type Task, type TaskOptions } from '../../../../tasks/index.js';
 import { report } from '../../application/observations.js';
 import { describe } from '../../application/values.js';
 

@@ -1,4 +1,4 @@
-import type { Scheduler } from '../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../tasks/index.js';
 import { report } from '../../application/observations.js';
 import type { Exercise } from '../../application/themes.js';
 import * as attempts from './attempts.js';

@@ -1,6 +1,6 @@
 // Interrupts a scheduler at a moment that an exercise chooses.
 import { cpSync, lstatSync } from 'node:fs';
-import { Scheduler, type SchedulerSettings } from '../../../../service/tasks/index.js';
+import { Scheduler, type SchedulerSettings } from '../../../../tasks/index.js';
 import { reportLog } from '../../application/observations.js';
 import { aimedFaults, type AimedFault } from '../host/fault-points.js';
 

@@ -1,7 +1,7 @@
 // Calls that compete for one record. Each expectation holds for every order of the calls.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../tasks/index.js';
 import { collect } from '../host/probes.js';
 import { expect, fail, LEAP_DAY, ONCE, outcomeOf, REACTION_MS, recordingTask, resultsOf, upTo } from './expect.js';
 

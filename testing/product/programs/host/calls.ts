@@ -11,8 +11,8 @@ import {
   type Scheduler,
   type SubmitOptions,
   type Task,
-} from '../../../../service/tasks/index.js';
-import type { Client } from '../../../../service/tasks/remote/exports.js';
+} from '../../../../tasks/index.js';
+import type { Client } from '../../../../tasks/remote/exports.js';
 import { taskOf, type Job, type Probe } from '../../application/application.js';
 import { compare, type Effect } from '../../application/observations.js';
 import { describe, valueOf } from '../../application/values.js';

@@ -1,8 +1,8 @@
 // The application's own use of PostgreSQL.
 import { createRequire } from 'node:module';
 import type * as Pg from 'pg';
-import { SqlGuard } from '../../../../service/guards/index.js';
-import type { Queryable } from '../../../../service/tasks/index.js';
+import { SqlGuard } from '../../../../tasks/guards/index.js';
+import type { Queryable } from '../../../../tasks/index.js';
 import type { Effect } from '../../application/observations.js';
 import { application } from '../environment.js';
 

@@ -6,7 +6,7 @@ import {
   type RunningStepContext,
   type Task,
   type UndoOptions,
-} from '../../../../service/tasks/index.js';
+} from '../../../../tasks/index.js';
 import { MANY_ATTEMPTS, type Release, type Statement, type Work } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { describe, valueOf, type ValueSpec } from '../../application/values.js';

@@ -5,7 +5,7 @@ import {
   SchedulerUnavailable,
   type DurableContext,
   type Task,
-} from '../../../../service/tasks/index.js';
+} from '../../../../tasks/index.js';
 import { compare } from '../../application/observations.js';
 
 type Mistakes = readonly (() => unknown)[];

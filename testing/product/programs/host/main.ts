@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Scheduler, SchedulerUnavailable, TaskRejected } from '../../../../service/tasks/index.js';
+import { Scheduler, SchedulerUnavailable, TaskRejected } from '../../../../tasks/index.js';
 import { compare, report, reportLog, RESTART_CODE, type Failure } from '../../application/observations.js';
 import { application, CALL_PORT } from '../environment.js';
 import { Calls } from './calls.js';
@@ -89,7 +89,7 @@ async function start(): Promise<void> {
   }
   const cluster = isApp ? application.cluster : undefined;
   const light = cluster?.usesLightClient
-    ? new (await import('../../../../service/tasks/remote/exports.js')).Client(CONNECTION)
+    ? new (await import('../../../../tasks/remote/exports.js')).Client(CONNECTION)
     : undefined;
   if (isApp && application.hasDatabase && readState().change === booted.change) startRelay(light ?? scheduler);
   calls = new Calls(scheduler, tasks!, light ?? scheduler);

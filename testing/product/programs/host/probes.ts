@@ -1,6 +1,6 @@
 // Short conversations with the parts of the library that jobs do not use. `id` is new in each try.
 
-import { SchedulerUnavailable, TaskFailed, type Scheduler } from '../../../../service/tasks/index.js';
+import { SchedulerUnavailable, TaskFailed, type Scheduler } from '../../../../tasks/index.js';
 import type { Probe } from '../../application/application.js';
 import { compare } from '../../application/observations.js';
 import { API_PORT, application, TOKEN } from '../environment.js';

@@ -1,5 +1,5 @@
 // The application's outbox relay, with a log of its queries.
-import type { Queryable, Scheduler } from '../../../../service/tasks/index.js';
+import type { Queryable, Scheduler } from '../../../../tasks/index.js';
 import { hostname } from 'node:os';
 import { report } from '../../application/observations.js';
 import { application } from '../environment.js';

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import type { SchedulerSettings } from '../../../../service/tasks/index.js';
+import type { SchedulerSettings } from '../../../../tasks/index.js';
 import { API_PORT, application, TARGET_PORTS, TOKEN } from '../environment.js';
 import { DATABASE_URL } from './database.js';
 import { readState } from './state.js';

@@ -11,7 +11,7 @@ import {
   type Scheduler,
   type Task,
   type TaskOptions,
-} from '../../../../service/tasks/index.js';
+} from '../../../../tasks/index.js';
 import { MANY_ATTEMPTS, type Release, type TaskSpec } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { describe } from '../../application/values.js';

@@ -7,7 +7,7 @@ import {
   Snooze,
   type HandlerContext,
   type RunningStepContext,
-} from '../../../../service/tasks/index.js';
+} from '../../../../tasks/index.js';
 import { LONG_WORK_MS, POSTPONE_MS, taskOf, type Program, type Work } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { valueOf } from '../../application/values.js';

@@ -4,7 +4,7 @@ import type {
   Scheduler,
   Workflow,
   WorkflowOptions,
-} from '../../../../service/tasks/index.js';
+} from '../../../../tasks/index.js';
 import { MANY_ATTEMPTS, type TaskSpec, type Work, type WorkflowStep } from '../../application/application.js';
 import { LIST } from '../../application/expected.js';
 import { describe, NO_VALUE } from '../../application/values.js';

@@ -1,4 +1,4 @@
-import type { ScheduleOptions, Scheduler } from '../../../../../service/tasks/index.js';
+import type { ScheduleOptions, Scheduler } from '../../../../../tasks/index.js';
 import { expect } from '../expect.js';
 
 // In Berlin, the clocks change at 01:00 UTC on 26 March and 29 October 2090.

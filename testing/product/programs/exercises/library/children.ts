@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
 import { expect, expectMention, fail, Gate, ONCE, outcomeOf, recordingTask, untilAborted, upTo } from '../expect.js';
 import { scriptOf } from './durable-cases.js';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Run, Scheduler } from '../../../../../service/tasks/index.js';
+import type { Run, Scheduler } from '../../../../../tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
 import { expect, expectMention, expectMs, REACTION_MS, resultsOf, untilAborted } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';

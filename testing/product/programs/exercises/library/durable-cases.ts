@@ -1,4 +1,4 @@
-import type { DurableContext, Scheduler, Task, TaskOptions } from '../../../../../service/tasks/index.js';
+import type { DurableContext, Scheduler, Task, TaskOptions } from '../../../../../tasks/index.js';
 import { Ledger, type Keyed, type Round } from './ledger.js';
 
 export interface Script {

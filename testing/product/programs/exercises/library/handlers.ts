@@ -8,7 +8,7 @@ import {
   type HandlerContext,
   type RunFailure,
   type Scheduler,
-} from '../../../../../service/tasks/index.js';
+} from '../../../../../tasks/index.js';
 import {
   expect,
   expectMention,

@@ -1,6 +1,6 @@
 // Work that ignores its abort signal for longer than `abortGraceMs`.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { expect, expectGaps, fail, Gate, ONCE } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';

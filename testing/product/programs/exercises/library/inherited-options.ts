@@ -1,6 +1,6 @@
 // The options that steps and children get from their run.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, SubmitOptions } from '../../../../../service/tasks/index.js';
+import type { Scheduler, SubmitOptions } from '../../../../../tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
 import {
   allSucceed,

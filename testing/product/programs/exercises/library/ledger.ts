@@ -1,4 +1,4 @@
-import { PermanentFailure, type Run } from '../../../../../service/tasks/index.js';
+import { PermanentFailure, type Run } from '../../../../../tasks/index.js';
 import { valueOf } from '../../../application/values.js';
 import { expect, expectMention, outcomeOf } from '../expect.js';
 

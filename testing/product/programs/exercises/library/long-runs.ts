@@ -1,6 +1,6 @@
 // Durable runs that need several appends, pages or groups of signals. They would not fit in a seed's small store.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
 import { expect, fail, Gate, ONCE, outcomeOf, REACTION_MS, upTo } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';

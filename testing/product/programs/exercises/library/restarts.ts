@@ -7,7 +7,7 @@ import {
   type RunFailure,
   type ScheduleOptions,
   type Scheduler,
-} from '../../../../../service/tasks/index.js';
+} from '../../../../../tasks/index.js';
 import { expect, expectMs, expectSoon, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';

@@ -1,5 +1,5 @@
 // What a schedule does to the runs that it has created.
-import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
+import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { expect, expectMs, expectSoon, fail, Gate, LEAP_DAY, outcomeOf, untilAborted } from '../expect.js';
 import { typed } from './ledger.js';
 import { tickResults, Ticks } from './ticks.js';

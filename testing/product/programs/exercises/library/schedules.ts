@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
+import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
 import { expect, expectMs, expectSoon, fail, ONCE, REACTION_MS, recordingTask, upTo } from '../expect.js';
 import { tickResults, Ticks } from './ticks.js';

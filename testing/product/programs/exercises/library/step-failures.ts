@@ -1,4 +1,4 @@
-import { RetryLater, Snooze, type Scheduler, type StepFailed } from '../../../../../service/tasks/index.js';
+import { RetryLater, Snooze, type Scheduler, type StepFailed } from '../../../../../tasks/index.js';
 import { expect, expectGaps, fail, ONCE, outcomeOf } from '../expect.js';
 
 const SECRET_URL = 'https://ada:secret@example.org/pay?token=secret';

@@ -1,7 +1,7 @@
 // Workflows and durable functions.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
 import {
   expect,

@@ -1,7 +1,7 @@
 // The store refuses some requests of one actor, and loses the responses to others. The outcomes must not change.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SchedulerUnavailable, Snooze, type Run, type Scheduler } from '../../../../../service/tasks/index.js';
+import { SchedulerUnavailable, Snooze, type Run, type Scheduler } from '../../../../../tasks/index.js';
 import type { AimedFault } from '../../host/fault-points.js';
 import { allSucceed, expect, Gate, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { withFaults } from '../interruptions.js';

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
 import { expect, expectMs, expectSoon, fail, outcomeOf, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { endOf, typed } from './ledger.js';

@@ -1,6 +1,6 @@
 // Loaded in a worker thread, so it imports as little as possible.
 import { once } from 'node:events';
-import type { HandlerContext } from '../../../../../service/tasks/index.js';
+import type { HandlerContext } from '../../../../../tasks/index.js';
 
 /** Each attempt ends in another way, and adds to the checkpoint. */
 export async function work(input: unknown, context: HandlerContext<unknown[]>): Promise<unknown> {

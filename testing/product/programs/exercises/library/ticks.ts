@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ScheduleOptions, Scheduler } from '../../../../../service/tasks/index.js';
+import type { ScheduleOptions, Scheduler } from '../../../../../tasks/index.js';
 import { outcomeOf } from '../expect.js';
 
 /** Numbered ticks, one second apart, that start soon. */

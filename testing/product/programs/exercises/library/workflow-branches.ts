@@ -1,5 +1,5 @@
 // Which steps of a workflow run, and what they receive.
-import type { PlannedStep, Scheduler } from '../../../../../service/tasks/index.js';
+import type { PlannedStep, Scheduler } from '../../../../../tasks/index.js';
 import { expect, expectMention, fail, ONCE } from '../expect.js';
 import { endOf, typed } from './ledger.js';
 

@@ -1,6 +1,6 @@
 // Compensations, retries and deadlines of workflows.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Snooze, type Scheduler } from '../../../../../service/tasks/index.js';
+import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { expect, expectMs, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
 import { endOf, Ledger, typed, type Keyed } from './ledger.js';
 

@@ -1,7 +1,7 @@
 // What a token allows, and what stops when it is revoked.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateToken, hashOf, writeTokenList } from '../../../../../service/http/access/token-list.js';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
 import {

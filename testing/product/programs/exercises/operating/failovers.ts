@@ -1,7 +1,7 @@
 // What a new dispatcher must know, and what a stopping worker leaves behind.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, TaskOptions } from '../../../../../service/tasks/index.js';
+import type { Scheduler, TaskOptions } from '../../../../../tasks/index.js';
 import type { AimedFault } from '../../host/fault-points.js';
 import { collect } from '../../host/probes.js';
 import {

@@ -1,7 +1,7 @@
 // Which waiting run starts next.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, SubmitOptions, TaskOptions } from '../../../../../service/tasks/index.js';
+import type { Scheduler, SubmitOptions, TaskOptions } from '../../../../../tasks/index.js';
 import { application } from '../../environment.js';
 import {
   expect,

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Series, TaskStatsList } from '../../../../../service/http/api/history-routes.js';
-import type { Run, Scheduler } from '../../../../../service/tasks/index.js';
+import type { Run, Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
 import { api, createToken, open, statusOf } from '../api.js';
 import {

@@ -6,7 +6,7 @@ import type { TaskStatsList } from '../../../../../service/http/api/history-rout
 import type { TaskList } from '../../../../../service/http/api/response-schemas.js';
 import type { Change } from '../../../../../service/http/changes/change.js';
 import type { MatchingResponse } from '../../../../../service/http/dashboard/bulk-routes.js';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { application } from '../../environment.js';
 import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';

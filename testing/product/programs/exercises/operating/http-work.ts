@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Execution } from '../../../../../scheduler/index.js';
-import type { Scheduler } from '../../../../../service/tasks/index.js';
+import type { Scheduler } from '../../../../../tasks/index.js';
 import { TARGET_PORTS } from '../../environment.js';
 import { api, submitFile } from '../api.js';
 import { expect, expectGaps, expectMs, expectSoon, REACTION_MS, resultsOf } from '../expect.js';

@@ -1,6 +1,6 @@
 // What limits, quotas, breakers and pauses cover, and what they leave alone.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PermanentFailure, Snooze, type Scheduler, type SubmitOptions } from '../../../../../service/tasks/index.js';
+import { PermanentFailure, Snooze, type Scheduler, type SubmitOptions } from '../../../../../tasks/index.js';
 import {
   allSucceed,
   expect,

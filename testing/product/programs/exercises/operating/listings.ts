@@ -2,7 +2,7 @@
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogPage } from '../../../../../service/run-logs/lines.js';
-import type { RunFilter, RunState, Scheduler } from '../../../../../service/tasks/index.js';
+import type { RunFilter, RunState, Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
 import { api, open } from '../api.js';
 import { expect, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';

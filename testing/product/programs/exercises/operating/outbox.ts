@@ -1,7 +1,7 @@
 // Relays that stall or fail between their steps, and the guards.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SqlGuard } from '../../../../../service/guards/index.js';
-import { OUTBOX_TABLES } from '../../../../../service/tasks/index.js';
+import { SqlGuard } from '../../../../../tasks/guards/index.js';
+import { OUTBOX_TABLES } from '../../../../../tasks/index.js';
 import { pool } from '../../host/database.js';
 import { expect, expectMs, fail, Gate, recordingTask, resultsOf, upTo } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';

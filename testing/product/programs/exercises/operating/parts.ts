@@ -1,4 +1,4 @@
-import type { Run } from '../../../../../service/tasks/index.js';
+import type { Run } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
 
 export const FAR_AHEAD = { delayMs: 3_600_000 };

@@ -1,6 +1,6 @@
 // Shards and broadcasts while workers join and leave.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PermanentFailure, type Scheduler } from '../../../../../service/tasks/index.js';
+import { PermanentFailure, type Scheduler } from '../../../../../tasks/index.js';
 import { remoteScheduler } from '../api.js';
 import {
   allSucceed,

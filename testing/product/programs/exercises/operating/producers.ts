@@ -1,7 +1,7 @@
 // How a remote producer's calls end when requests or responses are lost.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SchedulerUnavailable, type Scheduler } from '../../../../../service/tasks/index.js';
-import { Client } from '../../../../../service/tasks/remote/exports.js';
+import { SchedulerUnavailable, type Scheduler } from '../../../../../tasks/index.js';
+import { Client } from '../../../../../tasks/remote/exports.js';
 import { TOKEN } from '../../environment.js';
 import { remoteScheduler } from '../api.js';
 import { expect, expectGaps, expectMs, outcomeOf, REACTION_MS, recordingTask, resultsOf } from '../expect.js';

@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, SchedulerUnavailable } from '../../../../../service/tasks/index.js';
+import type { Scheduler, SchedulerUnavailable } from '../../../../../tasks/index.js';
 import { API_PORT } from '../../environment.js';
 import { api, MEMBER, remoteScheduler } from '../api.js';
 import {

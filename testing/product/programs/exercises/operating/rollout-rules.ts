@@ -1,6 +1,6 @@
 // Which version a run gets, and when a version is rolled back.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, TaskOptions } from '../../../../../service/tasks/index.js';
+import type { Scheduler, TaskOptions } from '../../../../../tasks/index.js';
 import { expect, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
 import { resultOf } from './parts.js';

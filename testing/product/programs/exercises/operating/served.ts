@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import type { SchedulerSettings } from '../../../../../service/tasks/index.js';
+import type { SchedulerSettings } from '../../../../../tasks/index.js';
 import { TOKEN } from '../../environment.js';
 
 const TOKEN_FILE = '/tmp/own-token';

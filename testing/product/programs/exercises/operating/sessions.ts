@@ -1,6 +1,6 @@
 // A remote worker that keeps its lease loses nothing and repeats nothing, whatever happens to its requests.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler, SchedulerSettings } from '../../../../../service/tasks/index.js';
+import type { Scheduler, SchedulerSettings } from '../../../../../tasks/index.js';
 import { remoteScheduler } from '../api.js';
 import {
   expect,

@@ -1,0 +1,67 @@
+import type { InboxMessage } from '../../scheduler/durable/index.js';
+import { jsonLength, LIMITS, whyNotKept } from '../../scheduler/model/index.js';
+import { isError, thrownText } from '../process/user-code.js';
+import { decodeValue } from '../values/decode.js';
+import { encodeValue, UnstorableValue } from '../values/encode.js';
+import type { RecordedError, RecordedValue, Ended } from './records.js';
+import { fieldsOf, withoutUrlSecrets } from './error-fields.js';
+import { StepFailed } from './step-failed.js';
+
+/** Lengths in characters of JSON. */
+const MESSAGE_LENGTH = 2_000;
+const STACK_LENGTH = 2_000;
+
+/** Encodes a step's result. Throws `UnstorableValue`. */
+export function recordValue(given: unknown, mayBeLong: boolean): RecordedValue {
+  if (given === undefined) return {};
+  const stored = encodeValue(given, 'result', LIMITS.storedDepth, { trimsInstances: true });
+  if (mayBeLong) return stored;
+  const length = jsonLength(stored.value) + (stored.types === undefined ? 0 : jsonLength(stored.types));
+  if (length <= LIMITS.shortValueLength) return stored;
+  throw new UnstorableValue(
+    `the result has ${length} characters of JSON, and at most ${LIMITS.shortValueLength} can be stored below cluster version 13; store large data elsewhere and return a reference to it`,
+  );
+}
+
+export function restoreValue({ value, types }: RecordedValue): unknown {
+  return value === undefined ? undefined : decodeValue(value, types);
+}
+
+/** Encodes any thrown value. */
+export function recordError(thrown: unknown): RecordedError {
+  const message = clipped(withoutUrlSecrets(thrownText(thrown)), MESSAGE_LENGTH);
+  try {
+    if (!isError(thrown)) return { name: 'Error', message, ...fieldsOf(thrown) };
+    const stack = typeof thrown.stack === 'string' && { stack: clipped(withoutUrlSecrets(thrown.stack), STACK_LENGTH) };
+    // A subclass that does not set `name` inherits `Error`, which would leave no way to recognise it.
+    const name = thrown.name === 'Error' ? thrown.constructor.name || 'Error' : String(thrown.name);
+    return { name: clipped(name, MESSAGE_LENGTH), message, ...stack, ...fieldsOf(thrown) };
+  } catch {
+    // A getter or a proxy has thrown.
+    return { name: 'Error', message };
+  }
+}
+
+export function restoreError(recorded: RecordedError, step: string): StepFailed {
+  const { name, message, stack = `${name}: ${message}` } = recorded;
+  return Object.assign(new StepFailed(message, step), restoreValue(recorded), { name, message, stack, step });
+}
+
+function clipped(text: string, length: number): string {
+  return text.slice(0, length).toWellFormed();
+}
+
+/** The outcome that a signal or the end of a child gives to its wait. */
+export function outcomeOf(body: Exclude<InboxMessage['body'], { readonly kind: 'cancel' }>): Partial<Ended> {
+  if (body.kind === 'child-ended' && body.state !== 'SUCCEEDED') {
+    const value = { runId: body.executionId, state: body.state };
+    const error = { name: 'TaskFailed', message: body.error, value };
+    const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
+    return { error, ...(isInDoubt && { mayHaveHappened: true }) };
+  }
+  if (body.kind === 'child-ended' && whyNotKept(body.value) !== undefined) {
+    const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;
+    return { error: { ...recordError(text), name: 'TypeError' }, mayHaveHappened: true };
+  }
+  return { value: body.value, ...(body.types !== undefined && { types: body.types }) };
+}

@@ -1,0 +1,232 @@
+import { FIRST_PAGE } from '../../protocols/recipes/client/page-size.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
+import type { InboxMessage, JournalCursor, JournalReply, Shortage } from '../../scheduler/durable/index.js';
+import type { TaskDefinition, WorkInput } from '../../scheduler/model/index.js';
+import type { Append, PreparedChild } from '../replay/port.js';
+import { inAppends } from '../../service/journal/appends.js';
+import { hasTimestamp, type JournalRecord } from '../../service/journal/records.js';
+import type { JournalLink, JournalRequest } from '../../service/executors/function/journal-link.js';
+
+export interface Child extends PreparedChild {
+  readonly step: string;
+  readonly task: TaskDefinition;
+  readonly retryOf?: string;
+}
+
+/** The worker has refused a call, or the attempt has ended before the reply. */
+export class CallRefused extends Error {
+  constructor(
+    message: string,
+    readonly code: 'lost' | 'invalid',
+  ) {
+    super(message);
+  }
+}
+
+/** The last records of a journal. A later attempt compares them with the store to detect a restore from a backup. */
+export interface JournalEnd {
+  /** The start of an append at or before `at`. A read can only start there. */
+  readonly readFrom: number;
+  /** The index of the last record that has a timestamp, or 0. */
+  readonly at: number;
+  /** The records from `at` on. */
+  readonly records: readonly Plain[];
+}
+
+type Pages = (readonly Plain[])[];
+type ReplyOf<Kind> = Extract<JournalReply, { readonly kind: Kind }>;
+
+/** One attempt's access to the journal and the inbox of its run. The promises reject with `CallRefused`. */
+export class AttemptJournal {
+  records: readonly JournalRecord[] = [];
+  /** The highest sequence of the messages that have been read. */
+  seen = 0;
+  /** When the last complete read of the inbox started. */
+  inboxReadMs = -Infinity;
+  /** From the reply to the last read or append. */
+  shortage: Shortage | undefined;
+  #listener: ((message: InboxMessage) => void) | undefined;
+  #end = { readFrom: 0, at: 0, records: [] as Plain[] };
+  readonly #loadedMessages: InboxMessage[] = [];
+  /** The `reject` functions of the calls in flight, by call id. */
+  readonly #calls = new Map<number, (error: CallRefused) => void>();
+  #inboxCallId = 0;
+  #isClosed = false;
+
+  constructor(
+    private readonly link: JournalLink,
+    private readonly work: WorkInput,
+    readonly nowMs: () => number,
+  ) {}
+
+  get end(): JournalEnd {
+    return this.#end;
+  }
+
+  /**
+   * Reads the journal and all pending messages. Returns true if the journal still contains `known`. Then `records` has
+   * only the later records.
+   */
+  async load(known?: JournalEnd): Promise<boolean> {
+    const [isContinued] = await Promise.all([this.#loadRecords(known), this.#loadMessages()]);
+    return isContinued;
+  }
+
+  /** Copies the journal of the run whose compensation this run resumes. An earlier attempt may have copied a part. */
+  async copyRetriedJournal(): Promise<void> {
+    const runId = this.work.executionId;
+    if (this.records.some((record) => record.type === 'undo-resumed' && record.runId === runId)) return;
+    const retried = (await this.#read(0, { ofRetriedRun: true })).flat() as JournalRecord[];
+    const all = [...retried, { type: 'undo-resumed', runId } as const];
+    await this.extend(all.slice(this.#recordCount));
+  }
+
+  /** Appends records before the function starts. */
+  async extend(added: readonly JournalRecord[]): Promise<void> {
+    for (const records of inAppends(added)) await this.append({ records, consume: [], children: [], cancel: [] });
+    this.records = this.records.concat(added);
+  }
+
+  subscribe(listener: (message: InboxMessage) => void): void {
+    this.#listener = listener;
+    for (const message of this.#loadedMessages.splice(0)) listener(message);
+    if (this.#isClosed) return;
+    this.#inboxCallId = this.link.call(this.work, { kind: 'inbox', after: this.seen, wait: true }, (reply) => {
+      // A refusal means that the attempt has lost the run, and the worker aborts it.
+      if (reply.kind !== 'messages') return;
+      this.#keep(reply.messages);
+      this.subscribe(listener);
+    });
+  }
+
+  /** The call that waits for messages cannot show that there are none, so this replaces it for a moment. */
+  async readInbox(): Promise<void> {
+    this.link.forget(this.#inboxCallId);
+    await this.#loadMessages();
+    this.subscribe(this.#listener!);
+  }
+
+  async append({ records, consume, children, cancel }: Append<Child>): Promise<void> {
+    const reply = await this.#call<'appended'>({
+      kind: 'append',
+      ...this.#yieldField,
+      at: this.#recordCount,
+      records: records as readonly Plain[],
+      ...(consume.length > 0 && { consume }),
+      ...(children.length > 0 && {
+        children: children.map(({ step, task, retryOf }) => ({
+          step,
+          task,
+          ...(retryOf !== undefined && { retryOf }),
+        })),
+      }),
+      ...(cancel.length > 0 && { cancel }),
+    });
+    this.shortage = reply.shortage;
+    this.#advanceEnd(records as readonly Plain[]);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    // A suspended execution can outlive the attempt.
+    this.records = [];
+    this.link.forget(this.#inboxCallId);
+    for (const [callId, reject] of this.#calls) {
+      this.link.forget(callId);
+      reject(attemptEnded());
+    }
+    this.#calls.clear();
+  }
+
+  /** Members report the cluster version from version 14. Older ones would reject the field. */
+  get #yieldField(): { readonly canYield: true } | undefined {
+    return this.work.details?.clusterVersion === undefined ? undefined : { canYield: true };
+  }
+
+  get #recordCount(): number {
+    return this.#end.at + this.#end.records.length;
+  }
+
+  /** `records` are the next append, or the next page of whole appends. */
+  #advanceEnd(records: readonly Plain[]): void {
+    const readFrom = this.#recordCount;
+    const last = records.findLastIndex(hasTimestamp);
+    if (last === -1) for (const record of records) this.#end.records.push(record);
+    else this.#end = { readFrom, at: readFrom + last, records: records.slice(last) };
+  }
+
+  async #loadRecords(known: JournalEnd | undefined): Promise<boolean> {
+    if (known !== undefined && (await this.#loadAfter(known))) return true;
+    const pages = await this.#read(0);
+    for (const page of pages) this.#advanceEnd(page);
+    this.records = pages.flat() as JournalRecord[];
+    return false;
+  }
+
+  async #loadAfter(known: JournalEnd): Promise<boolean> {
+    const pages = await this.#read(known.readFrom).catch((error: unknown): Pages => {
+      // After a restore, this index can be in the middle of an append.
+      if (error instanceof CallRefused && error.code === 'invalid') return [];
+      throw error;
+    });
+    const stored = pages.flat().slice(known.at - known.readFrom);
+    const added = stored.splice(known.records.length);
+    if (pages.length === 0 || !plainEqual(stored, known.records)) return false;
+    this.#end = { ...known, records: stored };
+    this.#advanceEnd(added);
+    this.records = added as JournalRecord[];
+    return true;
+  }
+
+  async #read(from: number, options?: { readonly ofRetriedRun: true }): Promise<Pages> {
+    const pages: Pages = [];
+    let cursor: JournalCursor | undefined = from === 0 ? undefined : { from, size: FIRST_PAGE };
+    do {
+      const page: ReplyOf<'records'> = await this.#call<'records'>({
+        kind: 'read',
+        ...this.#yieldField,
+        ...options,
+        ...(cursor && { cursor }),
+      });
+      pages.push(page.records);
+      this.shortage = page.shortage;
+      cursor = page.next;
+    } while (cursor !== undefined);
+    return pages;
+  }
+
+  async #loadMessages(): Promise<void> {
+    const startedMs = this.nowMs();
+    for (let hasMore = true; hasMore;) {
+      const page = await this.#call<'messages'>({ kind: 'inbox', after: this.seen, wait: false });
+      this.#keep(page.messages);
+      hasMore = page.hasMore;
+    }
+    this.inboxReadMs = startedMs;
+  }
+
+  #keep(messages: readonly InboxMessage[]): void {
+    for (const message of messages) {
+      this.seen = Math.max(this.seen, message.sequence);
+      if (this.#listener === undefined) this.#loadedMessages.push(message);
+      else this.#listener(message);
+    }
+  }
+
+  #call<Kind extends JournalReply['kind']>(request: JournalRequest): Promise<ReplyOf<Kind>> {
+    if (this.#isClosed) return Promise.reject(attemptEnded());
+    return new Promise((resolve, reject) => {
+      const callId = this.link.call(this.work, request, (reply) => {
+        this.#calls.delete(callId);
+        if (reply.kind === 'refused') reject(new CallRefused(reply.message, reply.code));
+        else resolve(reply as ReplyOf<Kind>);
+      });
+      this.#calls.set(callId, reject);
+    });
+  }
+}
+
+function attemptEnded(): CallRefused {
+  return new CallRefused('the attempt has ended', 'lost');
+}

@@ -1,0 +1,276 @@
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { performance, wallClockMs } from '../../runtime/node/real-time.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import {
+  childRunId,
+  DURABLE_LIMITS,
+  validateChild,
+  validateInput,
+  type DurableEnd,
+  type DurableWork,
+} from '../../scheduler/durable/index.js';
+import { jsonLength, VERSION_14, type StoredValue, type TaskDefinition } from '../../scheduler/model/index.js';
+import type { DurableFunction } from '../replay/context.js';
+import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../replay/port.js';
+import { restoreError } from '../../service/journal/recorded-values.js';
+import { runDurable } from '../replay/run-durable.js';
+import { formatFailure } from '../../service/executors/executor.js';
+import { CLOSING, DURABLE } from '../../service/executors/function/context-keys.js';
+import type { DurableAttempt, FunctionContext } from '../../service/executors/function/function-executor.js';
+import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
+import type { Ended, Retrying } from '../../service/journal/records.js';
+import { inputChanges } from '../../service/journal/value-hash.js';
+import { thrownText } from '../../service/process/user-code.js';
+import { decodeValue } from '../../service/values/decode.js';
+import { TaskRejected } from '../errors.js';
+import type { AttemptEvent } from '../events.js';
+import { inputOfWork } from '../input.js';
+import { definitionOf } from '../task-options.js';
+import { AttemptJournal, CallRefused, type Child } from './attempt-journal.js';
+import { InputConflict, stableInput } from './recorded-input.js';
+import { SuspendedExecutions, type Resumptions } from './suspended-executions.js';
+
+/** A registered durable function, and the parts of its scheduler that it needs. */
+export interface DurableHandler extends Pick<ExecutionOptions, 'stepDefaults'> {
+  readonly durable: DurableFunction<never, unknown>;
+  readonly schema: StandardSchemaV1 | undefined;
+  /** Builds the definition of a child run. Rejects with `TaskRejected`. */
+  defineChild(request: ChildRequest, parentId: string): Promise<TaskDefinition>;
+  stepFailed(event: Omit<AttemptEvent, 'task'>): void;
+  /** Created by the first attempt. */
+  suspended?: SuspendedExecutions;
+}
+
+/** An attempt, with the parts that the test tools replace. */
+export interface TestedAttempt extends DurableAttempt, Pick<ExecutionOptions, 'randomness' | 'tookOldBranch'> {
+  readonly suspended?: Resumptions;
+  readonly keyPrefix?: string | undefined;
+}
+
+/** The fields of `DurableEnd` that need cluster version 13. */
+type Hints = { lastStep?: 'succeeded' | 'failed'; isUrgent?: true };
+
+/** The longest time that an assignment is assumed to take to reach this process. */
+const ASSIGNMENT_LAG_MS = 15_000;
+/** Leaves room in the first line of a failure for the error of a compensation. */
+const CAUSE_LENGTH = 150;
+const ABORTED_OUTCOMES = new Map<string, AttemptEvent['outcome']>([
+  ['TimeoutError', 'timed-out'],
+  ['AbortError', 'cancelled'],
+]);
+
+/** Runs one attempt of a durable function. Unless the function returns, this throws a `ClassifiedFailure`. */
+export async function executeDurable(
+  handler: DurableHandler,
+  input: Plain,
+  context: FunctionContext,
+): Promise<unknown> {
+  const attempt = context[DURABLE];
+  // The producer did not know that the function is durable. The worker marks the run, and starts it again.
+  if (attempt === undefined) throw attemptEnd('starting', { kind: 'suspended', seen: 0, untilMs: 0 });
+  const journal = new AttemptJournal(attempt.host.journal, attempt.work, clockOf(attempt.work.durable));
+  const close = (): void => journal.close();
+  context.signal.addEventListener('abort', close);
+  if (context.signal.aborted) close();
+  const hints: Hints = {};
+  const port = portOf(handler, context, attempt, journal, hints);
+  const outcome = await outcomeOf(handler, input, port, attempt, journal).finally(close);
+  if (outcome.type === 'returned') return outcome.value;
+  if (outcome.type === 'paused') attempt.host.warn('run-paused', attempt.work, outcome.reason);
+  if (outcome.type === 'suspended' && outcome.isUrgent && attempt.work.details !== undefined) hints.isUrgent = true;
+  throw failureOf(outcome, hints);
+}
+
+async function outcomeOf(
+  handler: DurableHandler,
+  given: Plain,
+  port: DurablePort<Child>,
+  attempt: TestedAttempt,
+  journal: AttemptJournal,
+): Promise<Outcome> {
+  const {
+    work,
+    host,
+    aroundStep,
+    randomness,
+    tookOldBranch,
+    suspended = (handler.suspended ??= new SuspendedExecutions()),
+  } = attempt;
+  const { scope, isFirstStart, compensates } = work.durable;
+  let resumption = compensates === undefined ? suspended.take(scope) : undefined;
+  let input: unknown = given;
+  try {
+    const isContinued = !isFirstStart && (await journal.load(resumption?.journalEnd));
+    if (!isContinued) resumption = undefined;
+    if (compensates !== undefined) await journal.copyRetriedJournal();
+    if (handler.schema !== undefined && resumption === undefined) {
+      const stable = await stableInput(handler.schema, inputOfWork(work), journal.records);
+      await journal.extend(stable.records);
+      input = stable.input;
+    }
+  } catch (error) {
+    if (error instanceof CallRefused) return { type: 'interrupted', error };
+    if (error instanceof InputConflict) return { type: 'failed', reason: error.message };
+    if (journal.records.length === 0) throw error;
+    // The schema has changed since the run started. Failing now would skip the compensations.
+    return { type: 'paused', reason: `the schema no longer accepts the ${thrownText(error)}`, seen: journal.seen };
+  }
+  const options = {
+    abortGraceMs: host.abortGraceMs,
+    stalledMs: host.stalledMs,
+    hasNewInput: inputChanges(journal.records, inputOfWork(work)).includes(true),
+    stepDefaults: handler.stepDefaults ?? {},
+    aroundStep,
+    randomness,
+    tookOldBranch,
+  };
+  const outcome = await (resumption?.resume(port, options) ??
+    runDurable(handler.durable, input as never, port, options));
+  if (outcome.type === 'suspended' && outcome.resumption !== undefined)
+    suspended.keep(scope, { ...outcome.resumption, journalEnd: journal.end });
+  return outcome;
+}
+
+function portOf(
+  handler: DurableHandler,
+  context: FunctionContext,
+  { work, host, keyPrefix }: TestedAttempt,
+  journal: AttemptJournal,
+  hints: Hints,
+): DurablePort<Child> {
+  const { executionId, details, nominalMs, durable } = work;
+  const isGated = details?.options.some((option) => option === 'limit.breaker' || option === 'limit.retryBudget');
+  return {
+    runId: durable.compensates ?? executionId,
+    idempotencyKey: keyPrefix ?? durable.scope,
+    fencingToken: work.fencingToken,
+    isResumed: !(details?.isUnstarted ?? durable.isFirstStart),
+    // An older cluster only shows that no worker was lost. A worker that closes records its running steps.
+    isNew: details?.isUnstarted ?? work.attempt === 1,
+    storesLongResults: details !== undefined,
+    dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
+    shard: context.shard,
+    get records() {
+      return journal.records;
+    },
+    signal: context.signal,
+    closing: context[CLOSING],
+    get shortage() {
+      return journal.shortage;
+    },
+    log: context.log,
+    progress: context.progress,
+    nowMs: journal.nowMs,
+    get inboxReadMs() {
+      return journal.inboxReadMs;
+    },
+    readInbox: () => journal.readInbox(),
+    subscribe: (listener) => journal.subscribe(listener),
+    append: (append) => journal.append(append),
+    prepareChild: (request) => prepareChild(handler, work, request),
+    requireInput,
+    stepFailed: (record) => handler.stepFailed(eventOf(work, record)),
+    countAttempt: isGated === true ? (outcome) => void (hints.lastStep = outcome) : undefined,
+    warn: (reason) => host.warn('durable-function-misused', work, reason),
+  };
+}
+
+function eventOf(work: DurableAttempt['work'], record: Retrying | Ended): Omit<AttemptEvent, 'task'> {
+  const { step, kind, attempts = 1 } = record;
+  const { value, types } = inputOfWork(work);
+  const error = restoreError(record.error!, step);
+  const aborted = record.mayHaveHappened && ABORTED_OUTCOMES.get(error.name);
+  return {
+    runId: work.executionId,
+    input: decodeValue(value, types),
+    step: kind === 'undo' ? `${step}+undo` : step,
+    attempt: attempts,
+    outcome: aborted ?? 'failed',
+    error,
+    ...(record.type === 'retrying' && { retryAt: new Date(record.untilMs) }),
+  };
+}
+
+/** The member would also reject the input, but it cannot compensate. */
+function requireInput(input: StoredValue): void {
+  const error = validateInput(definitionOf('next', 'next', input, { kind: 'now' }, {}));
+  if (error !== undefined) throw new TypeError(`cannot continue as new: ${error}`);
+}
+
+async function prepareChild(
+  handler: DurableHandler,
+  { executionId, durable, details }: DurableAttempt['work'],
+  request: ChildRequest,
+): Promise<Child> {
+  const { step, retryOf } = request;
+  const task = await handler.defineChild(request, executionId);
+  const child = { step, task, ...(retryOf !== undefined && { retryOf }) };
+  const length = jsonLength(child);
+  const error =
+    validateChild(executionId, durable.orderKey, task) ?? validateChildLength(length, details?.clusterVersion);
+  if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
+  if (details === undefined && (task.onFailure ?? task).executor.kind !== 'function')
+    throw new TaskRejected(`${task.id}: onFailure: below cluster version 13, a child can only report to a task`);
+  return { ...child, taskId: task.id, runId: childRunId(durable.scope, step, task.id), length };
+}
+
+function validateChildLength(length: number, clusterVersion = 0): string | undefined {
+  // An append puts brackets around its children.
+  const lengthMax = DURABLE_LIMITS.childrenLength - 2;
+  if (length <= lengthMax || clusterVersion >= VERSION_14) return undefined;
+  return `the child has ${length} characters of JSON, and the limit is ${lengthMax} below cluster version 14; pass a reference to the data instead`;
+}
+
+/**
+ * Estimates the cluster time. `startedMs` is already in the past, and a sleep that starts on a slow clock ends early.
+ * So the local clock is used as far as it is plausible.
+ */
+function clockOf({ startedMs }: DurableWork): () => number {
+  const offsetMs = Math.min(Math.max(wallClockMs(), startedMs), startedMs + ASSIGNMENT_LAG_MS) - performance.now();
+  return () => offsetMs + performance.now();
+}
+
+function failureOf(outcome: Exclude<Outcome, { readonly type: 'returned' }>, hints: Hints): ClassifiedFailure {
+  switch (outcome.type) {
+    case 'suspended': {
+      const { reason, seen, untilMs } = outcome;
+      return attemptEnd(reason, {
+        kind: 'suspended',
+        seen,
+        ...hints,
+        ...(untilMs !== undefined && { untilMs: Math.ceil(untilMs) }),
+      });
+    }
+    case 'paused':
+      return attemptEnd(outcome.reason, { kind: 'paused', seen: outcome.seen });
+    case 'continued': {
+      const { value: input, types } = outcome.input;
+      return attemptEnd('continuing as new', {
+        kind: 'continued',
+        ...hints,
+        input,
+        ...(types !== undefined && { inputTypes: types }),
+      });
+    }
+    case 'interrupted': {
+      const error = thrownText(outcome.error);
+      if (outcome.error instanceof CallRefused && outcome.error.code === 'invalid')
+        return attemptEnd(error, { kind: 'failed' });
+      return new ClassifiedFailure({ ok: false, error, mayHaveHappened: true, outcome: 'lost' });
+    }
+    default: {
+      const { type: kind, reason, undo } = outcome;
+      const [line = '', ...stack] = reason.split('\n');
+      const summary = undo?.state === 'UNDO_FAILED' ? `${line.slice(0, CAUSE_LENGTH)}; then ${undo.reason}` : line;
+      return attemptEnd(formatFailure(summary, stack.join('\n')), {
+        kind,
+        ...(kind === 'failed' && hints),
+        ...(undo && { undo: undo.state }),
+      });
+    }
+  }
+}
+
+function attemptEnd(error: string, durable: DurableEnd): ClassifiedFailure {
+  return new ClassifiedFailure({ ok: false, error: error.toWellFormed(), mayHaveHappened: true, durable });
+}

@@ -1,0 +1,154 @@
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { isDeepStrictEqual } from 'node:util';
+import { LIMITS, type StoredValue } from '../../scheduler/model/index.js';
+import { decodeLine, encodeLine } from '../../service/control/wire.js';
+import { NEWER_FORMAT, type JournalRecord } from '../../service/journal/records.js';
+import { inputChanges, inputRecord } from '../../service/journal/value-hash.js';
+import { decodeValue } from '../../service/values/decode.js';
+import { encodeValue, pathOf } from '../../service/values/encode.js';
+import { PermanentFailure } from '../errors.js';
+import { invalidInput, parseInput } from '../input.js';
+
+/*
+ * A schema can give another output each time, for example through a random default. So the journal records the output,
+ * and its values replace those of every later parse. The schema still runs, because only it can create class instances,
+ * and because a deploy may add a field with a default.
+ */
+
+/** The output is stored as a string, in `value` records with the keys `input 1/3` to `input 3/3`. */
+const PART_KEY = /^input (\d+)\/(\d+)$/;
+const PART_LENGTH = 100_000;
+/** Defaults can make the output larger than any input. */
+const OUTPUT_LIMIT = { bytesMax: 8 * LIMITS.valueBytes };
+/** Stands for an output that equals the input. */
+const UNCHANGED = '';
+
+interface Snapshot {
+  /** The output as the codec returns it. */
+  readonly data: unknown;
+  /** False if the codec has changed or dropped a part other than an undefined field. */
+  readonly isWhole: boolean;
+}
+
+/** A retried child cannot combine its new input with the recorded output of its schema. */
+export class InputConflict extends Error {}
+
+/**
+ * Returns the function's input, and the records to append before the function sees it.
+ * @throws PermanentFailure if the schema rejects the input, or its output cannot be repeated.
+ */
+export async function stableInput(
+  schema: StandardSchemaV1,
+  given: StoredValue,
+  journal: readonly JournalRecord[],
+): Promise<{ readonly input: unknown; readonly records: readonly JournalRecord[] }> {
+  const raw = (): unknown => decodeValue(given.value, given.types);
+  const parse = (): ReturnType<typeof parseInput> => parseInput(schema, raw(), given);
+  const recorded = snapshotIn(journal, raw);
+  const parsed = await parse();
+  if (recorded !== undefined && inputChanges(journal, given).at(-1) === true) {
+    if (parsed.issues !== undefined) throw new InputConflict(invalidInput(parsed.issues).message);
+    requireSameDefaults(recorded.data, snapshotOf(parsed.value).data, raw(), []);
+    const { input, records } = await stableInput(schema, given, []);
+    return { input, records: [...records, inputRecord(given)] };
+  }
+  if (parsed.issues !== undefined) {
+    // A rule such as "the date is in the future" applies only when the run starts.
+    if (recorded?.isWhole === true && parsed.issues.every(isRefinement)) return { input: recorded.data, records: [] };
+    throw invalidInput(parsed.issues);
+  }
+  const input = recorded === undefined ? parsed.value : pinned(recorded.data, parsed.value, []);
+  const snapshot = snapshotOf(input);
+  if (isDeepStrictEqual(snapshot, recorded)) return { input, records: [] };
+  if (snapshot.isWhole && isDeepStrictEqual(snapshot.data, raw())) return { input, records: recordsOf(UNCHANGED) };
+  const records = recordsOf(encodeLine(encodeValue(snapshot, 'input', LIMITS.storedDepth, OUTPUT_LIMIT)));
+  const again = await parse();
+  if (again.issues !== undefined || isDeepStrictEqual(snapshotOf(again.value), snapshot)) return { input, records };
+  // Fail before the first step if a replay would not be able to restore the output.
+  pinned(snapshot.data, again.value, []);
+  return { input, records: [NEWER_FORMAT, ...records] };
+}
+
+/** A part that the schema adds may be a random id, which must stay, or derived from the input, and must then change. */
+function requireSameDefaults(recorded: unknown, fresh: unknown, given: unknown, path: readonly PropertyKey[]): void {
+  if (recorded === undefined || isDeepStrictEqual(recorded, fresh)) return;
+  if (given === undefined) {
+    throw new InputConflict(
+      `the retry stopped before its first step: the parent has passed a new input, and the schema now adds another value for ${pathOf('input', path)}; let the parent pass that value`,
+    );
+  }
+  for (const [name, part] of isPlainObject(fresh) || Array.isArray(fresh) ? Object.entries(fresh) : [])
+    requireSameDefaults(Reflect.get(Object(recorded), name), part, Reflect.get(Object(given), name), [...path, name]);
+}
+
+/** Whether an issue comes from a check of the value, and not of its type. The fields are zod's, ArkType's and valibot's. */
+function isRefinement(issue: object): boolean {
+  const { code, kind } = issue as { readonly code?: string; readonly kind?: string };
+  return ['custom', 'too_small', 'too_big', 'predicate'].includes(code ?? '') || kind === 'validation';
+}
+
+function recordsOf(text: string): JournalRecord[] {
+  // The pattern counts code points, so no part ends within a surrogate pair.
+  const parts = text.match(new RegExp(`.{1,${PART_LENGTH}}`, 'gsu')) ?? [UNCHANGED];
+  return parts.map((value, index) => ({ type: 'value', key: `input ${index + 1}/${parts.length}`, value }));
+}
+
+/** Finds the latest snapshot that was written completely. */
+function snapshotIn(journal: readonly JournalRecord[], raw: () => unknown): Snapshot | undefined {
+  let partial = '';
+  let text: string | undefined;
+  for (const record of journal) {
+    if (record.type !== 'value') continue;
+    const [, part, count] = PART_KEY.exec(record.key) ?? [];
+    if (part === undefined) continue;
+    partial = (part === '1' ? '' : partial) + record.value;
+    if (part === count) text = partial;
+  }
+  if (text === undefined) return undefined;
+  if (text === UNCHANGED) return { data: raw(), isWhole: true };
+  const { value, types } = decodeLine(text) as StoredValue;
+  const { data, isWhole } = decodeValue(value, types) as Snapshot;
+  return { data, isWhole };
+}
+
+function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return (
+    typeof value === 'object' && value !== null && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null
+  );
+}
+
+function snapshotOf(value: unknown, parents: readonly unknown[] = []): Snapshot {
+  try {
+    const stored = encodeValue(value, 'input', LIMITS.inputDepth - parents.length, {
+      ...OUTPUT_LIMIT,
+      notesUndefined: true,
+    });
+    const data = value === undefined ? undefined : decodeValue(stored.value, stored.types);
+    const isWhole =
+      isDeepStrictEqual(data, value) || isDeepStrictEqual(decodeValue(stored.value, stored.types, true), value);
+    return { data, isWhole };
+  } catch {
+    if (parents.includes(value) || parents.length >= LIMITS.inputDepth) return { data: undefined, isWhole: false };
+    const dataOf = (part: unknown): unknown => snapshotOf(part, [...parents, value]).data;
+    if (Array.isArray(value)) return { data: value.map(dataOf), isWhole: false };
+    const fields = isPlainObject(value) ? Object.entries(value).map(([name, part]) => [name, dataOf(part)]) : undefined;
+    return { data: fields && Object.fromEntries(fields.filter(([, part]) => part !== undefined)), isWhole: false };
+  }
+}
+
+/** Replaces the parts of `fresh` that have a recorded value. */
+function pinned(recorded: unknown, fresh: unknown, path: readonly PropertyKey[]): unknown {
+  if (recorded === undefined || recorded === fresh) return fresh;
+  if (Array.isArray(recorded) && Array.isArray(fresh))
+    return recorded.map((part, index) => pinned(part, fresh[index], [...path, index]));
+  if (isPlainObject(recorded) && isPlainObject(fresh)) {
+    const names = new Set([...Object.keys(recorded), ...Object.keys(fresh)]);
+    return Object.fromEntries([...names].map((name) => [name, pinned(recorded[name], fresh[name], [...path, name])]));
+  }
+  const { data, isWhole } = snapshotOf(fresh);
+  if (isDeepStrictEqual(data, recorded)) return fresh;
+  if (isWhole) return recorded;
+  throw new PermanentFailure(
+    `${pathOf('input', path)}: the schema creates a different class instance each time, which a replay cannot restore; let it return plain data`,
+  );
+}

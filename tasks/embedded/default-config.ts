@@ -1,0 +1,57 @@
+import { statSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
+import { DEFAULT_QUEUE } from '../../scheduler/model/index.js';
+import type { NodeConfig } from '../../service/config/config.js';
+import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/executor-defaults.js';
+import { DEFAULT_SLOTS, type SchedulerSettings } from '../settings.js';
+
+const MAX_SLOTS = 1024;
+
+/**
+ * The configuration of a scheduler that has only a valid `folder`, `slots` and `log`, or undefined for any other
+ * settings. It equals the result of `configOf`, but needs neither zod nor the YAML parser, which take a quarter of the
+ * start-up time to load.
+ */
+export function defaultConfigOf(settings: SchedulerSettings): NodeConfig | undefined {
+  const {
+    folder,
+    slots = DEFAULT_SLOTS,
+    log: _,
+    ...others
+  } = settings as SchedulerSettings & { readonly folder?: string };
+  if (Object.keys(others).length > 0 || !folder || !Number.isInteger(slots) || slots < 1 || slots > MAX_SLOTS)
+    return undefined;
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === false) return undefined;
+  const dataDirectory = isAbsolute(folder) ? folder : resolve(folder);
+  const inherit = ['PATH', 'HOME', 'LANG', 'TZ', 'TMPDIR'];
+  return {
+    node: 'n1',
+    cluster: 'single',
+    listen: { host: '127.0.0.1', port: 0 },
+    peers: {},
+    stores: [],
+    coordinator: 'raft',
+    coordinatorOptions: { electionTimeoutMs: { min: 60, max: 90 }, heartbeatMs: 30, checkDisk: false },
+    dataDirectory,
+    allowPlaintext: false,
+    executors: {
+      shell: {
+        enabled: false,
+        environment: {},
+        inherit,
+        maxOutputBytes: 4096,
+        killGraceMs: 1000,
+        directory: dataDirectory,
+      },
+      http: { allow: [], maxOutputBytes: 4096 },
+    },
+    slots,
+    labels: [],
+    queues: [DEFAULT_QUEUE],
+    drainSeconds: 5,
+    abortGraceMs: DEFAULT_ABORT_GRACE_MS,
+    healing: [],
+    history: { dedupeKeyDays: 30, dedupeKeyCount: 50_000 },
+    limits: {},
+  };
+}

@@ -1,0 +1,159 @@
+import type { EventEmitter } from 'node:events';
+import { nextTick } from '../runtime/node/real-time.js';
+import type { AttemptOutcome, Execution, ExecutionState } from '../scheduler/index.js';
+import { settledWithin } from '../service/client/settled-within.js';
+import { inCleanContext } from '../service/process/async-context.js';
+import type { TaskFunction } from '../service/executors/function/function-executor.js';
+import { isError, thrownText } from '../service/process/user-code.js';
+
+/** Identifies a finished attempt and its outcome. */
+export interface AttemptEnd {
+  /** The run id. For a workflow step it is `<runId>+<stepId>`. */
+  readonly runId: string;
+  readonly attempt: number;
+  readonly outcome: AttemptOutcome;
+}
+
+/** An attempt that ran in this process. It can also be a dead process's attempt, which this process marked `lost`. */
+export interface AttemptEvent extends AttemptEnd {
+  /** The name given to `Scheduler.handle`, or `<workflow>+<stepId>`. For a task without a handler, the task id. */
+  readonly task: string;
+  /** The input of the run. Undefined for a task that does not call a function, such as a shell command. */
+  readonly input: unknown;
+  /** In a `completed` event: the value that the handler returned. */
+  readonly result?: unknown;
+  /** In `retrying` and `failed` events: the handler's error, or an error for another cause, such as a timeout. */
+  readonly error?: Error;
+  /** In a `stepFailed` event: the step's id. For a compensation, `+undo` follows it. */
+  readonly step?: string;
+  /** In a `stepFailed` event: when the step is retried. Undefined after its last attempt. */
+  readonly retryAt?: Date;
+}
+
+// All events share one type. Otherwise TypeScript could not infer the argument of a listener for several events.
+export interface SchedulerEvents {
+  /** A run or a workflow step has succeeded. */
+  completed: [event: AttemptEvent];
+  /** An attempt did not succeed, and the run will be retried. */
+  retrying: [event: AttemptEvent];
+  /** An attempt did not succeed, and the run will not be retried. */
+  failed: [event: AttemptEvent];
+  /** An attempt of a step of a durable function did not succeed. `attempt` counts the attempts of that step. */
+  stepFailed: [event: AttemptEvent];
+}
+
+export type AttemptDetails = Omit<AttemptEvent, keyof AttemptEnd>;
+
+const EVENTS = ['completed', 'retrying', 'failed'] as const;
+/** Details are kept for at most this many attempts, far more than a process has slots. The store has the others. */
+const DETAILS_MAX = 4_096;
+/** A cancelled attempt never reports its end, and its input and result can each take a megabyte. */
+const ABORTED_MAX = 16;
+/** A result waits at most this long for its event, because the response to a write can be lost. */
+const REPORT_MS = 1_000;
+
+/** Emits an event each time this process writes an attempt's outcome to the store. Events are in write order. */
+export class AttemptEvents {
+  /** Event details by run id. An entry is kept from the time the handler ends until the outcome is durable. */
+  readonly #details = new Map<string, { readonly attempt: number; readonly details: AttemptDetails }>();
+  /** The latest attempts whose handlers ended after they were aborted, oldest first. */
+  readonly #aborted: AttemptEnd[] = [];
+  /** Set while an event waits for a store read. Later events are chained to this promise, to keep their order. */
+  #queue: Promise<void> | undefined;
+  /** The finished runs whose callers wait for a call of `stored`. */
+  readonly #awaited = new Map<string, { readonly stored: Promise<void>; resolve(): void }>();
+
+  constructor(private readonly emitter: EventEmitter<SchedulerEvents>) {}
+
+  /** Wraps a handler to record its input and its result or error. They are included in the attempt's event later. */
+  watching(task: string, work: TaskFunction): TaskFunction {
+    return (input, context) => {
+      if (!EVENTS.some((event) => this.emitter.listenerCount(event) > 0)) return work(input, context);
+      const returned = new Promise((resolve) => resolve(work(input, context)));
+      returned.then(
+        (result) => this.#keep(context, { task, input, result }),
+        (thrown: unknown) => this.#keep(context, { task, input, error: errorOf(thrown) }),
+      );
+      return returned;
+    };
+  }
+
+  /** A snoozed attempt emits no event. Its details are dropped, because the next call reuses the attempt number. */
+  snoozed(runId: string): void {
+    this.#details.delete(runId);
+  }
+
+  /**
+   * Emits the event for an attempt whose outcome has been stored.
+   * @param read Provides the details if the handler did not decide the outcome, as after a timeout.
+   */
+  stored(end: AttemptEnd, state: ExecutionState, read: () => Promise<AttemptDetails>): void {
+    const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
+    const known = this.#take(end);
+    this.#awaited.get(end.runId)?.resolve();
+    // A durable function stores its own cancellation, after its compensations.
+    if (state === 'CANCELLED' || this.emitter.listenerCount(event) === 0) return;
+    const emit = (details: AttemptDetails): void => this.emit(event, { ...end, ...details });
+    if (known !== undefined && this.#queue === undefined) return emit(known);
+    const details = known ?? read();
+    const queue: Promise<void> = Promise.all([details, this.#queue]).then(([found]) => {
+      if (this.#queue === queue) this.#queue = undefined;
+      emit(found);
+    });
+    this.#queue = queue;
+  }
+
+  /** Calls `then` after this process has emitted the event of a finished run, if the run has one here. */
+  afterEventOf(run: Execution | null, then: () => void): void {
+    const afterQueue = (): void => void (this.#queue?.then(then) ?? then());
+    const last = run?.history.at(-1);
+    const isByHandler = last?.outcome === 'succeeded' || last?.outcome === 'failed';
+    if (run === null || !isByHandler || this.#details.get(run.executionId)?.attempt !== last.attempt)
+      return afterQueue();
+    // The watch of the store was faster than the response to this process's own write.
+    const runId = run.executionId;
+    if (!this.#awaited.has(runId)) {
+      let resolve!: () => void;
+      const stored = settledWithin(new Promise<void>((given) => (resolve = given)), REPORT_MS);
+      this.#awaited.set(runId, { resolve, stored: stored.then(() => void this.#awaited.delete(runId)) });
+    }
+    void this.#awaited.get(runId)!.stored.then(afterQueue);
+  }
+
+  #keep({ executionId: runId, attempt, signal }: Parameters<TaskFunction>[1], details: AttemptDetails): void {
+    if ((this.#details.get(runId)?.attempt ?? 0) > attempt) return;
+    if (this.#details.size >= DETAILS_MAX) this.#details.delete(this.#details.keys().next().value!);
+    this.#details.set(runId, { attempt, details });
+    if (!signal.aborted) return;
+    this.#aborted.push({ runId, attempt, outcome: 'lost' });
+    if (this.#aborted.length > ABORTED_MAX) this.#take(this.#aborted.shift()!);
+  }
+
+  /**
+   * Removes and returns an attempt's details. After a timeout or a lost lease, the handler's result or error is
+   * ignored, because it did not decide the outcome.
+   */
+  #take({ runId, attempt, outcome }: AttemptEnd): AttemptDetails | undefined {
+    const kept = this.#details.get(runId);
+    if (kept?.attempt !== attempt) return undefined;
+    this.#details.delete(runId);
+    return outcome === ('error' in kept.details ? 'failed' : 'succeeded') ? kept.details : undefined;
+  }
+
+  /** A listener's error becomes an uncaught exception, as with any emitter, but must not interrupt the node. */
+  emit(event: keyof SchedulerEvents, data: AttemptEvent): void {
+    inCleanContext(() => {
+      try {
+        this.emitter.emit(event, data);
+      } catch (error) {
+        nextTick(() => {
+          throw error;
+        });
+      }
+    });
+  }
+}
+
+function errorOf(thrown: unknown): Error {
+  return isError(thrown) ? thrown : new Error(thrownText(thrown), { cause: thrown });
+}

@@ -1,0 +1,130 @@
+import type { Plain } from '../runtime/schema/data.js';
+import type { PlaceInList } from '../scheduler/requests/index.js';
+import type { Execution, ExecutionState } from '../scheduler/index.js';
+import { EXECUTION_STATES, isTerminal, runIdOf } from '../scheduler/model/index.js';
+import type { SearchQuery } from '../service/client/node-archive.js';
+import type { Listed } from '../service/client/run-search.js';
+import { withoutUndefined } from '../service/client/without-undefined.js';
+import { unwrapReply, type SubmittingClient } from './requests.js';
+import { TaskRejected } from './errors.js';
+import { whyFailed, type Run, type Runs } from './runs.js';
+import { requireKnown } from './task-options.js';
+import { decodeValue } from '../service/values/decode.js';
+import { tunableCount } from '../runtime/node/requests/tunable.js';
+
+/** Selects the runs that `Scheduler.runs` lists. */
+export interface RunFilter {
+  /** Use `FAILED` to list dead letters. Default: running, then pending, then finished runs. */
+  readonly state?: ExecutionState;
+  /** The name of a task or workflow, or the id of a schedule. */
+  readonly task?: string;
+  readonly namespace?: string;
+  /** Part of the task's name, in any case. */
+  readonly name?: string;
+  /** The `key` that the run was submitted with. */
+  readonly key?: string;
+  /** Part of the last attempt's error, in any case. */
+  readonly error?: string;
+  /** The run must have all of these attributes. */
+  readonly attributes?: Readonly<Record<string, string>>;
+  /** Selects runs that ended at or after this time, or have not ended. */
+  readonly since?: Date;
+  /** Selects runs that ended before this time, and unfinished runs that were created before it. */
+  readonly until?: Date;
+  /** Called if runs that ended in this range may be missing, for example after an outage of the archive. */
+  readonly onGap?: (gap: { readonly from: Date; readonly to: Date; readonly reason: string }) => void;
+}
+
+/** A run, with a snapshot of its details at the time it was listed. */
+export interface ListedRun<Input = Plain> extends Run<unknown> {
+  readonly task: string;
+  /** The run's input. Undefined for a workflow, and for a task that does not call a function. */
+  readonly input: Input | undefined;
+  /** The number of attempts that were assigned to a worker. */
+  readonly attempts: number;
+  /** Why the run failed, if it did. */
+  readonly reason: string | undefined;
+  readonly endedAt: Date | undefined;
+}
+
+const PAGE = tunableCount(200);
+/** Without a state, a list with a cursor holds only finished runs. */
+const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
+
+export async function* listRuns(
+  client: () => SubmittingClient,
+  runs: Runs,
+  filter: RunFilter,
+): AsyncGenerator<ListedRun, void> {
+  const query = queryOf(filter);
+  const parts: readonly Partial<SearchQuery>[] =
+    filter.state === undefined ? [{ state: 'RUNNING' }, { state: 'PENDING' }, { before: NEWEST }] : [{}];
+  // A run may change its state while the list is read.
+  const listedOpen = new Set<string>();
+  let hasReportedGaps = false;
+  for (const part of parts) {
+    let { before } = part;
+    do {
+      const request = { type: 'list', ...query, ...part, ...(before && { before }) } as const;
+      const { open, done, next, gaps = [] } = unwrapReply(await client().ask(request)) as Listed;
+      for (const { fromMs, toMs, reason } of hasReportedGaps ? [] : gaps) {
+        filter.onGap?.({ from: new Date(fromMs), to: new Date(toMs), reason });
+        hasReportedGaps = true;
+      }
+      for (const execution of [...open, ...done]) {
+        const { executionId, state } = execution;
+        if (runIdOf(executionId) !== executionId || listedOpen.has(executionId)) continue;
+        if (parts.length > 1 && !isTerminal(state)) listedOpen.add(executionId);
+        yield { ...runs.of(executionId), ...detailsOf(execution) };
+      }
+      before = next;
+    } while (before !== undefined);
+  }
+}
+
+/** Throws TaskRejected if the filter is invalid. */
+function queryOf(filter: RunFilter): SearchQuery {
+  const searched = { name: true, key: true, error: true, attributes: true, since: true, until: true } as const;
+  requireKnown(filter, { state: true, task: true, namespace: true, ...searched, onGap: true });
+  const { since: _since, until: _until, onGap, ...fields } = filter;
+  const expect = (isValid: boolean, field: keyof RunFilter, form: string): void => {
+    if (!isValid && filter[field] !== undefined) throw new TaskRejected(`${field}: expected ${form}`);
+  };
+  expect(EXECUTION_STATES.includes(filter.state!), 'state', `one of ${EXECUTION_STATES.join(', ')}`);
+  for (const field of ['task', 'namespace', 'name', 'key', 'error'] as const) {
+    const mayBeEmpty = field === 'task' || field === 'namespace';
+    expect(
+      typeof filter[field] === 'string' && (mayBeEmpty || filter[field] !== ''),
+      field,
+      'a string that is not empty',
+    );
+  }
+  const { attributes } = filter;
+  const isRecord = Object(attributes) === attributes && !Array.isArray(attributes);
+  expect(
+    isRecord && Object.values(attributes!).every((value) => typeof value === 'string'),
+    'attributes',
+    'an object of strings',
+  );
+  expect(typeof onGap === 'function', 'onGap', 'a function');
+  const [fromMs, toMs] = (['since', 'until'] as const).map((field) => {
+    const atMs = filter[field]?.getTime?.();
+    expect(Number.isInteger(atMs), field, 'a valid Date');
+    return atMs && Math.max(0, atMs);
+  });
+  return withoutUndefined({ ...fields, fromMs, toMs, limit: PAGE }) as SearchQuery;
+}
+
+function detailsOf(execution: Execution): Omit<ListedRun, keyof Run<unknown>> {
+  const { task, state, attempt, finishedMs } = execution;
+  return {
+    task: task.id,
+    input:
+      task.executor.kind === 'function'
+        ? (decodeValue(task.executor.input, task.executor.inputTypes) as Plain)
+        : undefined,
+    attempts: attempt,
+    reason: state === 'FAILED' ? whyFailed(execution) : undefined,
+    endedAt: isTerminal(state) ? new Date(finishedMs) : undefined,
+  };
+}

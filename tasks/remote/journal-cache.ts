@@ -1,0 +1,125 @@
+import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import { plainEqual, plainSizeBytes } from '../../runtime/schema/plain-value.js';
+import { FIRST_PAGE } from '../../protocols/recipes/client/page-size.js';
+import type { JournalCall, JournalReply } from '../../scheduler/durable/index.js';
+import type { WorkInput } from '../../scheduler/model/index.js';
+import { JournalLink, type JournalRequest } from '../../service/executors/function/journal-link.js';
+import { hasTimestamp } from '../../service/journal/records.js';
+
+/** Twice the longest journal, as `plainSizeBytes` counts it. */
+const BYTES_MAX = 64_000_000;
+const BYTES_PER_JOURNAL = 1_000;
+const KEEP_MS = 300_000;
+
+/** The first records of a run's journal. */
+interface Cached {
+  readonly scope: string;
+  readonly records: Plain[];
+  readonly timer: NodeJS.Timeout;
+  bytes: number;
+  /** The start of this worker's last append that has a timestamp. A read can only start where an append does. */
+  appendedAt?: number;
+}
+
+/**
+ * Keeps the records that a remote worker has read or written, so that a wake-up downloads only the end of the journal.
+ * A journal only grows, unless the cluster is restored from a backup. So the download overlaps the last cached records,
+ * whose timestamps show whether the journal is still the same.
+ */
+export class CachingJournalLink extends JournalLink {
+  /** By run id, least recently used first. */
+  readonly #journals = new Map<string, Cached>();
+  #bytes = 0;
+
+  constructor(
+    send: (call: JournalCall, work: WorkInput) => void,
+    private readonly bytesMax = BYTES_MAX,
+  ) {
+    super(send);
+  }
+
+  override call(work: WorkInput, request: JournalRequest, replied: (reply: JournalReply) => void): number {
+    if (request.kind === 'append') {
+      return super.call(work, request, (reply) => {
+        const cached = reply.kind === 'appended' ? this.#add(work, request.at, request.records) : undefined;
+        if (cached !== undefined && request.records.some(hasTimestamp)) cached.appendedAt = request.at;
+        replied(reply);
+      });
+    }
+    if (request.kind !== 'read' || request.ofRetriedRun === true) return super.call(work, request, replied);
+    const cached = request.cursor === undefined ? this.#find(work) : undefined;
+    const from = cached?.appendedAt ?? cached?.records.findLastIndex(hasTimestamp) ?? 0;
+    if (cached !== undefined && from > 0) {
+      const end = { ...request, cursor: { from, size: FIRST_PAGE } };
+      const known = [...cached.records];
+      return super.call(work, end, (reply) => replied(this.#firstPage(work, known, from, reply)));
+    }
+    return super.call(work, request, (reply) => {
+      if (reply.kind === 'records') this.#addPage(work, request.cursor?.from ?? 0, reply.records);
+      replied(reply);
+    });
+  }
+
+  evict(runId: string): void {
+    const cached = this.#journals.get(runId);
+    if (cached === undefined) return;
+    clearTimeout(cached.timer);
+    this.#bytes -= cached.bytes;
+    this.#journals.delete(runId);
+  }
+
+  clear(): void {
+    for (const runId of this.#journals.keys()) this.evict(runId);
+  }
+
+  /** Joins the `known` records before `from` with the member's page of the records from there on. */
+  #firstPage(work: WorkInput, known: readonly Plain[], from: number, reply: JournalReply): JournalReply {
+    if (reply.kind === 'records' && confirms(reply.records, from, known)) {
+      this.#add(work, from, reply.records);
+      return { ...reply, records: [...known.slice(0, from), ...reply.records] };
+    }
+    // An empty page makes the caller read the whole journal.
+    const { executionId, fencingToken, callId } = reply;
+    return { kind: 'records', executionId, fencingToken, callId, records: [], next: { from: 0, size: FIRST_PAGE } };
+  }
+
+  #addPage(work: WorkInput, from: number, page: readonly Plain[]): void {
+    const known = this.#find(work)?.records ?? [];
+    if (from > 0 && from < known.length && !confirms(page, from, known)) this.evict(work.executionId);
+    else this.#add(work, from, page);
+  }
+
+  #find({ executionId, durable }: WorkInput): Cached | undefined {
+    const cached = this.#journals.get(executionId);
+    return cached?.scope === durable?.scope ? cached : undefined;
+  }
+
+  /** Replaces the records from index `at` on. Returns undefined if the earlier ones are not cached. */
+  #add(work: WorkInput, at: number, records: readonly Plain[]): Cached | undefined {
+    const cached = at === 0 ? this.#replace(work) : this.#find(work);
+    if (cached === undefined || cached.records.length < at) return undefined;
+    const bytes = plainSizeBytes(records) - plainSizeBytes(cached.records.splice(at));
+    for (const record of records) cached.records.push(record);
+    cached.bytes += bytes;
+    this.#bytes += bytes;
+    cached.timer.refresh();
+    this.#journals.delete(work.executionId);
+    this.#journals.set(work.executionId, cached);
+    while (this.#bytes > this.bytesMax) this.evict(this.#journals.keys().next().value!);
+    return cached;
+  }
+
+  #replace({ executionId, durable }: WorkInput): Cached {
+    this.evict(executionId);
+    this.#bytes += BYTES_PER_JOURNAL;
+    const timer = setTimeout(() => this.evict(executionId), KEEP_MS).unref();
+    return { scope: durable!.scope, records: [], timer, bytes: BYTES_PER_JOURNAL };
+  }
+}
+
+/** Whether a page from index `from` on proves that the `known` records before it are still stored. */
+function confirms(page: readonly Plain[], from: number, known: readonly Plain[]): boolean {
+  const overlap = page.slice(0, known.length - from);
+  return overlap.some(hasTimestamp) && plainEqual(overlap, known.slice(from, from + overlap.length));
+}

@@ -1,0 +1,276 @@
+import { isFromMember, UNREADY_HEADER, type HeaderReader } from '../../service/control/member-headers.js';
+import { decodeOpaqueLine, type Refusal } from '../../service/control/wire.js';
+import type { Cluster } from './settings.js';
+import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Transport } from './transport.js';
+
+/** Why a request to one address failed. */
+export interface Failure {
+  readonly error: string;
+  readonly mayHaveHappened: boolean;
+  /** Set if a member refused the request, so that no member would accept it. */
+  readonly refusal?: Refusal | undefined;
+  /** Set if the address or the certificate is wrong, so that waiting would not help. */
+  readonly isMisconfigured?: boolean;
+  /** Set if another server responded, and not with a temporary error. It is a proxy, or the address is wrong. */
+  readonly isForeign?: boolean;
+  /** Set if a proxy refused the request for its size. */
+  readonly isTooLarge?: boolean;
+  /** Set if a proxy asked for the request to be sent again later, as a rate limiter does. */
+  readonly isDeclined?: boolean;
+  /** The address asked not to be used for this long. */
+  readonly retryAfterMs?: number | undefined;
+}
+
+export interface MessageListener {
+  /** Returns false if this is not a message that a member would send. */
+  message(message: object): boolean;
+  /** If present, this gets the body of a member's successful response, and is the only call. */
+  download?(bytes: AsyncIterable<Uint8Array>, length: number): void;
+  /** The last call. `failure` is set unless the response is complete. */
+  end(failure?: Failure): void;
+}
+
+export interface Target {
+  readonly transport: Transport;
+  readonly cluster: Cluster;
+  /** An index into the cluster's URLs. */
+  readonly address: number;
+  readonly path: string;
+  readonly contentType: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Set to resend the request also if a proxy could not reach its member. It must be safe to repeat. */
+  readonly isRepeatable?: boolean;
+}
+
+/** The longest message is a page of runs with their inputs and results. */
+const MESSAGE_LENGTH_MAX = 256 * 1024 * 1024;
+const QUOTED_LENGTH = 500;
+const ERROR_BODY_LENGTH_MAX = 16 * 1024;
+const RETRY_AFTER_MS_MAX = 300_000;
+/** No proxy has a limit this low, so status 413 for a smaller request says nothing about its size. */
+const SMALL_BYTES = 2_048;
+const REFUSALS: Readonly<Record<number, Refusal>> = Object.freeze({
+  400: 'invalid',
+  401: 'unauthorized',
+  403: 'forbidden',
+  413: 'invalid',
+});
+
+/** A load balancer that picks one of three members at random then fails one request in 729. */
+const RESENDS_MAX = 5;
+/** The addresses at which resending has found no other member. They get each request once, until they serve one. */
+const exhaustedAddresses = new WeakMap<Cluster, Set<number>>();
+
+/**
+ * One HTTP request to a member. It parses the response, which has one JSON message per line. Only a member's own
+ * response is a verdict. After any other, the request may or may not have reached a member.
+ *
+ * The address may be a load balancer, so a request that an unready member refuses is resent immediately.
+ */
+export class MemberRequest implements Receiver {
+  /** Set whenever bytes arrive. The owner resets it to detect silence. */
+  hasProgressed = false;
+  readonly #url: string;
+  #sent: SentRequest;
+  #resends = 0;
+  #willResend = false;
+  #status = 0;
+  #isFromMember = false;
+  #isUnready = false;
+  #hasMessages = true;
+  #retryAfterMs: number | undefined;
+  #unparsed = '';
+  #isOver = false;
+
+  constructor(
+    private readonly target: Target,
+    private readonly body: string | undefined,
+    private readonly listener: MessageListener,
+  ) {
+    this.#url = target.cluster.urls[target.address]!;
+    this.#sent = this.#send();
+  }
+
+  #send(): SentRequest {
+    const { transport, cluster, path, contentType, headers: more } = this.target;
+    const { token } = cluster;
+    const headers = {
+      ...more,
+      'content-type': contentType,
+      ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    };
+    return transport.send(this.#url + path, headers, this.body, this);
+  }
+
+  get mayHaveArrived(): boolean {
+    return this.#sent.mayHaveArrived;
+  }
+
+  get hasStatus(): boolean {
+    return this.#status !== 0;
+  }
+
+  /** Stops the request. The listener is not called again. */
+  abort(): void {
+    this.#isOver = true;
+    this.#sent.abort();
+  }
+
+  /** Stops the request, and reports `problem` to the listener. */
+  fail(problem: string, isForeign = false): void {
+    const mayHaveHappened = this.mayHaveArrived;
+    this.abort();
+    this.listener.end({ error: `${this.#url} ${problem}`, mayHaveHappened, isForeign });
+  }
+
+  status(status: number, header: HeaderReader, bytes: AsyncIterable<Uint8Array> | null): boolean {
+    this.#willResend = this.#shouldResend(status, header);
+    if (this.#willResend) return false;
+    this.#status = status;
+    this.#isFromMember = isFromMember(header);
+    this.#isUnready = header(UNREADY_HEADER) !== undefined;
+    this.#hasMessages = status === 200 || (this.#isFromMember && header('content-type') === 'application/json');
+    this.#retryAfterMs = retryAfterMsIn(header);
+    if (status !== 200 || !this.#isFromMember || bytes === null || this.listener.download === undefined) return false;
+    this.listener.download(bytes, Number(header('content-length') ?? 0));
+    return true;
+  }
+
+  data(text: string): void {
+    if (this.#willResend) return;
+    this.hasProgressed = true;
+    if (!this.#hasMessages) {
+      if (this.#unparsed.length < ERROR_BODY_LENGTH_MAX) this.#unparsed += text;
+      return;
+    }
+    let start = 0;
+    for (let end = text.indexOf('\n'); end >= 0 && !this.#isOver; end = text.indexOf('\n', start)) {
+      this.#parse(this.#unparsed + text.slice(start, end));
+      start = end + 1;
+    }
+    this.#unparsed += text.slice(start);
+    if (this.#unparsed.length > MESSAGE_LENGTH_MAX)
+      this.fail(`sent a message of more than ${MESSAGE_LENGTH_MAX} characters`);
+  }
+
+  end(error?: NetworkError): void {
+    if (this.#willResend) {
+      this.#willResend = false;
+      this.#sent = this.#send();
+      return;
+    }
+    if (!this.#hasMessages) return this.listener.end(this.#statusFailure());
+    if (error !== undefined) return this.listener.end(this.#networkFailure(error));
+    this.#parse(this.#unparsed);
+    if (!this.#isOver) this.listener.end();
+  }
+
+  #shouldResend(status: number, header: HeaderReader): boolean {
+    const { cluster, address, isRepeatable = false } = this.target;
+    const exhausted = exhaustedAddresses.get(cluster);
+    const isUnreachable = (status === 502 || status === 503) && header('retry-after') === undefined;
+    if (header(UNREADY_HEADER) === undefined && !(isRepeatable && isUnreachable)) {
+      if (status === 200) exhausted?.delete(address);
+      return false;
+    }
+    if (exhausted?.has(address) !== true && this.#resends++ < RESENDS_MAX) return true;
+    exhaustedAddresses.set(cluster, (exhausted ?? new Set<number>()).add(address));
+    return false;
+  }
+
+  #parse(line: string): void {
+    this.#unparsed = '';
+    // A blank line only keeps the connection alive.
+    if (line === '') return;
+    let message: unknown;
+    try {
+      message = decodeOpaqueLine(line);
+    } catch {
+      // This is reported below, like any other value that is not a message.
+    }
+    if (typeof message === 'object' && message !== null && this.listener.message(message)) return;
+    if (this.#isFromMember) this.fail('sent an incomplete response');
+    else this.fail('does not respond like an Orrery member; check the address', true);
+  }
+
+  #statusFailure(): Failure {
+    const [status, retryAfterMs] = [this.#status, this.#retryAfterMs];
+    const isLasting = status < 500 && status !== 408 && status !== 429;
+    const prefix = `${this.#url} responded with ${status}`;
+    const isDeclined = status === 429 || (status === 503 && retryAfterMs !== undefined);
+    if (!this.#isFromMember)
+      return { ...this.#proxyFailure(prefix, isLasting && retryAfterMs === undefined), isDeclined, retryAfterMs };
+    const refusal = REFUSALS[status];
+    const isMisconfigured = isLasting && refusal === undefined;
+    const { token, remedies } = this.target.cluster;
+    const reason =
+      status === 401 && token === undefined
+        ? `a token is needed; ${remedies.token}`
+        : isMisconfigured
+          ? 'check that this is the "http" address of a member, and that the member has been upgraded'
+          : this.#quoted(this.#unparsed);
+    // A member sends Retry-After only if the request had no effect.
+    const mayHaveHappened = status >= 500 && retryAfterMs === undefined && !this.#isUnready;
+    return { error: `${prefix}: ${reason}`, mayHaveHappened, refusal, isMisconfigured, retryAfterMs };
+  }
+
+  #proxyFailure(prefix: string, isForeign: boolean): Failure {
+    const bytes = this.#status === 413 ? utf8Bytes(this.body ?? '') : 0;
+    if (bytes > SMALL_BYTES) {
+      const remedy = "raise the proxy's limit (in nginx: client_max_body_size 8m), or pass a reference to the data";
+      return {
+        error: `${prefix}: a proxy does not accept a request of ${bytes} bytes; ${remedy}`,
+        mayHaveHappened: false,
+        isTooLarge: true,
+      };
+    }
+    const page = this.#quoted(this.#unparsed.replace(/<[^<>]*>/g, ' '));
+    return {
+      error: `${prefix}: ${page}; this is not a member's response, so check the address and any proxy`,
+      mayHaveHappened: true,
+      isForeign,
+    };
+  }
+
+  #networkFailure(error: NetworkError): Failure {
+    const isMisconfigured = isTlsError(error);
+    const remedy = remedyFor(error, this.target.cluster);
+    return {
+      error: `${this.#url} cannot be reached: ${this.#quoted(error.message) || (error.code ?? '')}; ${remedy}`,
+      mayHaveHappened: this.mayHaveArrived,
+      isMisconfigured,
+    };
+  }
+
+  /** An error page may repeat the request's headers. */
+  #quoted(text: string): string {
+    const { token } = this.target.cluster;
+    const safe = token === undefined ? text : text.replaceAll(token, '(the token)');
+    return safe
+      .replace(/[\p{Cc} ]+/gu, ' ')
+      .trim()
+      .slice(0, QUOTED_LENGTH);
+  }
+}
+
+function remedyFor(error: NetworkError, { remedies }: Cluster): string {
+  const { code = '' } = error;
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return "use a host name or address that is in the member's certificate";
+  if (code.endsWith('CERTIFICATE_REQUIRED')) return 'this may be the peer port; use the port configured under "http"';
+  if (/CERT|SIGNATURE/.test(code)) return remedies.authority;
+  return isTlsError(error) ? 'check that the member has "http.tls"' : 'check that a member is running at this address';
+}
+
+/** The header holds seconds or a date. A date is compared with the server's own clock. */
+function retryAfterMsIn(header: HeaderReader): number | undefined {
+  const text = header('retry-after');
+  if (text === undefined) return undefined;
+  const delayMs = /^[\d.]+$/.test(text)
+    ? 1000 * Number(text)
+    : Date.parse(text) - (Date.parse(header('date') ?? '') || Date.now());
+  return Number.isNaN(delayMs) ? undefined : Math.min(Math.max(0, delayMs), RETRY_AFTER_MS_MAX);
+}
+
+export function utf8Bytes(text: string): number {
+  return (globalThis as Partial<typeof globalThis>).Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
+}

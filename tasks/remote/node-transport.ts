@@ -1,0 +1,105 @@
+import { Agent, request, type RequestOptions } from 'node:http';
+import { Agent as SecureAgent } from 'node:https';
+import type { Socket } from 'node:net';
+import { urlToHttpOptions } from 'node:url';
+import { performance } from '../../runtime/node/real-time.js';
+import { inCleanContext } from '../../service/process/async-context.js';
+import type { NetworkError, Receiver, SentRequest, Transport } from './transport.js';
+
+/**
+ * A request is lost if the other side closes the idle connection at that moment, and some calls cannot be resent. Many
+ * proxies close a connection after five seconds, so the client closes it first.
+ */
+const CALL_IDLE_MS = 4_000;
+/** A worker resends all its requests, and its heartbeats should not have to wait for a new connection. */
+export const WORKER_IDLE_MS = 30_000;
+
+/** Uses `node:http`, which needs less than a third of the CPU time of `fetch`. Idle connections let the process exit. */
+export class NodeTransport implements Transport {
+  readonly #plain: Agent;
+  readonly #secure: SecureAgent;
+  /** Parsed URLs. A client uses a few paths on each member. */
+  readonly #targets = new Map<string, RequestOptions>();
+  readonly #idleMs: number;
+  readonly #idleSinceMs = new WeakMap<Socket, number>();
+
+  /** @param ca Replaces the trusted certificate authorities. */
+  constructor(ca: string | undefined, { maxSockets = Infinity, idleMs = CALL_IDLE_MS } = {}) {
+    const options = { keepAlive: true, timeout: idleMs, maxSockets };
+    this.#idleMs = idleMs;
+    this.#plain = new Agent(options);
+    this.#secure = new SecureAgent({ ...options, ...(ca !== undefined && { ca }) });
+    for (const agent of [this.#plain, this.#secure])
+      agent.on('free', (socket: Socket) => this.#idleSinceMs.set(socket, performance.now()));
+  }
+
+  send(
+    url: string,
+    headers: Readonly<Record<string, string>>,
+    body: string | undefined,
+    receiver: Receiver,
+  ): SentRequest {
+    const target = this.#targetOf(url);
+    this.#closeExpired(target.agent as Agent);
+    // A connection outlives the caller that opened it, so it must not keep that caller's async context.
+    return inCleanContext(() =>
+      send({ ...target, method: body === undefined ? 'GET' : 'POST', headers }, body, receiver),
+    );
+  }
+
+  close(): void {
+    this.#plain.destroy();
+    this.#secure.destroy();
+  }
+
+  /** The agent's own timers may not have fired yet, if the event loop was blocked. */
+  #closeExpired({ freeSockets }: Agent): void {
+    const expiredMs = performance.now() - this.#idleMs;
+    for (const sockets of Object.values(freeSockets))
+      for (const socket of sockets ?? []) if ((this.#idleSinceMs.get(socket) ?? Infinity) < expiredMs) socket.destroy();
+  }
+
+  #targetOf(url: string): RequestOptions {
+    let target = this.#targets.get(url);
+    if (target === undefined) {
+      const { protocol, hostname, port, path } = urlToHttpOptions(new URL(url));
+      const agent = protocol === 'https:' ? this.#secure : this.#plain;
+      target = { protocol, hostname, port, path, agent };
+      this.#targets.set(url, target);
+    }
+    return target;
+  }
+}
+
+function send(options: RequestOptions, body: string | undefined, receiver: Receiver): SentRequest {
+  let isOver = false;
+  const end = (error?: NetworkError): void => {
+    if (isOver) return;
+    isOver = true;
+    receiver.end(error);
+  };
+  const outgoing = request(options, (response) => {
+    isOver ||= receiver.status(response.statusCode ?? 0, (name) => response.headers[name]?.toString(), response);
+    if (isOver) return;
+    response.setEncoding('utf8');
+    response.on('data', (text: string) => isOver || receiver.data(text));
+    response.on('end', end).on('error', end);
+  });
+  const sent = {
+    mayHaveArrived: outgoing.reusedSocket,
+    abort(): void {
+      isOver = true;
+      outgoing.destroy();
+    },
+  };
+  if (!outgoing.reusedSocket) {
+    const connected = options.protocol === 'https:' ? 'secureConnect' : 'connect';
+    outgoing.once('socket', (socket) => {
+      // A request that has waited for a free connection gets one that is already open.
+      if (socket.bytesRead > 0) sent.mayHaveArrived = true;
+      else socket.once(connected, () => (sent.mayHaveArrived = true));
+    });
+  }
+  outgoing.on('error', end).end(body);
+  return sent;
+}

@@ -1,0 +1,52 @@
+import { TOO_LARGE_TRIES } from '../../scheduler/remote-client/index.js';
+import { isWrite, type RequestKind } from '../../service/client/request-table.js';
+import type { RequestFailure } from '../../service/client/replies.js';
+import type { Failure } from './member-request.js';
+
+/** The failed tries of one request. The library and the command line share this rule for sending it again. */
+export class Tries {
+  failures = 0;
+  #mayHaveHappened = false;
+  #misconfigurations = 0;
+  #tooLargeCount = 0;
+
+  constructor(
+    private readonly kind: RequestKind,
+    private readonly addresses: number,
+  ) {}
+
+  /** Counts a failure. Returns whether it is safe, and could help, to send the request again. */
+  canRetryAfter({ refusal, mayHaveHappened, isMisconfigured, isTooLarge, isDeclined }: Failure): boolean {
+    this.failures++;
+    this.#mayHaveHappened ||= mayHaveHappened;
+    this.#misconfigurations = isMisconfigured === true ? this.#misconfigurations + 1 : 0;
+    this.#tooLargeCount = isTooLarge === true ? this.#tooLargeCount + 1 : 0;
+    if (refusal !== undefined || this.#tooLargeCount >= TOO_LARGE_TRIES) return false;
+    if (this.kind === 'once' && mayHaveHappened && isDeclined !== true) return false;
+    return this.kind === 'watch' || this.#misconfigurations < this.addresses;
+  }
+
+  /** The outcome for the caller, if this failure is the last one. */
+  outcomeOf({
+    error,
+    isTooLarge,
+    refusal = isTooLarge === true ? 'invalid' : undefined,
+    ...last
+  }: Failure): RequestFailure {
+    const mayHaveHappened = isWrite(this.kind) && (this.#mayHaveHappened || last.mayHaveHappened);
+    // A refusal promises that nothing has happened, but an earlier try may have succeeded.
+    return { ok: false, error, mayHaveHappened, ...(refusal !== undefined && !mayHaveHappened && { refusal }) };
+  }
+}
+
+export type Outcome = { readonly ok: true; readonly result: object } | RequestFailure;
+
+/** Whether a JSON document is a member's response to a request. A gateway's error document is not. */
+export function isOutcome(message: object): message is Outcome {
+  const { ok, result, mayHaveHappened } = message as {
+    ok?: unknown;
+    result?: { type?: unknown } | null;
+    mayHaveHappened?: unknown;
+  };
+  return ok === true ? typeof result?.type === 'string' : ok === false && typeof mayHaveHappened === 'boolean';
+}

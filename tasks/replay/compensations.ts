@@ -1,0 +1,83 @@
+import { takeOmittedResult } from './journal-writer.js';
+import { Operation, type Work } from './operation.js';
+import type { Compensation } from './port.js';
+import { restoreValue } from '../../service/journal/recorded-values.js';
+import { labelOf, type Ended } from '../../service/journal/records.js';
+
+const RESULT_LOST =
+  'its result did not fit in the store, and the worker no longer has it; compensate the steps without a stored result by hand';
+
+/** The compensations that a run owes, in the order in which their steps ended. */
+export class Compensations {
+  #owed: Operation[] = [];
+  #current: Operation | undefined;
+  /** The step that `#current` compensates. */
+  #compensated: Operation | undefined;
+  readonly #stillRunning: Operation[] = [];
+  /** The outcomes that exist only in this execution's memory, until their steps are compensated. */
+  readonly #omitted = new Map<Operation, Ended>();
+  /** A step that a retry has passed over, because its result is lost. */
+  #skipped: Operation | undefined;
+
+  get holdsOmittedResults(): boolean {
+    return this.#omitted.size > 0;
+  }
+
+  get isEmpty(): boolean {
+    return this.#owed.length === 0 && this.#current === undefined;
+  }
+
+  /** Valid once `next` has returned undefined. */
+  get result(): Compensation | undefined {
+    const error = this.#current?.ended?.error;
+    if (error === undefined && this.#skipped !== undefined)
+      return { state: 'UNDO_FAILED', reason: `${labelOf(this.#skipped)} was not compensated: ${RESULT_LOST}` };
+    if (this.#current === undefined) return undefined;
+    if (error !== undefined)
+      return { state: 'UNDO_FAILED', reason: `${labelOf(this.#current)} failed: ${error.message}` };
+    const stillRunning = this.#stillRunning.at(-1);
+    if (stillRunning === undefined) return { state: 'UNDONE' };
+    const reason = `${labelOf(stillRunning)} ignored its abort signal, and may have had its effect after its compensation`;
+    return { state: 'UNDO_FAILED', reason };
+  }
+
+  stepEnded(operation: Operation, ended: Ended): void {
+    const { error } = ended;
+    const omitted = takeOmittedResult(ended);
+    if (operation.request.undo === undefined || (error !== undefined && !operation.mayHaveHappened)) return;
+    this.#owed.push(operation);
+    if (omitted !== undefined) this.#omitted.set(operation, omitted);
+    if (operation.isStillRunning) this.#stillRunning.push(operation);
+  }
+
+  /** Owes the compensation that has failed again, and those that ran while their steps were still running. */
+  resume(): void {
+    if (this.#current?.ended?.error !== undefined) this.#owed.push(this.#compensated!);
+    this.#owed.push(...this.#stillRunning.splice(0).filter((operation) => !this.#owed.includes(operation)));
+    // A retry never has the omitted results, so their steps would block the other compensations forever.
+    this.#skipped ??= this.#owed.findLast(({ ended }) => ended!.isResultOmitted);
+    this.#owed = this.#owed.filter(({ ended }) => ended!.isResultOmitted !== true);
+    this.#current = undefined;
+  }
+
+  /** Returns the next compensation. There is none after one has failed, because earlier steps may depend on it. */
+  next(): Operation | undefined {
+    const compensated = this.#current?.ended?.error === undefined ? this.#owed.pop() : undefined;
+    if (compensated === undefined) return undefined;
+    if (this.#compensated !== undefined) this.#omitted.delete(this.#compensated);
+    this.#compensated = compensated;
+    this.#current = new Operation(compensated.step, { kind: 'undo', ...this.#workFor(compensated) }, compensated.scope);
+    this.#current.earlier = compensated.earlier;
+    return this.#current;
+  }
+
+  #workFor(compensated: Operation): Work {
+    const { call, policy } = compensated.request.undo!;
+    const outcome = this.#omitted.get(compensated) ?? compensated.ended!;
+    if (outcome.isResultOmitted !== true) return { call: (context) => call(restoreValue(outcome), context), policy };
+    return {
+      call: () => Promise.reject(new RangeError(`${RESULT_LOST}, and retry the run to compensate the others`)),
+      policy: { ...policy, retry: { ...policy.retry, maxAttempts: 1 } },
+    };
+  }
+}

@@ -1,0 +1,151 @@
+import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { jsonLength } from '../../scheduler/model/index.js';
+import type { Append, Attachment, PreparedChild } from './port.js';
+import type { Ended, JournalRecord } from '../../service/journal/records.js';
+
+/** The change that is made in the same transaction as a record. */
+export type Change =
+  | { readonly consume: string }
+  | { readonly child: PreparedChild }
+  | { readonly cancel: Append['cancel'][number] };
+
+/** Only a reply shows that the store lacks room, so an append creates either one child or a few small ones. */
+const CHILDREN_LENGTH = 64_000;
+
+/** A record up to this length is hardly larger than the failure that would replace it. */
+const SMALL_RECORD_LENGTH = 500;
+const RESULT_OMITTED = {
+  name: 'RangeError',
+  message:
+    'the step has succeeded, but its result was not stored because the run can never fit in the store; ' +
+    'return references to large data, or raise the heap limit or maxStateBytes',
+};
+
+/** The real outcomes of the steps whose results were omitted, by the records that replaced them. */
+const omitted = new WeakMap<Ended, Ended>();
+
+/** Returns the real outcome once, and only in the execution that left it out of the journal. */
+export function takeOmittedResult(record: Ended): Ended | undefined {
+  const outcome = omitted.get(record);
+  omitted.delete(record);
+  return outcome;
+}
+
+function withoutLargeResult(record: JournalRecord): JournalRecord {
+  if (record.type !== 'ended' || record.kind !== 'step' || record.error !== undefined) return record;
+  if (jsonLength(record) <= SMALL_RECORD_LENGTH) return record;
+  const { value: _value, types: _types, ...rest } = record;
+  const failure: Ended = { ...rest, error: RESULT_OMITTED, mayHaveHappened: true, isResultOmitted: true };
+  omitted.set(failure, record);
+  return failure;
+}
+
+interface Entry {
+  readonly record: JournalRecord;
+  readonly change: Change | undefined;
+}
+
+/** Appends records in order. Records that are added while an append is in flight share the next one. */
+export class JournalWriter {
+  #queued: Entry[] = [];
+  /** The children that wait for room in the store, in the order of their calls. */
+  readonly #withheld: Entry[] = [];
+  /** The number of children that are queued or withheld. */
+  unwrittenChildren = 0;
+  #durable: JournalRecord[] = [];
+  /** Messages to remove whenever an append has room for them. */
+  readonly #obsolete: string[] = [];
+  #isAppending = false;
+
+  constructor(
+    private readonly attachment: Attachment,
+    private readonly appended: () => void,
+    private readonly failed: (error: unknown) => void,
+  ) {}
+
+  /** True if every record has been written and taken, except for withheld children. */
+  get isIdle(): boolean {
+    return !this.#isAppending && this.#queued.length === 0 && this.#durable.length === 0;
+  }
+
+  get withholdsChildren(): boolean {
+    return this.#withheld.length > 0;
+  }
+
+  add(record: JournalRecord, change?: Change): void {
+    if (change !== undefined && 'child' in change) this.unwrittenChildren++;
+    this.#queued.push({ record, change });
+  }
+
+  discardMessage(id: string): void {
+    this.#obsolete.push(id);
+  }
+
+  /** Returns the records that have become durable since the last call. */
+  takeDurable(): readonly JournalRecord[] {
+    return this.#durable.splice(0);
+  }
+
+  flush(hasOpenChild: boolean): void {
+    if (this.#isAppending) return;
+    if (this.unwrittenChildren > 0) this.#withholdChildren(hasOpenChild);
+    if (this.#queued.length === 0) return;
+    const append = this.#nextAppend();
+    this.unwrittenChildren -= append.children.length;
+    this.#isAppending = true;
+    this.attachment.port.append(append).then(() => {
+      this.#isAppending = false;
+      this.#durable = this.#durable.concat(append.records);
+      for (const record of append.records)
+        if ('error' in record && 'startedMs' in record) this.attachment.port.stepFailed?.(record);
+      this.appended();
+    }, this.failed);
+  }
+
+  /** A run may always have one child, so that it makes progress in a store without room. */
+  #withholdChildren(hasOpenChild: boolean): void {
+    const { shortage } = this.attachment.port;
+    const entries = this.#withheld.splice(0).concat(this.#queued.splice(0));
+    let isFirst = !hasOpenChild && !this.#durable.some((record) => 'taskId' in record);
+    for (const entry of entries) {
+      const { record, change } = entry;
+      if (record.type === 'stopped') this.unwrittenChildren -= this.#withheld.splice(0).length;
+      if (shortage === undefined || change === undefined || !('child' in change)) this.#queued.push(entry);
+      else {
+        const fits = !shortage.mustYield && (isFirst || change.child.length <= shortage.childLength);
+        (fits && !this.withholdsChildren ? this.#queued : this.#withheld).push(entry);
+        isFirst = false;
+      }
+    }
+  }
+
+  #nextAppend(): Append {
+    const { appendLength, appendChanges } = DURABLE_LIMITS;
+    const left = { length: appendLength - 1, changes: appendChanges as number, children: CHILDREN_LENGTH };
+    let count = 0;
+    for (const { record, change } of this.#queued) {
+      // A single record always fits, so the usual append of one record is not measured.
+      if (this.#queued.length > 1) left.length -= jsonLength(record) + 1;
+      if (change !== undefined) left.changes--;
+      if (change !== undefined && 'child' in change) left.children -= change.child.length + 1;
+      if (count > 0 && Math.min(left.length, left.changes, left.children) < 0) break;
+      count++;
+    }
+    const entries = this.#queued.splice(0, count);
+    const append = {
+      consume: this.#obsolete.splice(0, Math.max(0, left.changes)),
+      children: [],
+      cancel: [],
+    } as Changes;
+    for (const { change } of entries) {
+      if (change === undefined) continue;
+      if ('consume' in change) append.consume.push(change.consume);
+      else if ('child' in change) append.children.push(change.child);
+      else append.cancel.push(change.cancel);
+    }
+    const omitsResults = this.attachment.port.shortage?.omitsResults === true;
+    return { records: entries.map(({ record }) => (omitsResults ? withoutLargeResult(record) : record)), ...append };
+  }
+}
+
+type Changes = { [List in Exclude<keyof Append, 'records'>]: Append[List][number][] };

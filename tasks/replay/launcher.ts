@@ -1,0 +1,181 @@
+import { createHash } from 'node:crypto';
+import type { Random } from '../../runtime/ports.js';
+import { DURABLE_LIMITS, untilRetryMs } from '../../scheduler/durable/index.js';
+import type { JournalWriter } from './journal-writer.js';
+import type { Operation, Request, Work } from './operation.js';
+import type { Attachment } from './port.js';
+import { outcomeOf, recordError } from '../../service/journal/recorded-values.js';
+import { isFailure, labelOf, type Ended, type Started } from '../../service/journal/records.js';
+import { StepAttempt, type AttemptEnd } from './step-attempt.js';
+import type { ReadyWait } from './waits.js';
+
+/** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
+export const SHORT_BACKOFF_MS = 1_000;
+
+/** Enough to fill the next append while one is in flight. */
+const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
+
+const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it started, because timeoutMs was 0 or less' };
+
+/** Starts operations, and turns their progress into records. */
+export class Launcher {
+  /** Once this is set, failed steps are not retried, and children are not created. */
+  isStopping = false;
+  /** Set once a step has failed, in this run or in the run that it retries. */
+  recordsOrigins = false;
+  readonly #attempts = new Map<StepAttempt, Operation>();
+  /** The running steps whose start has been recorded because the worker is closing. */
+  readonly recordedRunning = new Set<Operation>();
+  /** The steps whose retry must wait until the scheduler has started the run again. */
+  readonly gated = new Set<Operation>();
+  #preparing = 0;
+  /** Children are created in the order of their calls, however long their schemas take. */
+  #lastChild: Promise<void> | undefined;
+
+  constructor(
+    private readonly attachment: Attachment,
+    private readonly writer: JournalWriter,
+    private readonly changed: () => void,
+    private readonly keyPrefix: string,
+  ) {}
+
+  get isIdle(): boolean {
+    return this.#attempts.size === 0 && this.#preparing === 0;
+  }
+
+  /** Whether another child may be prepared. Each holds a copy of its input until it is written. */
+  get takesChildren(): boolean {
+    return !this.writer.withholdsChildren && this.#preparing + this.writer.unwrittenChildren < UNWRITTEN_CHILDREN_MAX;
+  }
+
+  launch(operation: Operation): void {
+    const { request } = operation;
+    if (request.kind === 'sleep') this.recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
+    else if (request.kind === 'call') this.#lastChild = this.#createChild(operation, request, this.#lastChild);
+    else if (request.kind !== 'signal') this.#attempt(operation, request);
+    else if (request.timeoutMs === undefined) this.recordStart(operation);
+    else this.recordStart(operation, { untilMs: this.#nowMs() + request.timeoutMs });
+  }
+
+  recordStart({ step, kind }: Operation, fields: Partial<Started> = {}): void {
+    this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), ...fields });
+  }
+
+  /** The next worker may have other code, and must not run these steps under other names. */
+  recordRunning(): void {
+    for (const operation of this.#attempts.values()) {
+      if (operation.kind !== 'step' || this.recordedRunning.has(operation)) continue;
+      this.recordedRunning.add(operation);
+      this.recordStart(operation);
+    }
+  }
+
+  /** Records the outcome of a sleep, a `waitFor` or a child. */
+  endWait({ operation, message }: ReadyWait): void {
+    if (message === undefined) return this.writer.add(this.#ended(operation, {}));
+    const { body } = message;
+    const outcome = outcomeOf(body);
+    this.writer.add(this.#ended(operation, outcome), { consume: message.id });
+  }
+
+  /** Records that a step which is not running will not run again. */
+  endUnfinished(operation: Operation, message: string): void {
+    const { attempts, mayHaveHappened } = operation;
+    const error = { name: 'AbortError', message };
+    this.writer.add(this.#ended(operation, { error, attempts, ...(mayHaveHappened && { mayHaveHappened }) }));
+  }
+
+  abortAll(message: string): void {
+    for (const attempt of this.#attempts.keys()) attempt.abort(message);
+  }
+
+  abandonAll(message: string): void {
+    for (const attempt of this.#attempts.keys()) attempt.abandon(message);
+    this.#attempts.clear();
+  }
+
+  /** Rounds up, so that a wait is never shorter than the function asked for. */
+  #nowMs(): number {
+    return Math.ceil(this.attachment.port.nowMs());
+  }
+
+  #ended({ step, kind, origin }: Operation, fields: Partial<Ended>): Ended {
+    const ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
+    this.recordsOrigins ||= isFailure(ended);
+    return this.recordsOrigins ? { ...ended, ...origin } : ended;
+  }
+
+  async #createChild(
+    operation: Operation,
+    { target, input, options }: Request & { kind: 'call' },
+    previous: Promise<void> | undefined,
+  ): Promise<void> {
+    const { step, kind, earlier } = operation;
+    this.#preparing++;
+    try {
+      const child = await this.attachment.port
+        .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf })
+        .finally(() => previous);
+      const { runId, taskId } = child;
+      if (!this.isStopping)
+        this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), runId, taskId }, { child });
+    } catch (error) {
+      if (!this.isStopping) this.writer.add(this.#ended(operation, { error: recordError(error) }));
+    }
+    this.#preparing--;
+    this.changed();
+  }
+
+  #attempt(operation: Operation, { call, policy }: Work): void {
+    const { port, options } = this.attachment;
+    const startedMs = this.#nowMs();
+    if (policy.timeoutMs === 0) return this.writer.add(this.#ended(operation, { error: NO_TIME_LEFT }));
+    const { step, kind, earlier, attempts } = operation;
+    // A service would ignore the old key of a step that was compensated, and the effect would stay undone.
+    const round = earlier?.undone === undefined ? '' : `+${earlier.undone + 1}`;
+    const idempotencyKey = `${this.keyPrefix}+${encodeURIComponent(step)}${round}${kind === 'undo' ? '+undo' : ''}`;
+    const { fencingToken, log, progress } = port;
+    const context = { idempotencyKey, fencingToken, log, progress, attempt: attempts + 1 };
+    const attempt = new StepAttempt(labelOf(operation), port, options, (end) => {
+      this.#attempts.delete(attempt);
+      this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);
+      this.changed();
+    });
+    this.#attempts.set(attempt, operation);
+    const { aroundStep } = options;
+    const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
+    operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));
+  }
+
+  #attemptEnded(
+    operation: Operation,
+    end: AttemptEnd,
+    startedMs: number,
+    retry: Work['policy']['retry'],
+    key: string,
+  ): void {
+    const attempts = operation.attempts + 1;
+    const { countAttempt } = this.attachment.port;
+    if (countAttempt !== undefined && !this.isStopping) {
+      if ('result' in end) countAttempt('succeeded');
+      else if (untilRetryMs({ ...retry, maxAttempts: Infinity }, 1, end.advice, jitterOf(key)) !== undefined) {
+        countAttempt('failed');
+        this.gated.add(operation);
+      }
+    }
+    if ('result' in end) return this.writer.add(this.#ended(operation, { startedMs, attempts, ...end.result }));
+    const failure = { ...end.failure, ...(operation.mayHaveHappened && { mayHaveHappened: true as const }) };
+    const ended = this.#ended(operation, { startedMs, attempts, ...failure });
+    const delayMs = untilRetryMs(retry, attempts, end.advice, jitterOf(`${key} ${attempts}`));
+    if (delayMs === undefined || (this.isStopping && operation.kind !== 'undo')) return this.writer.add(ended);
+    // A long backoff suspends the run. The retry then has a higher fencing token than the attempt that is still running.
+    const untilMs = ended.atMs + Math.max(delayMs, failure.isStillRunning ? 2 * SHORT_BACKOFF_MS : 0);
+    this.writer.add({ ...ended, ...failure, type: 'retrying', startedMs, attempts, untilMs });
+  }
+}
+
+/** Jitter only has to differ between runs. Deriving it from the key makes tests repeatable. */
+function jitterOf(key: string): Random {
+  const uint32 = (): number => createHash('sha256').update(key).digest().readUInt32BE();
+  return { uint32, between: (low, high) => low + (uint32() % (high - low + 1)) };
+}

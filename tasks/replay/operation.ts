@@ -1,0 +1,102 @@
+import { AsyncResource } from 'node:async_hooks';
+import type { AttemptPolicy } from './arguments.js';
+import type { RunningStepContext } from './context.js';
+import type { ChildRequest } from './port.js';
+import { restoreError, restoreValue } from '../../service/journal/recorded-values.js';
+import type { Earlier, Ended, Origin, Retrying, Started, StepKind } from '../../service/journal/records.js';
+import { StepFailed } from '../../service/journal/step-failed.js';
+
+/** The code of a step or a compensation. */
+export interface Work {
+  readonly call: (context: RunningStepContext) => unknown;
+  readonly policy: AttemptPolicy;
+}
+
+export interface Undo {
+  readonly call: (result: unknown, context: RunningStepContext) => unknown;
+  readonly policy: AttemptPolicy;
+}
+
+/** What the function has asked for. */
+export type Request = { readonly undo?: Undo | undefined } & (
+  | ({ readonly kind: 'step' | 'undo' } & Work)
+  | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
+  | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
+  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf'>)
+);
+
+/** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
+export class Operation {
+  readonly kind: StepKind;
+  readonly promise: Promise<unknown>;
+  started: Started | undefined;
+  ended: Ended | undefined;
+  /** The position of its outcome among all outcomes, from 1. It is 0 until that is known. */
+  turn = 0;
+  earlier: Earlier | undefined;
+  origin: Origin | undefined;
+  /** How many failures the function had got when it made this call. */
+  failuresBefore = 0;
+  /** The error that the function was given. */
+  error: StepFailed | undefined;
+  /** The number of failed attempts. */
+  attempts = 0;
+  /** Whether an attempt may have had its effect although it did not succeed. */
+  mayHaveHappened = false;
+  /** Whether an aborted attempt did not return within the grace period. */
+  isStillRunning = false;
+  /** When the latest failed attempt is retried. */
+  retryAtMs: number | undefined;
+  #resolve!: (value: unknown) => void;
+  #reject!: (error: unknown) => void;
+
+  constructor(
+    readonly step: string,
+    readonly request: Request,
+    /** The async context in which the function made the call. Its step and its compensation run in that context. */
+    readonly scope = new AsyncResource('orrery'),
+  ) {
+    this.kind = request.kind;
+    this.promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+  }
+
+  get runsCode(): boolean {
+    return this.kind === 'step' || this.kind === 'undo';
+  }
+
+  /** Whether the outcome comes from an earlier run. */
+  get isKept(): boolean {
+    return this.ended !== undefined && this.ended === this.earlier?.outcome;
+  }
+
+  /** Equal for the calls that one line of a loop makes. It is compared only within one execution. */
+  get code(): string {
+    const { request } = this;
+    if (request.kind === 'call') return request.target.name;
+    return 'call' in request ? Function.prototype.toString.call(request.call) : request.kind;
+  }
+
+  apply(record: Started | Retrying | Ended): void {
+    if (record.type === 'started') {
+      this.started = record;
+      return;
+    }
+    if (record.type === 'ended') this.ended = record;
+    else this.retryAtMs = record.untilMs;
+    this.attempts = record.attempts ?? 0;
+    this.mayHaveHappened ||= record.mayHaveHappened === true;
+    this.isStillRunning ||= record.isStillRunning === true;
+  }
+
+  /** Passes the recorded outcome to the function. */
+  deliver(ended: Ended): void {
+    if (ended.error === undefined) return this.#resolve(restoreValue(ended));
+    // The function may await this promise later, or never. An unhandled rejection would end the process.
+    this.promise.catch(() => undefined);
+    this.error = restoreError(ended.error, this.step);
+    this.#reject(this.error);
+  }
+}

@@ -1,0 +1,72 @@
+import { formatFailure } from '../../service/executors/executor.js';
+import { thrownDetail, thrownText } from '../../service/process/user-code.js';
+import type { Operation } from './operation.js';
+import { labelOf } from '../../service/journal/records.js';
+import type { FunctionEnd } from './replayed-function.js';
+import { StepFailed } from '../../service/journal/step-failed.js';
+
+/* The messages that explain why a run has failed, is waiting or is paused. */
+
+const NAMED_MAX = 3;
+/** Leaves room for the note in the first line of a failure. */
+const STALE_MESSAGE_LENGTH = 140;
+const WRAP_IT = 'await only the methods of run, and move other async work into run.step()';
+
+export function failureReason(error: unknown): string {
+  const step = error instanceof StepFailed ? `step ${JSON.stringify(error.step)}: ` : '';
+  return formatFailure(step + thrownText(error), thrownDetail(error));
+}
+
+/** A retry that throws because of a recorded failure must not look as if the step had failed again. */
+export function staleFailureReason(error: unknown, recorded: Operation): string {
+  const note = `${labelOf(recorded)} did not run again: the function had caught its failure. To repeat it, rethrow that failure or set it as the cause, then retry`;
+  return formatFailure(`${thrownText(error).slice(0, STALE_MESSAGE_LENGTH)} (${note})`, thrownDetail(error));
+}
+
+export function limitReason(limit: string): string {
+  return `the journal has more than ${limit}; call run.continueAsNew() when run.shouldContinueAsNew is true, or split the work with run.call()`;
+}
+
+export function waitReason(waiting: Iterable<Operation>): string {
+  return `waiting for ${listOf([...waiting], waitOf)}`;
+}
+
+function waitOf({ kind, step, request, started, attempts }: Operation): string {
+  if (request.kind === 'signal') return `signal ${JSON.stringify(request.name)}`;
+  if (kind === 'call') return `child run ${started?.runId}`;
+  return `${kind === 'sleep' ? 'the end' : `attempt ${attempts + 1}`} of ${labelOf({ kind, step })}`;
+}
+
+/** @param recorded What the journal has next, such as `step "charge"`. */
+export function mismatchReason(recorded: string, open: Iterable<Operation>, end: FunctionEnd | undefined): string {
+  const awaited = [...open];
+  let actual = awaited.length === 0 ? 'has no such step' : `is at ${listOf(awaited, labelOf)}`;
+  if (end !== undefined) actual = end.type === 'threw' ? `throws "${thrownText(end.error)}"` : 'ends before that';
+  return `the code does not match the journal: the journal has ${recorded} next, but the function ${actual}; deploy the code that started the run, and guard the change with run.patched()`;
+}
+
+export function missingPatchReason(name: string): string {
+  const quoted = JSON.stringify(name);
+  return `the code does not match the journal: the run has patch ${quoted}, but the function does not; deploy code that calls run.patched(${quoted}) or run.deprecatePatch(${quoted})`;
+}
+
+export function lateCallReason(operation: Operation): string {
+  return `the function called ${labelOf(operation)} after it awaited a promise that a replay cannot repeat; ${WRAP_IT}`;
+}
+
+export function notAwaitedReason(operation: Operation): string {
+  return `the function returned before ${labelOf(operation)} could start, so it will not run; await it`;
+}
+
+export function neverAwaitedReason(error: unknown): string {
+  return `the function returned without awaiting a promise that was rejected with "${thrownText(error)}"; await it, or catch its error`;
+}
+
+export function stuckReason(waitedMs: number): string {
+  return `for ${waitedMs} ms, the function has awaited a promise that is not a step; ${WRAP_IT}`;
+}
+
+function listOf(operations: readonly Operation[], describe: (operation: Operation) => string): string {
+  const named = operations.slice(0, NAMED_MAX).map(describe).join(', ');
+  return operations.length > NAMED_MAX ? `${named} and ${operations.length - NAMED_MAX} more` : named;
+}

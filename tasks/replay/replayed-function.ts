@@ -1,0 +1,247 @@
+import { nextTick, queueMicrotask } from '../../runtime/node/real-time.js';
+import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
+import { isError, runUserCode } from '../../service/process/user-code.js';
+import { FunctionOwner } from './function-owner.js';
+import { Operation, type Request } from './operation.js';
+import {
+  isFailure,
+  isLongJournal,
+  NEWER_FORMAT,
+  stepIdOf,
+  type JournalRecord,
+  type Origin,
+  type Patch,
+} from '../../service/journal/records.js';
+import type { ContextHost } from './run-context.js';
+
+export type FunctionEnd =
+  | { readonly type: 'returned'; readonly value: unknown }
+  | { readonly type: 'continued'; readonly input: StoredValue }
+  | { readonly type: 'threw'; readonly error: unknown };
+
+/** What the function's calls cause. */
+interface FunctionListener {
+  /** `isLate` means that the function was resumed by something other than a recorded outcome. */
+  requested(operation: Operation, isLate: boolean): void;
+  /** The record must be durable before another step starts, because the step may depend on it. */
+  decided(record: JournalRecord): void;
+  /** The function has ended, or has made its calls after a late resumption. */
+  changed(): void;
+  nowMs(): number;
+}
+
+/**
+ * Runs the user's function in turns. A turn delivers one recorded outcome, and lasts until no promise callback is left.
+ * So the function's state depends only on the order of the outcomes, however many async chains it has.
+ */
+export class ReplayedFunction implements ContextHost {
+  end: FunctionEnd | undefined;
+  isInTurn = false;
+  shouldContinueAsNew = false;
+  /** The first step or child that the function has requested in its latest turn. */
+  latestWork: Operation | undefined;
+  /** Counts the start of the function too. */
+  #turnNumber = 0;
+  /** Whether no earlier execution can have had the current turn. */
+  #isTurnNew = false;
+  #owner: FunctionOwner | undefined;
+  /** The failures and timeouts that have been delivered. The function has made a call after the first few. */
+  readonly #failures: Operation[] = [];
+  /** The number of calls for each value of `Operation.failuresBefore`. */
+  readonly #callCounts: number[] = [0];
+  #failuresBeforeLastCall = 0;
+  readonly #failedCode = new Set<string>();
+  /** The origin of the calls in this turn. */
+  #origin: Origin = { after: '' };
+  readonly #valuesInTurn = new Map<string, number>();
+  /** The time of the latest outcome. */
+  #nowMs: number | undefined;
+  #records = 0;
+  #length = 0;
+  readonly #nameCounts = new Map<string, number>();
+  readonly #values = new Map<string, number | string>();
+  readonly #storedPatches = new Set<string>();
+  /** The results of the function's calls of `patched` and `deprecatePatch`. */
+  readonly #patches = new Map<string, boolean>();
+  /** The length of the journal when the attempt started, not counting values and patches at its end. */
+  #storedRecords = 0;
+
+  constructor(private readonly listener: FunctionListener) {}
+
+  get recordCount(): number {
+    return this.#records;
+  }
+
+  /** Takes the stored records that are about to be applied. A value can be stored later than the turn that uses it. */
+  preview(stored: readonly JournalRecord[]): void {
+    this.#storedRecords = this.#records + stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch') + 1;
+    for (const record of stored) {
+      if (record.type === 'value') this.#values.set(record.key, record.value);
+      else if (record.type === 'patch') this.#storedPatches.add(record.name);
+    }
+  }
+
+  /** Whether an earlier execution got further than this one has. */
+  get isReplaying(): boolean {
+    return this.#records < this.#storedRecords;
+  }
+
+  /** Says which limit the journal has exceeded, if any. */
+  get exceededLimit(): string | undefined {
+    const { records, journalLength } = DURABLE_LIMITS;
+    if (this.#records > records) return `${records} records`;
+    return this.#length > journalLength ? `${journalLength} characters of JSON` : undefined;
+  }
+
+  /** Must be called for each record, in the order of the journal. */
+  count(record: JournalRecord): void {
+    this.#records++;
+    this.#length += jsonLength(record);
+  }
+
+  get unhandledErrors(): readonly unknown[] {
+    return [...(this.#owner?.unhandled.values() ?? [])];
+  }
+
+  /**
+   * The turns of the failures that the function has dealt with: it went on to another call, and did not throw them
+   * later. Undefined if nothing has failed.
+   */
+  get handledTurns(): number[] | undefined {
+    if (this.#failures.length === 0) return undefined;
+    const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
+    const beforeLastStart = this.#callCounts.findLastIndex((count) => count > 0);
+    // An earlier run has already started work after a kept failure, so any later call counts, started or not.
+    const passed = this.#failures.filter(
+      ({ isKept }, index) => index < (isKept ? this.#failuresBeforeLastCall : beforeLastStart),
+    );
+    return passed.flatMap(({ error, turn }) => (error !== undefined && thrown.has(error) ? [] : turn));
+  }
+
+  /** A call that never starts leaves no trace for a retry, so it has not dealt with a new failure. */
+  dropUnstarted(runnable: Iterable<Operation>): void {
+    for (const { attempts, started, mayHaveHappened, failuresBefore } of runnable)
+      if (attempts === 0 && started === undefined && !mayHaveHappened) this.#callCounts[failuresBefore]!--;
+  }
+
+  /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
+  isNewFailure(error: unknown): boolean {
+    const thrown = withCauses(error);
+    return this.#failures.some((one) => !one.isKept && one.error !== undefined && thrown.has(one.error));
+  }
+
+  start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
+    const owner = (this.#owner = new FunctionOwner(`the durable function of run ${runId}`));
+    this.#isTurnNew = isNew && this.#storedRecords === 0;
+    return this.#turn(1, () => {
+      new Promise((resolve) => resolve(runUserCode(owner, call))).then(
+        (value) => this.#finish({ type: 'returned', value }),
+        (error: unknown) => this.#finish({ type: 'threw', error }),
+      );
+    });
+  }
+
+  deliver(operation: Operation): Promise<void> {
+    const { earlier, turn } = operation;
+    const ended = operation.ended!;
+    const isRepeated = earlier?.turn !== undefined;
+    this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
+    this.shouldContinueAsNew = isRepeated ? earlier.isLong === true : isLongJournal(this.#records, this.#length);
+    this.#isTurnNew = !isRepeated && this.#records > this.#storedRecords;
+    const isNextItem = this.#failedCode.size > 0 && this.#failedCode.has(operation.code);
+    this.#origin = { ...operation.origin, after: operation.step, ...(isNextItem && { follows: operation.step }) };
+    if (isFailure(ended)) {
+      this.#failures.push(operation);
+      this.#callCounts.push(0);
+      this.#failedCode.add(operation.code);
+    }
+    return this.#turn(turn + 1, () => operation.deliver(ended));
+  }
+
+  request(name: string, request: Request): Promise<unknown> {
+    const count = (this.#nameCounts.get(name) ?? 0) + 1;
+    this.#nameCounts.set(name, count);
+    const operation = new Operation(stepIdOf(name, count), request);
+    operation.origin = this.#origin;
+    if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
+    operation.failuresBefore = this.#failuresBeforeLastCall = this.#failures.length;
+    this.#callCounts[operation.failuresBefore]!++;
+    const isLate = !this.isInTurn;
+    if (isLate) this.#openTurn(() => this.listener.changed());
+    if (this.end === undefined) this.listener.requested(operation, isLate);
+    return operation.promise;
+  }
+
+  nowMs(): number {
+    return (this.#nowMs ??= this.recorded('now', () => this.listener.nowMs()));
+  }
+
+  /** The key includes the turn, so a call that a deploy adds does not shift the values of later turns. */
+  recorded<Value extends number | string>(method: string, make: () => Value): Value {
+    const count = (this.#valuesInTurn.get(method) ?? 0) + 1;
+    this.#valuesInTurn.set(method, count);
+    const key = `${method} ${this.#turnNumber}.${count}`;
+    const stored = this.#values.get(key);
+    if (stored !== undefined) return stored as Value;
+    const value = make();
+    this.listener.decided({ type: 'value', key, value });
+    return value;
+  }
+
+  patched(name: string, isDeprecated: boolean): boolean {
+    const known = this.#patches.get(name);
+    if (known !== undefined) return known;
+    const isStored = this.#storedPatches.has(name);
+    // Old code that had this turn may have started a step, and left no record of it.
+    const isPatched = isStored || (isDeprecated ? !this.isReplaying : this.#isTurnNew);
+    this.#patches.set(name, isPatched);
+    if (isPatched && !isStored) this.listener.decided({ type: 'patch', name, ...(isDeprecated && { isDeprecated }) });
+    return isPatched;
+  }
+
+  /** Whether the function has passed this patch without a call, so that it may be on the old branch. */
+  lacksPatch({ name, isDeprecated }: Patch): boolean {
+    return isDeprecated !== true && !this.#patches.has(name) && name !== NEWER_FORMAT.name;
+  }
+
+  continueAsNew(input: StoredValue): void {
+    this.#finish({ type: 'continued', input });
+  }
+
+  #finish(end: FunctionEnd): void {
+    this.end ??= end;
+    this.listener.changed();
+  }
+
+  #turn(number: number, resume: () => void): Promise<void> {
+    this.#turnNumber = number;
+    this.latestWork = undefined;
+    if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
+    return new Promise((resolve) => {
+      this.#openTurn(resolve);
+      resume();
+    });
+  }
+
+  #openTurn(ended: () => void): void {
+    this.isInTurn = true;
+    const endTurn = (): void => {
+      this.isInTurn = false;
+      ended();
+    };
+    // A tick that is queued by a microtask runs after all other microtasks.
+    queueMicrotask(() => nextTick(endTurn));
+  }
+}
+
+/** The error, its causes, and the errors of an AggregateError, at any depth. It calls no getter. */
+function withCauses(error: unknown): ReadonlySet<unknown> {
+  const found = new Set([error]);
+  for (const one of found) {
+    if (!isError(one)) continue;
+    const inner = ['cause', 'errors'].flatMap((name): unknown => Object.getOwnPropertyDescriptor(one, name)?.value);
+    for (const cause of inner) found.add(cause);
+  }
+  return found;
+}

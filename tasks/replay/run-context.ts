@@ -1,0 +1,174 @@
+import { ABSENT_INPUT, LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
+import type { RunLogger } from '../../service/executors/run-logger.js';
+import { ownerOfRunningCode } from '../../service/process/user-code.js';
+import { decodeValue } from '../../service/values/decode.js';
+import { encodeValue } from '../../service/values/encode.js';
+import {
+  policyOver,
+  requireFunction,
+  requireName,
+  requireOptions,
+  shown,
+  timeMsOf,
+  waitMsOf,
+  type AttemptPolicy,
+} from './arguments.js';
+import type { CallOptions, DurableContext, DurableStepOptions, UndoOptions } from './context.js';
+import type { Request, Undo } from './operation.js';
+import type { Attachment, Randomness } from './port.js';
+import { StepAttempt } from './step-attempt.js';
+
+/** The side of an execution that the function talks to. */
+export interface ContextHost {
+  readonly shouldContinueAsNew: boolean;
+  readonly isReplaying: boolean;
+  request(name: string, request: Request): Promise<unknown>;
+  nowMs(): number;
+  /** Returns the value that the journal has for this call, or else makes and records one. */
+  recorded<Value extends number | string>(method: string, make: () => Value): Value;
+  patched(name: string, isDeprecated: boolean): boolean;
+  continueAsNew(input: StoredValue): void;
+}
+
+const ATTEMPT_OPTIONS = ['retry', 'timeoutMs'];
+const STEP_OPTIONS = [...ATTEMPT_OPTIONS, 'undo', 'undoOptions'];
+const CALL_OPTIONS = ['priority', 'fairnessKey', 'orderKey', 'undo', 'undoOptions'];
+
+/** The globals are read at each call, because a simulated process replaces them. */
+const REAL_RANDOMNESS: Randomness = { random: () => Math.random(), uuid: () => crypto.randomUUID() };
+
+/** Builds the `run` argument. Its methods do not use `this`, so the function can destructure it. */
+export function runContextOf(
+  id: string,
+  attachment: Attachment,
+  host: ContextHost,
+  defaults: AttemptPolicy,
+): DurableContext {
+  const request = (name: string, what: Request): Promise<never> => host.request(name, what) as Promise<never>;
+  const randomness = (): Randomness => attachment.options.randomness ?? REAL_RANDOMNESS;
+  const logAt =
+    (level: keyof RunLogger) =>
+    (...values: unknown[]): void => {
+      if (!host.isReplaying) attachment.port.log[level](...values);
+    };
+  return {
+    id,
+    dueAt: attachment.port.dueAt,
+    shard: attachment.port.shard,
+    log: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
+    step: (name, work, options) => request(name, stepRequest(placeOf('step', name), work, options, defaults)),
+    sleep: (name, duration) => request(name, sleepRequest(placeOf('sleep', name), duration)),
+    waitFor(name: string, options: { readonly timeoutMs?: number } = {}) {
+      const place = placeOf('waitFor', name);
+      requireOptions(place, options, ['timeoutMs']);
+      const timeoutMs = options.timeoutMs === undefined ? undefined : waitMsOf(place, 'timeoutMs', options.timeoutMs);
+      return request(name, { kind: 'signal', name, timeoutMs });
+    },
+    call: (name, task, input, options = {}) =>
+      request(name, callRequest(placeOf('call', name), task, input, options, defaults)),
+    now: () => (requireOutsideStep('now'), new Date(host.nowMs())),
+    random: () => (requireOutsideStep('random'), host.recorded('random', randomness().random)),
+    uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness().uuid)),
+    patched(name) {
+      placeOf('patched', name);
+      const isPatched = host.patched(name, false);
+      if (!isPatched) attachment.options.tookOldBranch?.();
+      return isPatched;
+    },
+    deprecatePatch: (name) => (placeOf('deprecatePatch', name), void host.patched(name, true)),
+    get shouldContinueAsNew() {
+      return host.shouldContinueAsNew;
+    },
+    continueAsNew(input) {
+      requireOutsideStep('continueAsNew');
+      const stored =
+        input === undefined ? ABSENT_INPUT : encodeValue(input, 'input', LIMITS.inputDepth, { notesUndefined: true });
+      attachment.port.requireInput?.(stored);
+      host.continueAsNew(stored);
+      return new Promise(() => undefined);
+    },
+  };
+}
+
+/** Checks the caller and the name, and returns the prefix of further error messages. */
+function placeOf(method: string, name: string): string {
+  requireOutsideStep(method);
+  requireName(method, name);
+  return `run.${method}("${name}")`;
+}
+
+/** A replay skips a recorded step, so it would never make a call from inside that step. */
+function requireOutsideStep(method: string): void {
+  const owner = ownerOfRunningCode();
+  if (!(owner instanceof StepAttempt)) return;
+  const error = new TypeError(`run.${method}() was called inside ${owner.label}; call it before or after the step`);
+  throw Object.assign(error, { code: PERMANENT_FAILURE });
+}
+
+function stepRequest(
+  place: string,
+  call: Extract<Request, { call: unknown }>['call'],
+  options: DurableStepOptions<never> | undefined,
+  defaults: AttemptPolicy,
+): Request {
+  requireFunction(place, 'the second argument', call);
+  if (options === undefined) return { kind: 'step', call, policy: defaults };
+  requireOptions(place, options, STEP_OPTIONS);
+  const isOverdue = typeof options.timeoutMs === 'number' && options.timeoutMs <= 0;
+  const policy = policyOver(place, defaults, isOverdue ? { ...options, timeoutMs: defaults.timeoutMs } : options);
+  return {
+    kind: 'step',
+    call,
+    policy: isOverdue ? { ...policy, timeoutMs: 0 } : policy,
+    undo: undoOf(place, options, policy),
+  };
+}
+
+function undoOf(place: string, options: UndoOptions<never>, inherited: AttemptPolicy): Undo | undefined {
+  const { undo, undoOptions = {} } = options;
+  if (undo === undefined) return undefined;
+  requireFunction(place, 'undo', undo);
+  requireOptions(`${place}: undoOptions`, undoOptions, ATTEMPT_OPTIONS);
+  return { call: undo as Undo['call'], policy: policyOver(`${place}: undoOptions`, inherited, undoOptions) };
+}
+
+function sleepRequest(place: string, duration: { readonly ms?: number; readonly until?: Date }): Request {
+  requireOptions(place, duration, ['ms', 'until']);
+  if (duration.until === undefined) {
+    const ms = waitMsOf(place, 'ms', duration.ms);
+    return { kind: 'sleep', untilMs: (nowMs) => nowMs + ms };
+  }
+  if (duration.ms !== undefined) throw new TypeError(`${place}: ms cannot be combined with until; remove one of them`);
+  const untilMs = timeMsOf(place, duration.until);
+  return { kind: 'sleep', untilMs: () => untilMs };
+}
+
+function callRequest(
+  place: string,
+  target: { readonly name: string },
+  input: unknown,
+  options: CallOptions<never>,
+  defaults: AttemptPolicy,
+): Request {
+  if (typeof target !== 'object' || typeof (target as typeof target | null)?.name !== 'string') {
+    throw new TypeError(
+      `${place}: the second argument must be a task, got ${shown(target)}; pass the result of handle(), durable(), task() or defineTask()`,
+    );
+  }
+  requireOptions(place, options, CALL_OPTIONS);
+  const { undo: _undo, undoOptions: _undoOptions, ...ofChild } = options;
+  const undo = undoOf(place, options, defaults);
+  return { kind: 'call', target, input: copyOf(input), options: ofChild, undo };
+}
+
+/** The child is created after the function's turn, and the function may have changed the object by then. */
+function copyOf(input: unknown): unknown {
+  if (typeof input !== 'object') return input;
+  try {
+    const { value, types } = encodeValue(input, 'input', LIMITS.inputDepth, { notesUndefined: true });
+    return decodeValue(value, types, true);
+  } catch {
+    // The creation of the child reports the error, and records it.
+    return input;
+  }
+}

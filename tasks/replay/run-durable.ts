@@ -1,0 +1,467 @@
+import { nextTurn } from '../../runtime/node/real-time.js';
+import { LIMITS } from '../../scheduler/model/index.js';
+import { DEFAULT_POLICY, policyOver } from './arguments.js';
+import { Changes } from './changes.js';
+import { Compensations } from './compensations.js';
+import type { DurableContext, DurableFunction } from './context.js';
+import { Deliveries } from './deliveries.js';
+import { JournalWriter } from './journal-writer.js';
+import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
+import type { Operation } from './operation.js';
+import type { Attachment, DurablePort, ExecutionOptions, Outcome, PreparedChild } from './port.js';
+import {
+  failureReason,
+  lateCallReason,
+  limitReason,
+  mismatchReason,
+  missingPatchReason,
+  neverAwaitedReason,
+  notAwaitedReason,
+  staleFailureReason,
+  stuckReason,
+  waitReason,
+} from './reasons.js';
+import { isFailure, labelOf } from '../../service/journal/records.js';
+import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from '../../service/journal/records.js';
+import { ReplayedFunction } from './replayed-function.js';
+import { runContextOf } from './run-context.js';
+import { StepWindow } from './step-window.js';
+import { Waits, type ReadyWait } from './waits.js';
+
+/** How long a function may await something other than its steps, such as a dynamic import. */
+const FOREIGN_WAIT_MS = 30_000;
+/** A replay lets the event loop run after this many records, so that the worker can renew its lease. */
+const RECORDS_PER_TURN = 1_000;
+
+/** A run whose next child does not fit in the store tries again after this long, or when another child ends. */
+const ROOM_POLL_MS = 10_000;
+const WAITS_FOR_ROOM = 'waiting for room in the store for its next child';
+
+const STOP_MESSAGES = {
+  finished: 'the run has finished',
+  failed: 'the run has failed',
+  cancelled: 'the run was cancelled',
+};
+
+/** Replays a run's journal through `durable`, and continues until the run ends or has to wait. */
+export function runDurable<Input, Child extends PreparedChild>(
+  durable: DurableFunction<Input, unknown>,
+  input: Input,
+  port: DurablePort<Child>,
+  options: ExecutionOptions,
+): Promise<Outcome> {
+  return new Execution({ port, options }).start((run) => durable(input, run));
+}
+
+/**
+ * One execution of a durable function. Its state changes only when a durable record is applied, and `#apply` does not
+ * know whether the record is old or new. That is why a replay reaches the same state as the first execution.
+ */
+class Execution {
+  readonly #function: ReplayedFunction;
+  readonly #writer: JournalWriter;
+  readonly #launcher: Launcher;
+  readonly #deliveries: Deliveries;
+  readonly #changes = new Changes();
+  readonly #window = new StepWindow(() => !this.#writer.isIdle, this.#changes.notify);
+  readonly #waits = new Waits();
+  readonly #compensations = new Compensations();
+  /** The operations that have no recorded outcome, by step id. */
+  readonly #open = new Map<string, Operation>();
+  /** The open operations that have to be started, or started again. */
+  readonly #runnable = new Set<Operation>();
+  /** The new records that must be applied before another step starts. */
+  readonly #decisions = new Set<JournalRecord>();
+  /** The waits whose outcome is being written. */
+  readonly #ending = new Set<Operation>();
+  /** The step ids of the children that have been cancelled. */
+  readonly #cancelled = new Set<string>();
+  #stopped: Stopped | undefined;
+  #skipsPatch = false;
+  #isWoundDown = false;
+  #isReadingInbox = false;
+  #outcome: Outcome | undefined;
+  /** A call that the function made while it was suspended. */
+  #lateCall: Operation | undefined;
+
+  constructor(private readonly attachment: Attachment) {
+    this.#deliveries = new Deliveries(attachment.port.records, attachment.options.hasNewInput === true);
+    const keyPrefix = this.#deliveries.retried?.scope ?? attachment.port.idempotencyKey;
+    this.#writer = new JournalWriter(attachment, this.#changes.notify, (error) =>
+      this.#end({ type: 'interrupted', error }),
+    );
+    this.#launcher = new Launcher(attachment, this.#writer, this.#changes.notify, keyPrefix);
+    this.#launcher.recordsOrigins = this.#deliveries.retried !== undefined;
+    this.#function = new ReplayedFunction({
+      requested: (operation, isLate) => this.#requested(operation, isLate),
+      decided: (record) => {
+        this.#decisions.add(record);
+        this.#writer.add(record);
+      },
+      changed: this.#changes.notify,
+      nowMs: () => Math.floor(this.#port.nowMs()),
+    });
+  }
+
+  async start(durable: (run: DurableContext) => unknown): Promise<Outcome> {
+    const { port, options } = this.attachment;
+    const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, options.stepDefaults ?? {});
+    const context = runContextOf(
+      this.#deliveries.retried?.runId ?? port.runId,
+      this.attachment,
+      this.#function,
+      defaults,
+    );
+    return this.#run(() => this.#function.start(port.runId, port.isNew ?? !port.isResumed, () => durable(context)));
+  }
+
+  get #port(): DurablePort {
+    return this.attachment.port;
+  }
+
+  #resume(port: DurablePort, options: ExecutionOptions): Promise<Outcome> {
+    Object.assign(this.attachment, { port, options });
+    this.#outcome = undefined;
+    this.#waits.clearInbox();
+    this.#launcher.gated.clear();
+    return this.#run(() => this.#lateCall && this.#pause(lateCallReason(this.#lateCall)));
+  }
+
+  async #run(begin: () => Promise<void> | void): Promise<Outcome> {
+    const port = this.#port;
+    const interrupt = (): void => this.#end({ type: 'interrupted', error: port.signal.reason });
+    if (port.signal.aborted) return { type: 'interrupted', error: port.signal.reason };
+    port.signal.addEventListener('abort', interrupt);
+    port.closing?.addEventListener('abort', this.#changes.notify);
+    port.subscribe((message) => {
+      this.#waits.receive(message);
+      this.#changes.notify();
+    });
+    this.#function.preview(port.records);
+    await begin();
+    await this.#deliver();
+    await this.#applyAll(port.records);
+    // An earlier execution may have started these steps before it lost its worker.
+    for (const operation of port.isResumed ? this.#runnable : []) operation.mayHaveHappened = operation.kind === 'step';
+    for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
+    while (this.#outcome === undefined) {
+      this.#changes.reset();
+      const records = this.#writer.takeDurable();
+      if (records.length > 0) await this.#applyAll(records);
+      if (!this.#isOver()) await this.#advance();
+    }
+    port.signal.removeEventListener('abort', interrupt);
+    port.closing?.removeEventListener('abort', this.#changes.notify);
+    if (this.#outcome.type === 'returned' && this.#function.unhandledErrors.length > 0) {
+      // Node reports a late handler after the turn that has attached it.
+      await nextTurn();
+      for (const error of this.#function.unhandledErrors.slice(0, 1)) port.warn(neverAwaitedReason(error));
+    }
+    return this.#outcome;
+  }
+
+  #isOver(): boolean {
+    return this.#outcome !== undefined;
+  }
+
+  #end(outcome: Outcome): void {
+    this.#outcome ??= outcome;
+    this.#window.cancelTimer();
+    this.#launcher.abandonAll(outcome.type === 'interrupted' ? 'the worker has lost the run' : 'the run has stopped');
+    this.#changes.notify();
+  }
+
+  #pause(reason: string): void {
+    this.#end({ type: 'paused', reason, seen: this.#waits.seen });
+  }
+
+  #requested(operation: Operation, isLate: boolean): void {
+    if (this.#stopped !== undefined) return;
+    if (this.#outcome?.type === 'suspended') return this.#port.warn(lateCallReason((this.#lateCall = operation)));
+    // The journal would not say whether this call came before or after the outcomes of the open operations.
+    if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
+    this.#deliveries.requested(operation);
+    if (this.#deliveries.guard?.stopReason !== undefined) return;
+    if (operation.ended === undefined) this.#add(operation);
+    else this.#compensations.stepEnded(operation, operation.ended);
+  }
+
+  #add(operation: Operation): Operation {
+    this.#open.set(operation.step, operation);
+    this.#runnable.add(operation);
+    return operation;
+  }
+
+  #isResumable(): boolean {
+    return !this.#isOver() && (this.#function.end ?? this.#stopped ?? this.#deliveries.guard?.stopReason) === undefined;
+  }
+
+  /** Whether the function awaits something that the engine knows nothing about. */
+  #isElsewhere(): boolean {
+    return this.#isResumable() && (this.#open.size === 0 || this.#function.isInTurn);
+  }
+
+  /** Gives the function each outcome whose turn has come. */
+  async #deliver(): Promise<void> {
+    for (let count = 1; this.#isResumable() && !this.#function.isInTurn; count++) {
+      const { missing, guard } = this.#deliveries;
+      const pending = missing && new Set([...this.#deliveries.awaited, ...this.#open.values()]);
+      if (missing && pending!.size > 0) {
+        guard?.skipped(missing);
+        if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), pending);
+      }
+      const operation = this.#deliveries.take();
+      if (operation === undefined) return;
+      await this.#function.deliver(operation);
+      if (count % RECORDS_PER_TURN === 0) await nextTurn();
+    }
+  }
+
+  async #awaitElsewhere(): Promise<void> {
+    this.#changes.reset();
+    if (!(await this.#changes.next(FOREIGN_WAIT_MS))) this.#pause(stuckReason(FOREIGN_WAIT_MS));
+    await this.#deliver();
+  }
+
+  async #applyAll(records: readonly JournalRecord[]): Promise<void> {
+    let count = 0;
+    for (const record of records) {
+      while (('step' in record || this.#lacksPatch(record)) && this.#isElsewhere()) await this.#awaitElsewhere();
+      if (++count % RECORDS_PER_TURN === 0) await nextTurn();
+      if (this.#isOver()) return;
+      const turn = this.#apply(record);
+      if (turn !== undefined) await turn;
+    }
+  }
+
+  /** Returns a promise if the record resumes the function. */
+  #apply(record: JournalRecord): Promise<void> | undefined {
+    this.#function.count(record);
+    if ('step' in record) {
+      const operation = this.#operationOf(record);
+      if (operation !== undefined) return this.#applyTo(operation, record);
+      this.#mismatch(labelOf(record));
+    } else if (record.type === 'stopped') this.#applyStop(record);
+    else if (record.type === 'child-cancelled') this.#cancelled.add(record.child);
+    else if (record.type === 'undo-resumed') this.#compensations.resume();
+    else if (this.#lacksPatch(record)) this.#skippedPatch(record);
+    else this.#decisions.delete(record);
+    return undefined;
+  }
+
+  #skippedPatch({ name }: Patch): void {
+    // If an earlier execution with this input may have run steps, only its code can compensate them.
+    const first = this.#port.records.find((one) => 'step' in one || one.type === 'stopped');
+    const mayHaveRunSteps = first === undefined ? this.#port.isResumed : !('skipsPatch' in first);
+    this.#skipsPatch = !mayHaveRunSteps && this.#deliveries.guard?.stopAtSkippedPatch(name) === true;
+    if (!this.#skipsPatch) this.#pause(missingPatchReason(name));
+  }
+
+  #lacksPatch(record: JournalRecord): record is Patch {
+    return record.type === 'patch' && this.#function.lacksPatch(record);
+  }
+
+  #operationOf({ step, kind }: Started | Retrying | Ended): Operation | undefined {
+    const operation = this.#open.get(step) ?? (kind === 'undo' ? this.#nextCompensation() : undefined);
+    return operation?.step === step && operation.kind === kind ? operation : undefined;
+  }
+
+  #nextCompensation(): Operation | undefined {
+    const compensation = this.#compensations.next();
+    return compensation && this.#add(compensation);
+  }
+
+  #mismatch(recorded: string, awaited: Iterable<Operation> = this.#open.values()): void {
+    const end = this.#stopped === undefined ? this.#function.end : undefined;
+    this.#pause(mismatchReason(recorded, awaited, end));
+  }
+
+  #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
+    if (record.type === 'started' && this.#launcher.recordedRunning.has(operation)) return undefined;
+    this.#runnable.delete(operation);
+    this.#waits.remove(operation);
+    this.#window.recorded(operation, record);
+    operation.apply(record);
+    if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
+    else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
+    else {
+      this.#open.delete(operation.step);
+      this.#ending.delete(operation);
+      this.#launcher.recordsOrigins ||= isFailure(record);
+      this.#compensations.stepEnded(operation, record);
+      this.#deliveries.ended(operation);
+      return this.#deliver();
+    }
+    return undefined;
+  }
+
+  #applyStop(record: Stopped): void {
+    const { end } = this.#function;
+    if (record.cause === 'finished' && (end === undefined || end.type === 'threw'))
+      return this.#mismatch('the end of the function');
+    this.#stopped = record;
+    this.#launcher.isStopping = true;
+    if (record.cause === 'finished') this.#launcher.abandonAll(STOP_MESSAGES.finished);
+    else this.#launcher.abortAll(STOP_MESSAGES[record.cause]);
+  }
+
+  /** Does everything that is possible now, and then ends the execution or waits for a change. */
+  async #advance(): Promise<void> {
+    if (this.#function.isInTurn) return this.#awaitElsewhere();
+    if (this.#deliveries.retried !== undefined) await this.#deliver();
+    if (this.#isOver()) return;
+    if (!this.#launcher.isStopping) this.#stopIfNeeded();
+    if (this.#port.closing?.aborted === true) this.#launcher.recordRunning();
+    if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
+    if (!this.#launcher.isStopping || this.#isWoundDown) {
+      this.#endReadyWaits();
+      this.#launchRunnable();
+    }
+    this.#writer.flush(this.#waits.awaitsChildren);
+    const dueMs = this.#waits.nextDueMs;
+    const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.#port.nowMs());
+    if (this.#isReadingInbox) await this.#changes.next(undefined);
+    else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
+      await this.#changes.next(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
+    } else if (this.#writer.withholdsChildren && !this.#mustYield())
+      this.#suspend(Math.min(dueMs ?? Infinity, this.#port.nowMs() + ROOM_POLL_MS), WAITS_FOR_ROOM);
+    else if (this.#runnable.size > 0 || this.#writer.withholdsChildren)
+      this.#suspend(this.#port.shortage === undefined ? this.#port.nowMs() : 0, 'waiting for another worker');
+    else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
+    else if (this.#isElsewhere()) await this.#awaitElsewhere();
+    else this.#compensateOrEnd();
+  }
+
+  #stopIfNeeded(): void {
+    const { end, exceededLimit, latestWork } = this.#function;
+    const { cancelReason } = this.#waits;
+    const { guard, retried, recordedFailure } = this.#deliveries;
+    if (guard?.stopReason !== undefined) this.#stop('failed', guard.stopReason);
+    else if (end === undefined) {
+      if (cancelReason !== undefined) this.#stop('cancelled', cancelReason);
+      else if (exceededLimit !== undefined) this.#stop('failed', limitReason(exceededLimit));
+    } else if (end.type === 'threw') {
+      if (recordedFailure !== undefined && !this.#function.isNewFailure(end.error))
+        this.#stop('failed', staleFailureReason(end.error, recordedFailure));
+      else if (this.#open.size > 0 || !this.#compensations.isEmpty || (retried ?? this.#function.handledTurns))
+        this.#stop('failed', failureReason(end.error));
+    } else if (this.#open.size > 0) {
+      if (latestWork !== undefined && this.#runnable.has(latestWork)) this.#port.warn(notAwaitedReason(latestWork));
+      this.#stop('finished', '');
+    }
+  }
+
+  #stop(cause: Stopped['cause'], reason: string): void {
+    this.#launcher.isStopping = true;
+    this.#function.dropUnstarted(this.#runnable);
+    const handled =
+      cause === 'finished' ? [] : (this.#deliveries.guard?.handledAtStop ?? this.#function.handledTurns ?? []);
+    const ofRetry = this.#deliveries.retried && {
+      order: [...this.#deliveries.delivered],
+      ...(this.#skipsPatch && { skipsPatch: true as const }),
+    };
+    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...ofRetry });
+  }
+
+  /** Cancels the children, and gives up the waits and the steps that are not running. */
+  #windDown({ cause }: Stopped): void {
+    this.#isWoundDown = true;
+    // The oldest children are running. Cancelling them first would free their slots for the others.
+    for (const operation of [...this.#runnable, ...[...this.#waits.operations].reverse()]) {
+      const { kind, step, started, request, attempts } = operation;
+      if (kind === 'undo') continue;
+      if (started?.taskId !== undefined && !this.#cancelled.has(step))
+        this.#writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
+      // A child compensates its own steps, and must have done so before this run's earlier steps are compensated.
+      if (started?.taskId !== undefined && cause !== 'finished') continue;
+      this.#runnable.delete(operation);
+      this.#waits.remove(operation);
+      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || request.undo !== undefined))
+        this.#launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
+    }
+  }
+
+  #endReadyWaits(): void {
+    const nowMs = this.#port.nowMs();
+    // An earlier outcome may end the function or move it on, and a signal that it has not taken must stay buffered.
+    const next = (): ReadyWait | undefined =>
+      this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, this.#ending.size === 0);
+    const gated: Operation[] = [];
+    for (let ready = next(); ready !== undefined; ready = next()) {
+      const { operation } = ready;
+      if (!operation.runsCode) {
+        this.#ending.add(operation);
+        this.#launcher.endWait(ready);
+      } else if (this.#launcher.gated.has(operation) && this.#launcher.isIdle) gated.push(operation);
+      else if (operation.request.undo === undefined || operation.mayHaveHappened) this.#runnable.add(operation);
+      // Without this record, a crash during the retry would look like a crash during the backoff.
+      else this.#launcher.recordStart(operation);
+    }
+    for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
+  }
+
+  /** Whether a deadline has passed, but a message that came before it may not have reached this worker yet. */
+  #mayLackMessage(nowMs: number): boolean {
+    const { nextDueMs = Infinity, awaitsMessages } = this.#waits;
+    return awaitsMessages && nextDueMs <= nowMs && nextDueMs > this.#port.inboxReadMs;
+  }
+
+  #readInbox(): undefined {
+    if (this.#isReadingInbox) return;
+    this.#isReadingInbox = true;
+    this.#port.readInbox().then(
+      () => {
+        this.#isReadingInbox = false;
+        this.#changes.notify();
+      },
+      (error: unknown) => this.#end({ type: 'interrupted', error }),
+    );
+  }
+
+  #mustYield(): boolean {
+    return this.#port.closing?.aborted === true || this.#port.shortage?.mustYield === true;
+  }
+
+  #launchRunnable(): void {
+    const holdsSteps = this.#decisions.size > 0 || this.#mustYield();
+    for (const operation of this.#runnable) {
+      if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
+      if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;
+      if (operation.kind === 'step' && !this.#window.admit(operation, this.#port.shortage === undefined)) continue;
+      this.#runnable.delete(operation);
+      this.#launcher.launch(operation);
+    }
+  }
+
+  #waitsInMemory(): boolean {
+    if (this.#launcher.gated.size > 0) return false;
+    const limitMs = this.#port.nowMs() + (this.#compensations.holdsOmittedResults ? LIMITS.delayMs : SHORT_BACKOFF_MS);
+    if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.#port.closing?.aborted === true) return false;
+    return [...this.#waits.operations].some(({ retryAtMs = Infinity }) => retryAtMs <= limitMs);
+  }
+
+  #suspend(dueMs: number | undefined, reason: string): void {
+    const untilMs = dueMs === undefined ? undefined : Math.min(dueMs, this.#port.nowMs() + LIMITS.delayMs);
+    const resumption = { recordCount: this.#function.recordCount, resume: this.#resume.bind(this) };
+    // A run that has stopped is wound down again by a replay, which sees what other workers have done since.
+    this.#end({
+      type: 'suspended',
+      untilMs,
+      reason,
+      seen: this.#waits.seen,
+      isUrgent: this.#isWoundDown || this.#waits.racesChildren,
+      ...(!this.#isWoundDown && !this.#writer.withholdsChildren && { resumption }),
+    });
+  }
+
+  #compensateOrEnd(): void {
+    const stopped = this.#stopped;
+    if (stopped === undefined || stopped.cause === 'finished') {
+      const end = this.#function.end!;
+      return this.#end(end.type === 'threw' ? { type: 'failed', reason: failureReason(end.error) } : end);
+    }
+    if (this.#nextCompensation() !== undefined) return;
+    const undo = this.#compensations.result;
+    this.#end({ type: stopped.cause, reason: stopped.reason, ...(undo && { undo }) });
+  }
+}

@@ -1,0 +1,185 @@
+import type { Execution, ExecutionState } from '../scheduler/index.js';
+import type { Plain } from '../runtime/schema/data.js';
+import { fannedStepOf, reasonOf, stepExecutionId } from '../scheduler/model/index.js';
+import type { AnySignals, PayloadOf, SignalArguments, SignalName } from './replay/signal-types.js';
+import type { Clock } from './clock.js';
+import type { Connection } from './connection.js';
+import { sendSignal, type SignalOptions } from './durable/signals.js';
+import { TaskFailed } from './errors.js';
+import { retryRun, unwrapReply, type Accepted } from './requests.js';
+import type { LogOptions, RunLogLine } from './reporting/run-logs.js';
+import { requireKnown } from './task-options.js';
+import { decodedResult, decodeValue } from '../service/values/decode.js';
+
+/** The latest value that a handler passed to `context.progress`. */
+export interface RunProgress<Value = Plain> {
+  readonly value: Value;
+  /** The attempt that reported it, starting at 1. */
+  readonly attempt: number;
+  readonly at: Date;
+}
+
+/** `PENDING` covers a run that is delayed, or is waiting for a worker, a limit or its next attempt. */
+export type RunState = ExecutionState;
+
+/** A handle to one run of a task or workflow. The run may have been submitted by any process in the cluster. */
+export interface Run<Result, Signals = AnySignals> {
+  /** The run id. Pass it to `Scheduler.run` to get the run back, in any process of the cluster. */
+  readonly id: string;
+  /**
+   * True if a run with the same `key` already existed when `submit` was called. No new run was created, and this handle
+   * refers to the existing run, which may have finished. It can also be true for the first submission of a key, if a
+   * failover caused the request to be resent.
+   */
+  readonly isDuplicate: boolean;
+  /**
+   * The current state of the run. Undefined if there is no such run, or if it has been removed from the history.
+   * Rejects with `SchedulerUnavailable`.
+   */
+  state(): Promise<RunState | undefined>;
+  /**
+   * Waits for the run to succeed, and resolves with the handler's result. If the handler succeeded but its result could
+   * not be stored, resolves with `{ notKept }`, which gives the reason.
+   * @throws TaskFailed if the run fails, is cancelled or does not exist.
+   * @throws SchedulerUnavailable if the scheduler is closed first.
+   */
+  result(): Promise<Result>;
+  /**
+   * The latest stored progress of the run, or of one `step` of a workflow. Undefined if there is none, or if there is
+   * no such run. Rejects with `SchedulerUnavailable`.
+   */
+  progress<Value = Plain>(step?: string): Promise<RunProgress<Value> | undefined>;
+  /**
+   * Explains in one sentence why a due run, or one `step` of a workflow, has not started, or what a durable run is
+   * waiting for. Undefined if it is not waiting, or is only waiting for a free worker slot. This call may read every
+   * run in progress, so do not poll it. Rejects with `SchedulerUnavailable`.
+   */
+  heldBack(step?: string): Promise<string | undefined>;
+  /**
+   * Yields the lines that the run has logged or printed, attempt by attempt. A workflow's log includes its steps.
+   * Rejects with `TaskRejected` if there is no such run, and with `SchedulerUnavailable`.
+   */
+  logs(options?: LogOptions): AsyncGenerator<RunLogLine, void>;
+  /**
+   * Cancels the run. The signal of a running attempt is aborted, but its side effects may already have happened.
+   * Resolves with false if the run had already finished, or is a workflow that is compensating. Rejects with
+   * `SchedulerUnavailable`.
+   *
+   * A durable run that has started first runs its compensations, so it ends later, and may still succeed. With `force`,
+   * it ends immediately, without compensating or cancelling its children.
+   */
+  cancel(options?: { readonly force?: boolean }): Promise<boolean>;
+  /**
+   * Sends a signal to a durable run. The signal is buffered until the function calls `waitFor` with this name. Resolves
+   * once the signal is stored. Its payload can be as large as an input; see `Stored`.
+   * @throws TaskRejected if the run has ended or does not exist, or has 1,000 buffered signals.
+   * @throws SchedulerUnavailable if the scheduler is not running or does not respond.
+   */
+  signal<Name extends SignalName<Signals>>(
+    name: Name,
+    ...rest: SignalArguments<PayloadOf<Signals, Name>, SignalOptions>
+  ): Promise<void>;
+  /**
+   * Repeats a finished run as a new run with a new idempotency key. Pass `input` to replace the input. A workflow
+   * continues from the step that failed. If a compensation has failed, the new run only resumes the compensation.
+   * Rejects with `TaskRejected` if the run is unfinished or no longer stored.
+   *
+   * With `fromFailedStep`, a durable run that has failed keeps its recorded results and idempotency keys, and gets the
+   * signals and cancellations for the old run. Steps that were compensated run again. Repeating this call returns the
+   * same new run. It rejects with `TaskRejected` if a key, a recorded value or a signal could go to other work.
+   */
+  retry(changes?: { readonly input?: unknown; readonly fromFailedStep?: boolean }): Promise<Run<Result, Signals>>;
+}
+
+/** Creates `Run` handles. */
+export class Runs {
+  constructor(
+    private readonly client: () => Connection,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Like `of`, for an id from the application. Throws TypeError. */
+  byId<Result>(id: string): Run<Result> {
+    if (typeof id === 'string') return this.of(id);
+    throw new TypeError(`run: ${String(id)} is not a run id; pass the id of a Run, as a string`);
+  }
+
+  of<Result>(id: string, isDuplicate = false): Run<Result> & { toJSON(): object } {
+    return {
+      toJSON: withoutMethods,
+      id,
+      isDuplicate,
+      result: () => this.#result(id) as Promise<Result>,
+      state: async () => (await this.#find(id))?.state,
+      progress: (step) => this.#progress(executionIdOf(id, step)),
+      heldBack: async (step) => this.client().heldBack(executionIdOf(id, step)),
+      logs: (options = {}) => this.#logs(id, options),
+      cancel: async (options) => {
+        const request = { type: 'cancel', executionId: id, ...(options?.force === true && { force: true }) } as const;
+        return unwrapReply(await this.client().ask(request)).type === 'cancelled';
+      },
+      signal: (...signal) => sendSignal(this.client, id, signal),
+      retry: async (changes = {}) => {
+        requireKnown(changes, { input: true, fromFailedStep: true });
+        return this.of(await retryRun(this.client, id, changes));
+      },
+    };
+  }
+
+  /** Returns the handle of a run that was just submitted. */
+  submitted<Result>({ executionId, isDuplicate }: Accepted): Run<Result> {
+    return this.of(executionId, isDuplicate);
+  }
+
+  async #result(id: string): Promise<unknown> {
+    const ended = await this.client().ended(id);
+    if (ended !== null) return 'type' in ended ? decodedResult(ended) : resultOf(ended);
+    throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
+  }
+
+  async *#logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {
+    yield* (await import('./reporting/run-logs.js')).readRunLogs(this.client, this.clock, id, options);
+  }
+
+  async #progress<Value>(executionId: string): Promise<RunProgress<Value> | undefined> {
+    const progress = (await this.#find(executionId))?.progress;
+    if (progress === undefined) return undefined;
+    const { value, types, attempt, atMs } = progress;
+    return { value: decodeValue(value, types) as Value, attempt, at: new Date(atMs) };
+  }
+
+  async #find(executionId: string): Promise<Execution | null> {
+    const response = unwrapReply(await this.client().ask({ type: 'show', executionId }));
+    return response.type === 'shown' ? response.execution : null;
+  }
+}
+
+/** Lets a step or a handler return a run. */
+function withoutMethods(this: object): object {
+  return Object.fromEntries(Object.entries(this).filter(([, field]) => typeof field !== 'function'));
+}
+
+function executionIdOf(runId: string, step: string | undefined): string {
+  return step === undefined ? runId : stepExecutionId(runId, step);
+}
+
+export function whyFailed({ history, createdMs, reason }: Execution): string {
+  // Only a receipt or the marker of a dedupe key has no creation time.
+  if (createdMs === 0) return reason ?? 'the reason is no longer stored';
+  const last = history.at(-1);
+  return last === undefined ? 'no attempt was made' : reasonOf(last);
+}
+
+/** The result of a finished run. Throws TaskFailed unless the run succeeded. */
+export function resultOf(execution: Execution): unknown {
+  const { executionId, task, state, steps } = execution;
+  if (state === 'SUCCEEDED') {
+    if (steps === undefined) return decodedResult(execution);
+    if (fannedStepOf(task) !== undefined) return decodedResult(steps[0] ?? { result: null });
+    return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));
+  }
+  const hasReason = execution.undo?.state === 'UNDO_FAILED' || execution.reason !== undefined;
+  const leftover = hasReason ? `: ${whyFailed(execution)}` : '';
+  const why = state === 'CANCELLED' ? `was cancelled${leftover}` : `failed: ${whyFailed(execution)}`;
+  throw new TaskFailed(`${executionId} ${why}`, executionId, state === 'CANCELLED' ? state : 'FAILED');
+}

@@ -1,0 +1,198 @@
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import {
+  ABSENT_INPUT,
+  dedupedExecutionId,
+  fannedOut,
+  inNamespace,
+  namespaceOf,
+  qualified,
+  type FanOut,
+  type StoredValue,
+} from '../scheduler/model/index.js';
+import type { TaskDefinition } from '../scheduler/index.js';
+import type { AnySignals, NamedSignal, PayloadOf, SignalArguments, SignalName } from './replay/signal-types.js';
+import { sendSignal, signalOf, type InitialSignal, type SignalOptions } from './durable/signals.js';
+import { TaskRejected } from './errors.js';
+import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './workflows/fan-out.js';
+import { submitTask } from './requests.js';
+import type { Run } from './runs.js';
+import { submitAll } from './submit-all.js';
+import { Submittable, type Submitter } from './submittable.js';
+import {
+  cronOf,
+  definitionOf,
+  keyOf,
+  optionsOfSubmission,
+  requireKnown,
+  routedAs,
+  scheduleOfSubmission,
+  type ScheduleOptions,
+  type SubmitOptions,
+  type TaskOptions,
+} from './task-options.js';
+import { Versions } from './versions.js';
+import { storedInput, validInput } from './input.js';
+import { submitInTransaction } from './transactions.js';
+
+/** A named kind of work that can be submitted and scheduled. Created by `Scheduler.handle`, `durable` or `task`. */
+export class Task<Input, Result, Signals = AnySignals> extends Submittable {
+  /** @internal */
+  constructor(
+    name: string,
+    private readonly options: TaskOptions,
+    submitter: Submitter,
+    schema?: StandardSchemaV1,
+    private readonly fanOut?: FanOut,
+    /** What the task was registered as. Without it, the handler may have a schema that this object does not know. */
+    private readonly kind?: 'handler' | 'durable',
+  ) {
+    super(name, submitter, schema);
+  }
+
+  /** Lists, rolls back and resumes the versions in the task's `rollout`. */
+  get versions(): Versions {
+    return new Versions(this.options.rollout?.name ?? this.name, this.submitter.client);
+  }
+
+  /** Returns a copy of this task that runs once per shard (`context.shard`), with results in shard order. */
+  sharded(shards: Shards): Task<Input, Result[]> {
+    return new Task(this.name, this.options, this.submitter, this.schema, shardsOf(shards));
+  }
+
+  /** Returns a copy of this task that runs once on every matching live worker, with results keyed by node name. */
+  broadcast(options: BroadcastOptions = {}): Task<Input, Readonly<Record<string, Result>>> {
+    requireKnown(options, { concurrency: true, atOnce: true, graceMs: true });
+    return new Task(this.name, this.options, this.submitter, this.schema, broadcastOf(options)[0]);
+  }
+
+  #withKind(task: TaskDefinition): TaskDefinition {
+    if (this.fanOut === undefined) return this.kind === 'durable' ? { ...task, durable: true } : task;
+    // For a sharded or broadcast task, `heartbeatMs` applies to each child run. The parent sends no heartbeats.
+    const { heartbeatMs: _heartbeatMs, ...whole } = task;
+    return { ...whole, ...fannedOut(task, this.fanOut) };
+  }
+
+  /** Stays synchronous without a schema, so that `submitAll` can measure how long encoding blocks the event loop. */
+  #define(input: Input, options: SubmitOptions, isOpaque = false): TaskDefinition | Promise<TaskDefinition> {
+    const ownOptions = optionsOfSubmission(this.options, options);
+    const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
+    const define = (stored: StoredValue): TaskDefinition => {
+      this.submitter.inspect(this.name, ownOptions);
+      const task = definitionOf(this.name, this.name, stored, schedule, ownOptions, options.key);
+      return this.#withKind(routedAs(task, options));
+    };
+    if (this.schema !== undefined) return validInput(this.name, this.schema, input, isOpaque).then(define);
+    const notesUndefined = this.kind === undefined;
+    return define(
+      input === undefined && notesUndefined ? ABSENT_INPUT : storedInput(input, 'input', { isOpaque, notesUndefined }),
+    );
+  }
+
+  /**
+   * Submits one run. Resolves once the run is durable, so that it survives a crash of any process. With a `transaction`,
+   * it resolves once the outbox row is written, and rejects with any error from the query.
+   * @throws TaskRejected if the input or an option is invalid, or a quota is exceeded.
+   * @throws SchedulerUnavailable if the scheduler is not running or does not respond.
+   * @example
+   * ```ts
+   * const run = await mail.submit('ada@example.org', { delayMs: 60_000, key: 'welcome-ada' });
+   * ```
+   */
+  async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result, Signals>> {
+    const { transaction } = options;
+    const isOpaque = (transaction ?? this.fanOut) === undefined;
+    const defined = this.#define(input, options, isOpaque);
+    const task = 'then' in defined ? await defined : defined;
+    if (transaction !== undefined) return (await submitInTransaction<Result>(this.submitter, transaction, [task]))[0]!;
+    return this.submitter.runs.submitted(await submitTask(this.submitter.client, task));
+  }
+
+  /**
+   * Submits a durable run and sends it a signal, atomically. If a run with the same `key` exists, that run gets the
+   * signal. With `dedupeWhileOpen`, a new run gets it if that run ends without reading it. Rejects like `submit` and `Run.signal`.
+   * @example
+   * ```ts
+   * await cart.submitWithSignal(null, { name: 'add', payload: item }, { key: customerId });
+   * ```
+   */
+  async submitWithSignal<Name extends SignalName<Signals>>(
+    input: Input,
+    signal: InitialSignal & NamedSignal<Name, PayloadOf<Signals, Name>>,
+    options: Omit<SubmitOptions, 'transaction'> = {},
+  ): Promise<Run<Result, Signals>> {
+    const { client, runs } = this.submitter;
+    const stored = signalOf(client(), signal);
+    const task = await this.#define(input, options);
+    if ((options as SubmitOptions).transaction !== undefined)
+      throw new TaskRejected('transaction: the outbox cannot hold a signal; submit the run, and signal it later');
+    return runs.submitted(await submitTask(client, task, stored));
+  }
+
+  /**
+   * Sends a signal to the durable run that was submitted with `runKey` as its `key`, in `namespace` if it had one.
+   * Otherwise like `Run.signal`.
+   * @example
+   * ```ts
+   * await order.signal(orderId, 'review', { approved: true });
+   * ```
+   */
+  async signal<Name extends SignalName<Signals>>(
+    runKey: string,
+    name: Name,
+    ...[payload, options = {}]: SignalArguments<
+      PayloadOf<Signals, Name>,
+      SignalOptions & Pick<SubmitOptions, 'namespace'>
+    >
+  ): Promise<void> {
+    requireKnown(options, { key: true, namespace: true });
+    const { namespace = '', ...own } = options;
+    const runId = dedupedExecutionId(qualified(namespace, this.name), keyOf('runKey', runKey));
+    await sendSignal(this.submitter.client, runId, [name, payload, own]);
+  }
+
+  /** @internal A child of a durable run is in its parent's namespace. */
+  async defineChild(input: Input, options: SubmitOptions, parentId: string): Promise<TaskDefinition> {
+    const namespace = namespaceOf(parentId);
+    return this.#define(input, namespace === '' ? options : { ...options, namespace });
+  }
+
+  /**
+   * Submits one run per input, and resolves with the runs in order. If it rejects, some may have been submitted. With an
+   * order key or a debounce period, the inputs are submitted one at a time, which keeps their order even in a failover.
+   */
+  async submitMany(
+    inputs: Iterable<Input>,
+    options: Omit<SubmitOptions, 'key'> = {},
+  ): Promise<readonly Run<Result, Signals>[]> {
+    if ((options as SubmitOptions).key !== undefined)
+      throw new TaskRejected(
+        'key: would deduplicate all inputs into one run; call submit() with a separate key for each',
+      );
+    const { clock } = this.submitter;
+    const dependsOnOrder = (options.orderKey ?? this.options.orderKey ?? this.options.debounceMs) !== undefined;
+    if (options.transaction === undefined && dependsOnOrder) {
+      const runs: Run<Result>[] = [];
+      for (const input of inputs) runs.push(await this.submit(input, options));
+      return runs;
+    }
+    if (options.transaction === undefined) return submitAll(inputs, (input) => this.submit(input, options), clock);
+    const tasks = await submitAll(inputs, async (input) => this.#define(input, options), clock);
+    return submitInTransaction(this.submitter, options.transaction, tasks);
+  }
+
+  /**
+   * Creates or replaces a recurring schedule. Repeating an identical call changes nothing, so it is safe on every
+   * start. Deleting the call from your code does not delete the schedule; use `scheduler.schedules.remove(id)`. Rejects
+   * like `submit`.
+   * @param id Unique in the cluster. Letters, digits and `. _ -`. `acme:nightly` is in the namespace `acme`.
+   * @example
+   * ```ts
+   * await report.schedule('nightly', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, null);
+   * ```
+   */
+  async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
+    const stored = await validInput(this.name, this.schema, input);
+    const task = inNamespace(definitionOf(id, this.name, stored, cronOf(when), this.options));
+    await submitTask(this.submitter.client, this.#withKind(task));
+  }
+}

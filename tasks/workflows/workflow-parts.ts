@@ -1,0 +1,175 @@
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import type { Plain } from '../../runtime/schema/data.js';
+import {
+  findNotKept,
+  DEFAULT_RETRY,
+  functionCall,
+  heartbeatOf,
+  LIMITS,
+  undoId,
+  workflowOf,
+  type Step,
+  type StepEnd,
+  type StoredValue,
+} from '../../scheduler/model/index.js';
+import type { FunctionContext, TaskFunction } from '../../service/executors/function/function-executor.js';
+import { PermanentFailure, TaskRejected } from '../errors.js';
+import { taskContextOf } from '../handler.js';
+import { checkedOptions, definitionOf, requireKnown, retryOver, type TaskOptions } from '../task-options.js';
+import type { RunLevelOption, StepOptions } from './workflow-types.js';
+import { parsingInput } from '../input.js';
+
+/** A step's id, its dependencies, and how it fans out into parallel runs. */
+export type Position = Pick<Step, 'id' | 'after'> &
+  Partial<Pick<Step, 'when' | 'if' | 'forEach' | 'shards' | 'broadcast' | 'plannedBy' | 'route'>>;
+
+/**
+ * A workflow step, before it is converted to a stored definition. A workflow can be nested in several parents, so both
+ * methods take `owner`. That is the path from the root workflow, and it prefixes the step's function names.
+ */
+export interface Part {
+  /** The functions to register. `hasOwnInput` means that the input is a step's result, not the workflow input. */
+  functions(owner: string): readonly (readonly [name: string, work: TaskFunction, hasOwnInput?: boolean])[];
+  definition(owner: string, input: StoredValue): Step;
+}
+
+const RUN_LEVEL_OPTION = 'applies to the whole run, not to a step; pass it to Scheduler.workflow or to submit';
+const MISPLACED_OPTIONS = {
+  priority: RUN_LEVEL_OPTION,
+  limit: RUN_LEVEL_OPTION,
+  fairnessKey: RUN_LEVEL_OPTION,
+  fairnessWeight: RUN_LEVEL_OPTION,
+  orderKey: RUN_LEVEL_OPTION,
+  debounceMs: 'a step has no key of its own',
+  debounceMaxWaitMs: 'a step has no key of its own',
+  onFailure: 'applies to the whole run, not to a step; pass it to Scheduler.workflow',
+  dedupeForMs: 'a step has no key of its own',
+  dedupeWhileOpen: 'a step has no key of its own',
+  attributes: 'they select a version, and a step has no versions',
+  rollout: 'a step has no versions; make it a task of its own',
+} satisfies Partial<Record<RunLevelOption, string>>;
+
+const WORK_OPTIONS = { retry: true, timeoutMs: true, heartbeatMs: true, leaseMs: true };
+
+/** Rejects options that do not apply to a step, which would otherwise be silently ignored. */
+function checkedOfStep(given: StepOptions<never, never>): StepOptions<never, never> {
+  const misplaced = Object.entries(MISPLACED_OPTIONS).find(
+    ([name]) => (given as TaskOptions | null)?.[name as RunLevelOption] !== undefined,
+  );
+  if (misplaced !== undefined) throw new TaskRejected(misplaced.join(': '));
+  const options = checkedOptions(given, { ...WORK_OPTIONS, route: true, undo: true, undoOptions: true });
+  const { undo, undoOptions } = options;
+  if (undo !== undefined && typeof undo !== 'function') throw new TaskRejected('undo: must be a function');
+  if (undoOptions === undefined) return options;
+  if (undo === undefined)
+    throw new TaskRejected('undoOptions: has no effect without undo; add undo, or remove undoOptions');
+  requireKnown(undoOptions, WORK_OPTIONS, 'undoOptions');
+  return { ...options, undoOptions: checkedOptions(undoOptions) };
+}
+
+/** A compensation inherits its step's options except `heartbeatMs`, because it might not send heartbeats. */
+function optionsOfUndo({ heartbeatMs: _heartbeatMs, ...ofStep }: TaskOptions, own: TaskOptions): TaskOptions {
+  return { ...ofStep, ...own, retry: retryOver(retryOver(DEFAULT_RETRY, ofStep.retry), own.retry) };
+}
+
+/** Whether a function certainly ignores its second argument. Its `length` would miss default and rest parameters. */
+function takesOnlyInput(source: string): boolean {
+  const atMostOneParameter = /^[\w$\s]*(?:=>|\(\s*(?:[\w$]*|\{[\w$\s,:]*\})\s*\))/;
+  return atMostOneParameter.test(source) && !/\barguments\b|\[native code\]/.test(source);
+}
+
+export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
+  const { id } = position;
+  const { undo, undoOptions = {}, ...taskOptions } = checkedOfStep(options);
+  const undoWork: TaskFunction = (input, context) => {
+    const { [id]: own } = context.steps;
+    const notKept = own && findNotKept(own.result);
+    if (notKept !== undefined && !takesOnlyInput(String(undo)))
+      throw new PermanentFailure(`not started: undo needs the result of step ${id}, which was not kept: ${notKept}`);
+    const returned = own?.state === 'SUCCEEDED' && notKept === undefined ? own.result : undefined;
+    return undo?.(input as never, returned as never, taskContextOf(context, undo));
+  };
+  return {
+    functions: (owner) => [
+      [`${owner}+${id}`, work],
+      ...(undo === undefined ? [] : [[undoId(`${owner}+${id}`), undoWork] as const]),
+    ],
+    definition(owner, input) {
+      const name = `${owner}+${id}`;
+      const { route, ...own } = workOf(id, name, input, taskOptions);
+      const { route: _route, ...undoing } = workOf(id, undoId(name), input, optionsOfUndo(taskOptions, undoOptions));
+      return {
+        when: 'succeeded',
+        ...position,
+        ...own,
+        ...(route === undefined ? {} : { route }),
+        ...(undo === undefined ? {} : { undo: undoing }),
+      };
+    },
+  };
+}
+
+function workOf(
+  id: string,
+  name: string,
+  input: StoredValue,
+  options: TaskOptions,
+): NonNullable<Step['undo']> & { readonly route: Step['route'] } {
+  const { retry, timeoutMs, leaseMs, simulate, route } = definitionOf(id, name, input, { kind: 'now' }, options);
+  const executor = functionCall(name, input);
+  return { executor, retry, timeoutMs, leaseMs, simulate, ...heartbeatOf(options), route };
+}
+
+/** Wraps a step so that its functions receive the output of its workflow's schema. */
+export function withSchema(part: Part, schema: StandardSchemaV1 | undefined): Part {
+  const functions: Part['functions'] = (owner) =>
+    part.functions(owner).map((one) => (one[2] === true ? one : [one[0], parsingInput(schema, one[1])]));
+  return { ...part, functions };
+}
+
+/** A sub-workflow step. Its input is the result of the step named in `inputFrom`, or else the parent's input. */
+export function workflowPart(
+  position: Position,
+  parts: readonly Part[],
+  timeoutMs: number | undefined,
+  inputFrom?: string,
+): Part {
+  const withInput = (work: TaskFunction): TaskFunction =>
+    inputFrom === undefined ? work : (_input, context) => work(resultOf(inputFrom, context), context);
+  return {
+    functions: (owner) =>
+      parts
+        .flatMap((part) => part.functions(`${owner}+${position.id}`))
+        .map(([name, work, hasOwnInput]) => [name, withInput(work), hasOwnInput === true || inputFrom !== undefined]),
+    definition(owner, input) {
+      const steps = parts.map((part) =>
+        part.definition(`${owner}+${position.id}`, inputFrom === undefined ? input : { value: null }),
+      );
+      return { when: 'succeeded', ...position, ...workflowOf(steps, timeoutMs ?? LIMITS.workflowTimeoutMs) };
+    },
+  };
+}
+
+/** The results of these steps, by id. */
+export function resultsOf(ids: readonly string[], context: FunctionContext): unknown {
+  return Object.fromEntries(ids.map((id) => [id, resultOf(id, context)]));
+}
+
+/** The outcomes of these steps, by id. An oversized result is not an error here, so failure handlers still run. */
+export function endsOf(ids: readonly string[], { steps }: FunctionContext): unknown {
+  const endOf = ({ state, result, reason }: StepEnd): unknown =>
+    state === 'SUCCEEDED' ? { state, result } : { state, reason };
+  return Object.fromEntries(Object.entries(steps).flatMap(([id, end]) => (ids.includes(id) ? [[id, endOf(end)]] : [])));
+}
+
+function resultOf(id: string, { steps }: FunctionContext): Plain {
+  return requireKept(id, steps[id]?.result ?? null);
+}
+
+/** Throws if a result was too large to pass on, because the handler would get a value of the wrong type. */
+export function requireKept(id: string, result: Plain): Plain {
+  const notKept = findNotKept(result);
+  if (notKept !== undefined)
+    throw new Error(`step ${id}: ${notKept}; store it elsewhere and return a reference instead`);
+  return result;
+}
