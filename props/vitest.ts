@@ -22,13 +22,13 @@ import {
   type Scenario,
   type ScenarioReference,
 } from '../sim/index.js';
-import type { Cause } from '../sim/access/cause.js';
+import type { Cause } from '../sim/races/access/cause.js';
 import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { describeFaultsLeft, Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
 import { SOMETIMES_AFTER_SEEDS } from '../sim/hunt/outcomes/ending.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
-import type { OperationsDefinition } from '../sim/operations/definition.js';
+import type { OperationsDefinition } from '../sim/races/operations/definition.js';
 import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
 import type { ServersDefinition, TestPlace } from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';

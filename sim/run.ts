@@ -1,7 +1,7 @@
 import type { AnyAddress } from '../runtime/actor/address.js';
 import type { DeadLetterReason } from '../runtime/actor/dead-letter.js';
 import type { ObservedRecord } from '../runtime/actor/observation.js';
-import type { AccessLog } from './access/access.js';
+import type { AccessLog } from './races/access/access.js';
 import type { FaultPlan } from './faults/plan.js';
 import type { ArrivalPlan } from './network/arrival-plan.js';
 import type { Violation } from './properties/property.js';

@@ -1,5 +1,5 @@
 import { raceRemark, storyHead, storyRows, type Story, type StoryTextOptions } from '../../sim/explanation/index.js';
-import type { Cause } from '../../sim/access/cause.js';
+import type { Cause } from '../../sim/races/access/cause.js';
 import { causeLines } from '../../sim/explanation/format/cause-text.js';
 import type { Output } from '../../terminal/output.js';
 

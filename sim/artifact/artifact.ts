@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { asPlain, type Plain } from '../../runtime/schema/data.js';
 import { t, type Type } from '../../runtime/schema/schema.js';
-import type { Cause } from '../access/cause.js';
+import type { Cause } from '../races/access/cause.js';
 import type { FaultPlan } from '../faults/plan.js';
 import { findPlanFault } from '../faults/validate-plan.js';
 import { validateArrivalPlan, type ArrivalPlan } from '../network/arrival-plan.js';

@@ -11,10 +11,10 @@ import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';
 import type { Database, DatabaseFacts, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
 import { InvalidRun } from '../world/inputs/invalid-run.js';
-import { ChangeTracker } from './changes/change-tracker.js';
+import { ChangeTracker } from '../races/changes/change-tracker.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';
-import type * as Footprints from './footprints/access-logs.js';
+import type * as Footprints from '../races/footprints/access-logs.js';
 import { jobSearch, NO_JOBS } from './job-search.js';
 import { localhostAdvice } from './localhost-advice.js';
 import type { LockRecord } from './narration.js';
@@ -327,5 +327,5 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
 }
 
 function loadFootprints(): typeof Footprints {
-  return createRequire(import.meta.url)('./footprints/access-logs.js') as typeof Footprints;
+  return createRequire(import.meta.url)('../races/footprints/access-logs.js') as typeof Footprints;
 }

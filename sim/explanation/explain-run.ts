@@ -1,4 +1,4 @@
-import type { Cause } from '../access/cause.js';
+import type { Cause } from '../races/access/cause.js';
 import { findTarget, type RunCase, type TargetViolation } from '../minimise/index.js';
 import type { EndOfRun, Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';

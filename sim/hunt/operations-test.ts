@@ -1,8 +1,8 @@
-import type { OperationsDefinition } from '../operations/definition.js';
-import { printable } from '../operations/report/finding.js';
-import { reportLines } from '../operations/report/report.js';
-import { operationsScenario } from '../operations/scenario.js';
-import { OperationSearch } from '../operations/search.js';
+import type { OperationsDefinition } from '../races/operations/definition.js';
+import { printable } from '../races/operations/report/finding.js';
+import { reportLines } from '../races/operations/report/report.js';
+import { operationsScenario } from '../races/operations/scenario.js';
+import { OperationSearch } from '../races/operations/search.js';
 import type { TestPlace } from '../process/inline-client/servers-scenario.js';
 import { progressPrinter } from './servers-test.js';
 import type { FailedTest } from './test-artifact.js';

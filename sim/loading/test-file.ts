@@ -24,7 +24,7 @@ export function isTestExport(exportName: string | undefined): exportName is stri
 }
 
 const STAND_IN = fileURLToPath(new URL(`./declared-tests${extname(import.meta.url)}`, import.meta.url));
-const SERVERS_SCENARIO = new URL('../operations/scenario.js', import.meta.url).href;
+const SERVERS_SCENARIO = new URL('../races/operations/scenario.js', import.meta.url).href;
 const NAMESPACE = 'orrery-test';
 
 /** @param name An input name from esbuild's metafile. */

@@ -4,7 +4,7 @@ import type { AnyAddress } from '../../runtime/actor/address.js';
 import type { Observation } from '../../runtime/actor/observation.js';
 import type { Random } from '../../runtime/ports.js';
 import type { Message } from '../../runtime/schema/data.js';
-import type { Attribution } from '../access/records.js';
+import type { Attribution } from '../races/access/records.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
 import type { MachineHost } from '../world/host/machine.js';

@@ -1,6 +1,6 @@
 // What the end of a run takes from its databases.
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import type { AccessLog } from '../access/access.js';
+import type { AccessLog } from '../races/access/access.js';
 import type { DatabaseQuery, Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Setup } from '../setup.js';

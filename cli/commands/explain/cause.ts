@@ -1,4 +1,4 @@
-import type { Cause } from '../../../sim/access/cause.js';
+import type { Cause } from '../../../sim/races/access/cause.js';
 import { HANG_MS } from '../../../sim/hunt/cause-of-failure.js';
 import type { MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';

@@ -1,5 +1,5 @@
 import { plainDocument } from '../../runs/plain-document.js';
-import type { Cause } from '../../../sim/access/cause.js';
+import type { Cause } from '../../../sim/races/access/cause.js';
 import { toJson } from '../../../sim/artifact/plain-json.js';
 import { pointOfNoReturn } from '../../../sim/explanation/index.js';
 import type { Explanation } from './report.js';

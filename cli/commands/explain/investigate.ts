@@ -9,7 +9,7 @@ import {
 import { runInline } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { timeoutWithinBudgetMs } from '../../../sim/placement/run-within.js';
-import type { Cause } from '../../../sim/access/cause.js';
+import type { Cause } from '../../../sim/races/access/cause.js';
 import { formatCount, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { endedWithin } from './deadline.js';

@@ -6,7 +6,7 @@ import {
   type ExplainedRun,
   type WithoutFault,
 } from '../../../sim/explanation/index.js';
-import { isDelay } from '../../../sim/explanation/cause/faults.js';
+import { isDelay } from '../../../sim/races/cause/faults.js';
 import { LEAST_SEEDS, SEEDS_MAX } from '../../../sim/explanation/what-if/no-return.js';
 import { describeFaultsLeft } from '../../../sim/minimise/describe-faults.js';
 import { describeSeed } from '../../../sim/minimise/describe-seed.js';

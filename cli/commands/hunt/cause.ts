@@ -1,4 +1,4 @@
-import type { Cause } from '../../../sim/access/cause.js';
+import type { Cause } from '../../../sim/races/access/cause.js';
 import { formatArtifact, readArtifact } from '../../../sim/artifact/artifact.js';
 import { runSpecOf } from '../../../sim/artifact/regressions.js';
 import { orreryCommand, quoted, shortest } from '../../../terminal/orrery-command.js';

@@ -1,4 +1,4 @@
-import type { Cause, StatementRow, StatementTable } from '../../access/cause.js';
+import type { Cause, StatementRow, StatementTable } from '../../races/access/cause.js';
 import { printable } from '../process/step-lines.js';
 import { cut } from './short-value.js';
 

@@ -1,8 +1,8 @@
 import { actorPathOf, nodeOf, type AnyAddress, type NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
-import { AccessRecorder } from '../../access/recorder.js';
-import { hostsOf } from '../../access/wire/exchange.js';
+import { AccessRecorder } from '../../races/access/recorder.js';
+import { hostsOf } from '../../races/access/wire/exchange.js';
 import type { RunResult } from '../../run.js';
 import type { RanLine } from '../../world/host/machine.js';
 import { Traffic, type Transfer } from './traffic.js';

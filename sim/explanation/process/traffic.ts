@@ -1,6 +1,6 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
-import { decoderFor } from '../../access/connection.js';
-import { hostsOf, latin1, markAt, type Exchange } from '../../access/wire/exchange.js';
+import { decoderFor } from '../../races/access/connection.js';
+import { hostsOf, latin1, markAt, type Exchange } from '../../races/access/wire/exchange.js';
 import type { Statement } from '../database/statement.js';
 import { cut } from '../format/short-value.js';
 import { responseParts, splitText, wireMessages, type WireMessage } from './wire-text.js';

@@ -3,7 +3,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Violation } from '../../properties/property.js';
 import type { RunResult, TraceRecord } from '../../run.js';
-import type { Cause } from '../../access/cause.js';
+import type { Cause } from '../../races/access/cause.js';
 import type { Evidence } from './evidence.js';
 import type { TurnEvent } from './story-event.js';
 import { findSubjects, type Subjects } from './subjects.js';

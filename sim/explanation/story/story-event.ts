@@ -3,7 +3,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation } from '../../../runtime/actor/observation.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import type { DiskOperation } from '../capture/disk-log.js';
-import type { Cause } from '../../access/cause.js';
+import type { Cause } from '../../races/access/cause.js';
 import type { StateRead } from '../state/state-reads.js';
 import type { StateChange } from '../state/state-changes.js';
 import type { Subjects } from './subjects.js';

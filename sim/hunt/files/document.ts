@@ -1,4 +1,4 @@
-import type { Cause } from '../../access/cause.js';
+import type { Cause } from '../../races/access/cause.js';
 import type { Census, Confidence } from '../../exploration/confidence.js';
 import type { StrategyName, StrategySummary } from '../../exploration/strategy.js';
 import type { ScenarioReport } from '../hunt.js';

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { createRequire } from 'node:module';
-import type * as ConnectionModule from '../../access/connection.js';
+import type * as ConnectionModule from '../../races/access/connection.js';
 import { onHost } from '../globals.js';
 
 const BYTES_MAX = 16 * 1024 * 1024;
@@ -20,7 +20,7 @@ export class DatabaseTraffic {
     if (this.byteCount > BYTES_MAX) return true;
     const { client, server } = this.bytes;
     return onHost(() => {
-      const { decoderFor } = createRequire(import.meta.url)('../../access/connection.js') as typeof ConnectionModule;
+      const { decoderFor } = createRequire(import.meta.url)('../../races/access/connection.js') as typeof ConnectionModule;
       const exchanges = decoderFor(client)?.decode(client, server) ?? [];
       const last = exchanges.findLast(({ command }) => command !== undefined);
       return last !== undefined && last.reply === undefined;

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { Stack } from '../../access/records.js';
+import type { Stack } from '../../races/access/records.js';
 import { onHost } from '../globals.js';
 import {
   isPackageFile,

@@ -1,4 +1,4 @@
-import type { Origin } from '../../access/records.js';
+import type { Origin } from '../../races/access/records.js';
 
 /** A promise, a timer or another asynchronous resource, a write, or the handling of one read. */
 export interface Context {

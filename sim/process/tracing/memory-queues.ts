@@ -1,4 +1,4 @@
-import type { Origin, QueueRecord } from '../../access/records.js';
+import type { Origin, QueueRecord } from '../../races/access/records.js';
 import { NO_SITE } from '../modules/source-places.js';
 import type { Process } from '../process.js';
 import type { Context } from './context.js';

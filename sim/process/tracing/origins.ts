@@ -1,7 +1,7 @@
 import { executionAsyncId, executionAsyncResource } from 'node:async_hooks';
 import { types } from 'node:util';
 import { promiseHooks } from 'node:v8';
-import type { Attribution, Origin, PoolRecord, RequestRecord, SettledRecord } from '../../access/records.js';
+import type { Attribution, Origin, PoolRecord, RequestRecord, SettledRecord } from '../../races/access/records.js';
 import { runningProcess } from '../globals.js';
 import { StackTraces } from '../stacks/stack-traces.js';
 import type { Device, OriginTracker, Process } from '../process.js';

@@ -4,7 +4,7 @@ import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { NodePorts, Random } from '../../../runtime/ports.js';
 import type { Message } from '../../../runtime/schema/data.js';
-import type { AccessLog } from '../../access/access.js';
+import type { AccessLog } from '../../races/access/access.js';
 import type { CrashKind, DiskFaults } from '../../disk/index.js';
 import type { Activity } from '../../faults/aiming/activity.js';
 import type { ProcessPlan } from '../../faults/plan.js';

@@ -1,5 +1,5 @@
 import type { Turn } from '../../../sim/explanation/capture/turn.js';
-import type { Cause } from '../../../sim/access/cause.js';
+import type { Cause } from '../../../sim/races/access/cause.js';
 import type { ProcessStep } from '../../../sim/explanation/process/process-steps.js';
 import type { Timeline } from './timeline.js';
 

@@ -6,7 +6,7 @@ import {
   type Story,
   type StoryEvent,
 } from '../../../sim/explanation/index.js';
-import type { Cause } from '../../../sim/access/cause.js';
+import type { Cause } from '../../../sim/races/access/cause.js';
 import { endLines } from '../../../sim/explanation/format/story-lines.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import type { Violation } from '../../../sim/properties/property.js';

@@ -1,4 +1,4 @@
-import type { Cause } from '../../../../sim/access/cause.js';
+import type { Cause } from '../../../../sim/races/access/cause.js';
 import { foldedText } from '../../../../sim/explanation/format/cause-text.js';
 import { describeOutcome, describeWait, type Statement } from '../../../../sim/explanation/database/statement.js';
 import type { ShownRun } from '../../timeline/shown-run.js';

@@ -1,0 +1,130 @@
+// What a run did to its databases. The search for races, their explanation and the check against serial orders share this model.
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { StepAddress } from '../../../runtime/actor/envelope.js';
+
+/** Plain data, so it can be sent to another thread. */
+export interface AccessLog {
+  /** In the order in which they were sent. Logging in and similar routine is left out. */
+  readonly accesses: readonly Access[];
+  /** In the order in which they started. Includes HTTP requests without any access. */
+  readonly works: readonly Work[];
+  readonly sessions: readonly DatabaseSession[];
+  /** The PostgreSQL nodes whose schema could not be read. All their statements conflict. */
+  readonly unreadSchemas?: readonly NodeId[];
+}
+
+export interface Moment {
+  readonly step: StepAddress;
+  readonly atUs: number;
+  /** Orders the moments of a run, also within a step. The statements of one pipeline can share a value. */
+  readonly order: number;
+}
+
+/** A request, a job that was taken from a queue, or a chain of background statements that await each other. */
+export interface Work {
+  /** The same in runs with other interleavings, such as `client POST /orders #2`. */
+  readonly id: string;
+  readonly kind: 'request' | 'job' | 'background';
+  /** For example `POST /orders/7`, `job from emails` or `background work`. */
+  readonly label: string;
+  readonly node: NodeId;
+  /** For a request: the connection on which it arrived, such as `client:32768->api:80`. */
+  readonly connection?: string;
+  readonly started: Moment;
+  /** For a request: the last write of its response. Accesses that it did not await can come later. */
+  readonly ended?: Moment;
+  /** Set if it waited for a connection of a `pg` pool until the end of the run, or until the pool's timeout. */
+  readonly waitsForPool?: { readonly since: Moment; readonly caller?: Caller };
+}
+
+export interface DatabaseSession {
+  /** The client's node and the number of its connection, such as `api#2`. */
+  readonly id: string;
+  readonly database: NodeId;
+  readonly opened: Moment;
+  /** When either side first closed the connection or saw it fail. */
+  readonly ended?: Moment;
+}
+
+/** A line of the application as `file:line`, and the step in which it ran. */
+export interface Caller {
+  readonly place: string;
+  readonly step: StepAddress;
+}
+
+/** An SQL statement or a Redis command. */
+export interface Access {
+  /** The same in runs with other interleavings: the work, the shape, and how often the work has used that shape. */
+  readonly id: string;
+  readonly work: Work;
+  /** Its request started the code that sent it, but that code may have been running another request's task. */
+  readonly mayBeQueued?: true;
+  readonly database: NodeId;
+  readonly session: string;
+  /** For example `api:32768->db:5432`. */
+  readonly connection: string;
+  /** Of its first byte, among all that the client wrote to the connection. */
+  readonly offset: number;
+  /** One line for display, with the parameters. */
+  readonly text: string;
+  /** The text without parameters, literals and ids. */
+  readonly shape: string;
+  /** Only known in a narrated run. */
+  readonly caller?: Caller;
+  readonly sent: Moment;
+  /** Absent if the server never read it. */
+  readonly started?: Moment;
+  /** Set if it waited for a lock. `holder` is a session. */
+  readonly wait?: { readonly holder?: string };
+  readonly reply?: Reply;
+  /** Set from `BEGIN` or `MULTI` up to and including the access that ends the transaction. */
+  readonly transaction?: Transaction;
+  /** `COMMIT` repeats the writes and locks of its transaction, and `ROLLBACK` its locks. `EXEC` has those of the queued commands. */
+  readonly touches: readonly Touch[];
+  /** Set if it gave a Redis key a lifetime, which counts from `started`. */
+  readonly expiry?: { readonly key: string; readonly afterMs: number };
+}
+
+export interface Reply {
+  readonly text: string;
+  /** The SQLSTATE, or the first word of a Redis error. */
+  readonly errorCode?: string;
+  /** Whether it found or changed no row, or is nil or an empty list. */
+  readonly isEmpty: boolean;
+  /** Of the whole result, whereas `text` is cut. */
+  readonly checksum: number;
+  /** Of its first byte, among all that the server wrote to the connection. */
+  readonly offset: number;
+  readonly sent: Moment;
+  /** Absent if the client never read it. */
+  readonly received?: Moment;
+}
+
+export interface Transaction {
+  /** The ids of the accesses that start and end it. */
+  readonly first: string;
+  readonly last?: string;
+  /** It is `open` if the server neither reported an end nor lost the session before the last access. */
+  readonly outcome: 'committed' | 'rolled-back' | 'open';
+}
+
+/** Some data that an access may have used. */
+export interface Touch {
+  /** A `lock` is an advisory lock. `anything` stands for a statement that could not be analysed. */
+  readonly kind: 'table' | 'key' | 'channel' | 'lock' | 'setting' | 'anything';
+  /** A table has its schema, unless that is `public`. */
+  readonly name: string;
+  /** Whether it covers all names that start with `name`. */
+  readonly isPrefix?: true;
+  /**
+   * Two inserts commute, and so do two increments. An insert also shares the unique keys that it must not repeat. `lock` and
+   * `share` are exclusive and shared locks, which a plain read ignores. Listening reads a channel, and notifying writes it.
+   */
+  readonly mode: 'read' | 'write' | 'insert' | 'increment' | 'lock' | 'share';
+  /** Only the rows in which each of these columns has one of the values. The fields of a Redis hash count as rows. */
+  readonly rows?: Rows;
+  /** Only these columns. A write without them can add or remove rows. */
+  readonly columns?: readonly string[];
+}
+
+export type Rows = Readonly<Record<string, readonly string[]>>;

@@ -1,0 +1,215 @@
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import { withoutIds } from '../../faults/aiming/activity.js';
+import type { Access, AccessLog, Moment, Work } from './access.js';
+import { callerOf, findWrappers } from './callers.js';
+import { Connection, type Call } from './connection.js';
+import type { AccessRecord, Origin, RequestRecord, SocketEvent } from './records.js';
+import { addTransactions, type Footprint, type Mutable } from './transactions.js';
+import { findUncertain, type Batch } from './uncertain-owners.js';
+import { displayed, hostsOf } from './wire/exchange.js';
+import { Numbering, Works, type Owned } from './works.js';
+
+const SECRET_PARAMETER = /([?&][\w-]{0,40}(?:token|key|secret|pass|auth|sig)[\w-]{0,40}=)[^&]*/gi;
+
+interface Request {
+  readonly work: Mutable<Work>;
+  readonly isHttp: boolean;
+  /** The order in which the client issued it. Unlike the order of arrival, the network does not change it. */
+  readonly issued: number;
+  /** The origin of the last write of its response. */
+  response?: Origin | undefined;
+}
+
+/** A connection between two processes. */
+interface Inbound {
+  issued?: number | undefined;
+  lastIssued?: number;
+  /** The request that the server's writes respond to. */
+  request?: Request | undefined;
+}
+
+/** Builds the accesses of a run from its narration records. */
+export class AccessRecorder {
+  private order = 0;
+  private connections: Connection[] = [];
+  /** A restarted node can reuse a name, so each side finds the connection that it opened last. */
+  private readonly open = { client: new Map<string, Connection>(), server: new Map<string, Connection>() };
+  private readonly sessionCounts = new Map<string, number>();
+  private readonly inbound = new Map<string, Inbound>();
+  private readonly batches: Batch[] = [];
+  // These four are keyed by a node and the id of its record.
+  private readonly requests = new Map<string, Request>();
+  private readonly settled = new Map<string, Origin>();
+  private readonly queued = new Map<string, number>();
+  private readonly poolWaits = new Map<string, { node: string; origin: Origin; since: Moment }>();
+
+  /** @param databases The ids of the database nodes. */
+  constructor(private readonly databases: ReadonlySet<string>) {}
+
+  /** Takes the records since the last call, and returns their accesses. Ids start afresh with each call. */
+  take(records: readonly ObservedRecord[], footprintOf: (call: Call) => Footprint): AccessLog {
+    for (const record of withCorrectedOrigins(records)) this.add(record);
+    const requests = this.numberRequests();
+    const works = new Works(requests, this.settled, this.queued);
+    const calls = this.connections.flatMap((connection) => connection.take());
+    const statements: { owned: Owned; footprint: Footprint }[] = [];
+    for (const call of calls.sort((a, b) => a.sent.order - b.sent.order)) {
+      const { command, isRoutine } = call.exchange;
+      if (command === undefined || (isRoutine && !call.wait)) works.addRoutine(call);
+      else {
+        const footprint = footprintOf(call);
+        statements.push({ owned: works.add(call, command.shape, footprint.queue), footprint });
+      }
+    }
+    const sent = statements.map(({ owned }) => owned);
+    const wrappers = findWrappers(sent);
+    const responses = new Map([...this.requests].map(([key, { response }]) => [requests.get(key)!, response]));
+    const uncertain = findUncertain(sent, works, responses, this.batches.splice(0));
+    const numbering = new Numbering();
+    const entries = statements.map(({ owned, footprint }) => {
+      const id = numbering.next(`${owned.work.id}: ${owned.shape}`);
+      const access: Access = {
+        ...accessOf(id, owned, footprint, wrappers),
+        ...(uncertain.has(owned) && { mayBeQueued: true }),
+      };
+      return { access, call: owned.call, footprint };
+    });
+    addTransactions(entries);
+    const accesses = entries.map(({ access }) => access);
+    const waiting = [...this.poolWaits.values()].map(({ node, origin, since }) =>
+      Object.assign(works.waiting(node, origin, since), {
+        waitsForPool: { since, ...callerOf(node, origin.stack, '', wrappers) },
+      }),
+    );
+    const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => requests.get(key)!);
+    const all = new Set([...served, ...accesses.map(({ work }) => work), ...waiting]);
+    const sessions = this.connections.map(({ session: id, database, opened, ended }) => ({
+      id,
+      database,
+      opened,
+      ...(ended && { ended }),
+    }));
+    this.forgetFinished();
+    return { accesses, works: [...all].sort((a, b) => a.started.order - b.started.order), sessions };
+  }
+
+  private add({ node, step, atUs, observation }: ObservedRecord): void {
+    const record = observation as AccessRecord;
+    const now = (): Moment => ({ step: `${node}:${step}`, atUs, order: ++this.order });
+    const { client, server } = this.open;
+    switch (record.type) {
+      case 'process-socket':
+        if (this.databases.has(hostsOf(record.connection).server)) return this.addTraffic(node, record, now());
+        return this.addInbound(record, now());
+      case 'process-request':
+        return this.addRequest(node, record, now());
+      case 'process-response':
+        return void Object.assign(this.requests.get(`${node} ${record.id}`)?.work ?? {}, { ended: now() });
+      case 'process-settled':
+        this.settled.set(`${node} ${record.id}`, record.origin);
+        return client.get(record.connection)?.settle(record);
+      case 'process-queued':
+        return void this.queued.set(`${node} ${record.delivered}`, record.request);
+      case 'process-batch':
+        return void this.batches.push({ ...record, node });
+      case 'process-pool':
+        if (record.origin === undefined) return void this.poolWaits.delete(`${node} ${record.id}`);
+        return void this.poolWaits.set(`${node} ${record.id}`, { node, origin: record.origin, since: now() });
+      case 'database-wait':
+        return server.get(record.connection)?.startWait();
+      case 'database-wait-end':
+        return server.get(record.connection)?.endWait(server.get(record.holder ?? '')?.session);
+    }
+  }
+
+  private addTraffic(node: string, record: SocketEvent, moment: Moment): void {
+    const { event, side, connection: name } = record;
+    const { open, sessionCounts } = this;
+    if (event === 'connect') {
+      sessionCounts.set(node, (sessionCounts.get(node) ?? 0) + 1);
+      open.client.set(name, new Connection(name, `${node}#${sessionCounts.get(node)}`, moment));
+      this.connections.push(open.client.get(name)!);
+    } else if (event !== 'open') open[side].get(name)?.add(record, moment);
+    else if (open.client.has(name)) open[side].set(name, open.client.get(name)!);
+  }
+
+  private addInbound({ event, side, connection, id, origin }: SocketEvent, moment: Moment): void {
+    if (event === 'connect') this.inbound.set(connection, { issued: id });
+    if (event === 'close' && side === 'server') this.inbound.delete(connection);
+    const inbound = this.inbound.get(connection);
+    if (event !== 'write' || inbound === undefined) return;
+    if (side === 'client') inbound.issued ??= id;
+    else if (inbound.request !== undefined)
+      [inbound.request.work.ended, inbound.request.response, inbound.issued] = [moment, origin, undefined];
+  }
+
+  private addRequest(node: string, { id, connection, label, isStream }: RequestRecord, started: Moment): void {
+    if (connection === undefined) {
+      const work: Work = { id: '', kind: 'job', label: displayed(label!), node, started };
+      return void this.requests.set(`${node} ${id}`, { work, isHttp: false, issued: id });
+    }
+    const inbound = this.inbound.get(connection) ?? {};
+    const shown = displayed(
+      label?.replaceAll(SECRET_PARAMETER, '$1***') ?? `message from ${hostsOf(connection).client}`,
+    );
+    const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
+    const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
+    [inbound.request, inbound.lastIssued] = [isStream ? undefined : request, request.issued];
+    this.requests.set(`${node} ${id}`, request);
+  }
+
+  private numberRequests(): ReadonlyMap<string, Work> {
+    const numbering = new Numbering();
+    for (const { work } of [...this.requests.values()].sort((a, b) => a.issued - b.issued))
+      work.id = numbering.next(
+        `${hostsOf(work.connection ?? work.node).client} ${withoutIds(work.label.split('?')[0]!)}`,
+      );
+    return new Map([...this.requests].map(([key, { work }]) => [key, { ...work }]));
+  }
+
+  private forgetFinished(): void {
+    this.settled.clear();
+    this.queued.clear();
+    this.poolWaits.clear();
+    this.connections = this.connections.filter(({ ended }) => ended === undefined);
+    for (const open of Object.values(this.open)) for (const [name, { ended }] of open) if (ended) open.delete(name);
+    for (const [key, request] of this.requests)
+      if (request.work.ended || this.inbound.get(request.work.connection!)?.request !== request)
+        this.requests.delete(key);
+  }
+}
+
+function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly ObservedRecord[] {
+  const origins = new Map<string, Origin>();
+  for (const { node, observation } of records) {
+    const record = observation as AccessRecord;
+    if (record.type === 'process-origin') origins.set(`${node} ${record.id}`, record.origin);
+  }
+  return records.map((record) => {
+    const { node, observation } = record;
+    const origin = observation['origin'] && origins.get(`${node} ${observation['id'] as number}`);
+    return origin ? { ...record, observation: { ...observation, origin } } : record;
+  });
+}
+
+function accessOf(
+  id: string,
+  { call, shape, work }: Owned,
+  { touches, expiry }: Footprint,
+  wrappers: ReadonlySet<string>,
+): Access {
+  const { connection, exchange, offset, sent, started, wait, reply } = call;
+  const { node, database, session, name } = connection;
+  const { text } = exchange.request!;
+  const { text: result = '', isEmpty = false, checksum = 0, errorCode } = exchange.reply ?? {};
+  return {
+    ...{ id, work, database, session, connection: name, offset, text, shape, sent, touches },
+    ...callerOf(node, call.origin.stack, text, wrappers),
+    ...(started && { started }),
+    ...(wait && { wait: wait.holder === undefined ? {} : { holder: wait.holder } }),
+    ...(reply && {
+      reply: { ...reply, text: result, isEmpty, checksum, ...(errorCode !== undefined && { errorCode }) },
+    }),
+    ...(expiry && { expiry }),
+  };
+}

@@ -1,0 +1,323 @@
+import { hashText } from '../../../fate.js';
+import {
+  displayed,
+  TEXT_LENGTH_MAX,
+  type Decoder,
+  type Exchange,
+  type Span,
+  type SqlCommand,
+  type SqlValue,
+} from './exchange.js';
+import { frameAt, sqlValues, valueTexts, type Frame } from './postgres-frames.js';
+
+const [CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST] = [80_877_102, 80_877_103, 80_877_104] as const;
+const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
+/** For each type of message from the client, the types that can end the server's reply. The others get no reply. */
+const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
+  '': 'Z', // StartupMessage: ReadyForQuery
+  Q: 'Z', // Query
+  F: 'Z', // FunctionCall
+  S: 'Z', // Sync
+  P: '1E', // Parse: ParseComplete or ErrorResponse
+  B: '2E', // Bind
+  C: '3E', // Close
+  D: 'TnE', // Describe: RowDescription or NoData
+  E: 'CIsE', // Execute: CommandComplete, EmptyQueryResponse or PortalSuspended
+});
+/** Sync, Flush, passwords and the data of a COPY belong to the request before them. */
+const TRAILING = 'SHpdcf';
+const ROWS_MAX = 3;
+const RETURNED_ROWS_MAX = 100;
+/** The text and the shape of a statement come from this much of it. */
+const SQL_LENGTH_MAX = 20_000;
+const STRING_OR_SPACE = /('(?:[^']|'')*'|"[^"]*")|(?:\s|--.*|\/\*[^]*?\*\/)+/g;
+/** Literals, parameters, and the names of savepoints, which are often generated. */
+const VARYING = /'(?:[^']|'')*'|(?:\$|-|\b)\d[\d.]*\b|\b(?:true|false)\b|(?<=\bsavepoint )\S+/gi;
+
+interface Prepared {
+  readonly sql: string;
+  parameterTypes: readonly number[];
+  columns: readonly { readonly name: string; readonly type: number; readonly number: number }[];
+}
+
+interface Portal {
+  readonly prepared: Prepared;
+  readonly parameters: readonly string[];
+  readonly values: readonly SqlValue[];
+  readonly resultFormats: readonly number[];
+}
+
+/** An exchange that is being decoded. */
+interface Draft {
+  text: string;
+  portal: Portal;
+  isExecuted?: true;
+  replySpan?: Span;
+  isCutOff?: true;
+  error?: ReturnType<typeof errorOf>;
+  /** Of the last CommandComplete. */
+  tag?: string;
+  checksum?: number;
+  returned?: SqlCommand['returned'];
+  rows: Frame[];
+  readonly results: string[];
+}
+
+export class PostgresDecoder implements Decoder {
+  private client = '';
+  private server = '';
+  private exchanges: Exchange[] = [];
+  private login: SqlCommand['login'] = new Map();
+  private readonly statements = new Map<string, Prepared>();
+  private readonly portals = new Map<string, Portal>();
+  private serverAt = 0;
+  private isInTransaction = false;
+  /** After an error, the server ignores messages up to the next Sync. */
+  private isSkipping = false;
+
+  static isStart(client: string): boolean {
+    return FIRST_MESSAGE.test(client);
+  }
+
+  decode(client: string, server: string): readonly Exchange[] {
+    [this.client, this.server, this.exchanges, this.serverAt] = [client, server, [], 0];
+    this.isInTransaction = this.isSkipping = false;
+    const first = PostgresDecoder.isStart(client) ? this.negotiate() : frameAt(client, 0);
+    let request: Frame[] = [];
+    let isComplete = false;
+    for (let frame = first; frame !== undefined; frame = frameAt(this.client, frame.end)) {
+      if (isComplete && !TRAILING.includes(frame.type)) {
+        this.addExchange(request);
+        [request, isComplete] = [[], false];
+      }
+      request.push(frame);
+      isComplete ||= !/[PBDC]/.test(frame.type);
+    }
+    if (request.length > 0) this.addExchange(request);
+    for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply())
+      if (frame.type === 'E') this.addUnrequested(frame, errorOf(frame));
+    return this.exchanges;
+  }
+
+  /** Decodes the requests that can precede the StartupMessage, and returns that message. */
+  private negotiate(): Frame | undefined {
+    let frame = frameAt(this.client, 0, false);
+    for (; frame !== undefined; frame = frameAt(this.client, frame.end, false)) {
+      const code = frame.integer(4);
+      if (code !== CANCEL_REQUEST && code !== SSL_REQUEST && code !== GSS_REQUEST) break;
+      const text = code === CANCEL_REQUEST ? '(cancel a statement)' : '(request encryption)';
+      const start = this.serverAt++;
+      const reply = { start, end: start + 1, lastEnd: start + 1, text: this.server[start] === 'N' ? 'refused' : 'OK' };
+      this.exchanges.push({
+        request: { start: frame.start, end: frame.end, text },
+        ...(start < this.server.length && { reply }),
+        isRoutine: true,
+        isInTransaction: false,
+      });
+    }
+    return frame;
+  }
+
+  private addExchange(frames: readonly Frame[]): void {
+    const draft: Draft = { text: '(sync)', portal: portalOf(unprepared('')), rows: [], results: [] };
+    if (this.isSkipping) draft.results.push('skipped after the error');
+    for (const frame of frames) {
+      this.readRequest(frame, draft);
+      if (frame.type === 'S') this.isSkipping = false;
+      const ends = REPLY_ENDS[frame.type];
+      if (ends !== undefined && !this.isSkipping) this.readReplies(ends, draft);
+    }
+    const { portal, replySpan, error, isCutOff, isExecuted, tag = '', returned } = draft;
+    const [{ sql }, { login, isInTransaction }, last] = [portal.prepared, this, frames.at(-1)!];
+    const text = isExecuted ? statementText(sql, portal.parameters) : displayed(draft.text);
+    const result = {
+      text: displayed(error?.text ?? (draft.results.join('; ') || 'OK')),
+      errorCode: error?.errorCode,
+      isEmpty: !error && tag.endsWith(' 0'),
+      checksum: hashText(`${error?.errorCode} ${draft.checksum}`),
+      lastEnd: this.serverAt,
+      confirmsWrite: /^(INSERT|UPDATE|DELETE|MERGE|CALL)/.test(tag),
+      isAborted: tag === 'ROLLBACK',
+    };
+    const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;
+    const isIdle = !isCutOff && !isInTransaction && REPLY_ENDS[last.type] === 'Z';
+    this.exchanges.push({
+      request: { start: frames[0]!.start, end: last.end, text },
+      ...(replySpan && (error || !isCutOff) && { reply: { ...replySpan, ...result } }),
+      ...((isExecuted || sql !== '') && { command: { shape, sql, parameters: portal.values, login, returned } }),
+      // A statement can already fail or wait for a lock while it is prepared.
+      isRoutine: !isExecuted && (sql === '' || !(error || isCutOff)),
+      isInTransaction,
+      ...(isIdle && { idleAt: this.serverAt }),
+    });
+  }
+
+  private readRequest(frame: Frame, draft: Draft): void {
+    switch (frame.type) {
+      case '':
+        this.login = frame.fields(() => frame.string());
+        draft.text = `(log in as ${this.login.get('user')})`;
+        draft.results.push('logged in');
+        break;
+      case 'Q':
+      case 'E':
+        draft.portal = frame.type === 'Q' ? portalOf(unprepared(frame.string())) : this.portalNamed(frame.string());
+        draft.isExecuted = true;
+        break;
+      case 'P': {
+        const [name, prepared] = [frame.string(), unprepared(frame.string())];
+        prepared.parameterTypes = frame.list(() => frame.integer(4));
+        this.statements.set(name, prepared);
+        draft.portal = portalOf(prepared);
+        draft.text = `(prepare) ${statementText(prepared.sql, [])}`;
+        break;
+      }
+      case 'B': {
+        const [name, prepared] = [frame.string(), this.statementNamed(frame.string())];
+        const formats = frame.list(() => frame.integer(2));
+        const encoded = [frame.values(), prepared.parameterTypes, formats] as const;
+        const [parameters, values] = [valueTexts(...encoded), sqlValues(...encoded)];
+        this.portals.set(name, { prepared, parameters, values, resultFormats: frame.list(() => frame.integer(2)) });
+        break;
+      }
+      case 'D':
+        draft.portal =
+          frame.bytes(1) === 'S' ? portalOf(this.statementNamed(frame.string())) : this.portalNamed(frame.string());
+        break;
+      case 'X':
+        draft.text = '(log out)';
+    }
+  }
+
+  private statementNamed(name: string): Prepared {
+    return this.statements.get(name) ?? unprepared(`EXECUTE ${name}`);
+  }
+
+  private portalNamed(name: string): Portal {
+    return this.portals.get(name) ?? portalOf(unprepared(`FETCH ${name}`));
+  }
+
+  private readReplies(ends: string, draft: Draft): void {
+    for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply()) {
+      // Drivers report an error without waiting for the rest of the reply.
+      if (draft.error === undefined) draft.replySpan = { start: draft.replySpan?.start ?? frame.start, end: frame.end };
+      if (frame.type === 'Z') this.isInTransaction = frame.bytes(1) !== 'I';
+      else readResult(frame, draft);
+      if ('DdC'.includes(frame.type))
+        draft.checksum = hashText(`${draft.checksum}${this.server.slice(frame.start, frame.end)}`);
+      this.isSkipping = frame.type === 'E';
+      if (ends.includes(frame.type)) return;
+    }
+    draft.isCutOff = true;
+  }
+
+  /** Passes over notifications, which can arrive at any time. */
+  private nextReply(): Frame | undefined {
+    for (;;) {
+      const frame = frameAt(this.server, this.serverAt);
+      this.serverAt = frame?.end ?? this.serverAt;
+      if (frame?.type !== 'A') return frame;
+      frame.integer(4);
+      this.addUnrequested(frame, { text: `notification on ${frame.string()}: '${frame.string()}'` });
+    }
+  }
+
+  private addUnrequested({ start, end }: Frame, { text, errorCode }: { text: string; errorCode?: string }): void {
+    const reply = { start, end, text: displayed(text), errorCode };
+    this.exchanges.push({ reply, isInTransaction: this.isInTransaction });
+  }
+}
+
+function readResult(frame: Frame, draft: Draft): void {
+  const { prepared } = draft.portal;
+  switch (frame.type) {
+    case 't':
+      prepared.parameterTypes = frame.list(() => frame.integer(4));
+      break;
+    case 'T':
+      prepared.columns = frame.list(() => {
+        const [name, , number, type] = [
+          frame.string(),
+          frame.bytes(4),
+          frame.integer(2),
+          frame.integer(4),
+          frame.bytes(8),
+        ];
+        return { name, type, number };
+      });
+      break;
+    case 'D':
+      draft.rows.push(frame);
+      break;
+    case 'C':
+    case 's':
+      completeResult(frame.string(), draft);
+      break;
+    case 'E':
+      draft.error = errorOf(frame);
+  }
+}
+
+function completeResult(tag: string, draft: Draft): void {
+  const { prepared, resultFormats } = draft.portal;
+  const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => row.values());
+  const { columns } = prepared;
+  const types = columns.map(({ type }) => type);
+  const shown = rows.slice(0, ROWS_MAX).map((row) => {
+    const values = valueTexts(row, types, resultFormats);
+    return `(${values.map((value, index) => `${columns[index]?.name ?? index + 1} = ${value}`).join(', ')})`;
+  });
+  const count = Number(/\d+$/.exec(tag)?.[0] ?? draft.rows.length);
+  const isQuery = tag === '' || tag.startsWith('SELECT');
+  const summary = isQuery ? `${count} ${count === 1 ? 'row' : 'rows'}` : tag.replace(/^INSERT 0/, 'INSERT');
+  draft.results.push(
+    shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_MAX ? ', …' : ''}`,
+  );
+  const values = rows.map((row) => sqlValues(row, types, resultFormats));
+  if (tag !== '' && count === rows.length)
+    draft.returned = new Map(columns.map(({ number }, index) => [number, values.map((row) => row[index])]));
+  [draft.tag, draft.rows] = [tag, []];
+}
+
+function errorOf(frame: Frame): { readonly text: string; readonly errorCode: string } {
+  const fields = frame.fields(() => frame.bytes(1));
+  const detail = fields.has('D') ? `. ${fields.get('D')!.replaceAll('\n', ' ')}` : '';
+  const errorCode = fields.get('C') ?? '';
+  return { text: `${fields.get('S')} ${errorCode}: ${fields.get('M')}${detail}`, errorCode };
+}
+
+function unprepared(sql: string): Prepared {
+  return { sql, parameterTypes: [], columns: [] };
+}
+
+function portalOf(prepared: Prepared): Portal {
+  return { prepared, parameters: [], values: [], resultFormats: [] };
+}
+
+/** Formats a statement and its parameters as one line. */
+function statementText(sql: string, parameters: readonly string[]): string {
+  const shown = shortened(compact(sql));
+  const values = parameters.map((value, index) => `$${index + 1} = ${value}`).join(', ');
+  return values === '' ? shown : `${shown}  [${displayed(values)}]`;
+}
+
+function shapeOf(sql: string): string {
+  return shortened(
+    compact(sql)
+      .replaceAll(VARYING, '?')
+      .replaceAll(/\?(, ?\?)+/g, '?'),
+  );
+}
+
+/** A long statement loses its middle, which is usually a list of columns. */
+function shortened(text: string): string {
+  const half = TEXT_LENGTH_MAX / 2;
+  return text.length > TEXT_LENGTH_MAX ? `${displayed(text, half)} ${displayed(text.slice(-half))}` : displayed(text);
+}
+
+function compact(sql: string): string {
+  return sql
+    .slice(0, SQL_LENGTH_MAX)
+    .replaceAll(STRING_OR_SPACE, (_all, quoted: string | undefined) => quoted ?? ' ')
+    .trim();
+}

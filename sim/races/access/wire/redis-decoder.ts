@@ -1,0 +1,159 @@
+// Decodes Redis's protocols RESP2 and RESP3.
+import { withoutIds } from '../../../faults/aiming/activity.js';
+import { hashText } from '../../../fate.js';
+import { displayed, utf8, VALUES_MAX, valueText, type Decoder, type Exchange, type Span } from './exchange.js';
+
+const DEPTH_MAX = 32;
+const ROUTINE = /^(AUTH|HELLO|CLIENT|INFO|PING|QUIT|COMMAND)$/;
+const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
+
+interface Value extends Span {
+  /** The first byte. */
+  readonly type: string;
+  readonly bytes: string;
+  readonly items?: readonly Value[];
+}
+
+export class RedisDecoder implements Decoder {
+  private bytes = '';
+  private at = 0;
+  /** Published messages, which arrive between the replies. */
+  private pushed: Value[] = [];
+  /** Channels, patterns and shard channels, by the prefix of their commands. */
+  private readonly subscriptions = new Map(['', 'P', 'S'].map((kind) => [kind, new Set<string>()]));
+  private hasPushType = false;
+
+  static isStart(client: string): boolean {
+    return /^\*\d+\r\n\$\d+\r\n/.test(client);
+  }
+
+  decode(client: string, server: string): readonly Exchange[] {
+    [this.bytes, this.at, this.pushed] = [server, 0, []];
+    const exchanges: Exchange[] = [];
+    let isInTransaction = false;
+    for (let request = valueAt(client, 0); request?.items !== undefined; request = valueAt(client, request.end)) {
+      const [first = '', ...args] = request.items.map(({ bytes }) => bytes);
+      const name = utf8(first).toUpperCase();
+      const reply = this.replyTo(name, args);
+      if (/^(MULTI|EXEC|DISCARD|RESET)$/.test(name)) isInTransaction = name === 'MULTI';
+      exchanges.push({
+        request: { start: request.start, end: request.end, text: commandText(name, args) },
+        ...(reply && {
+          reply: {
+            ...replyOf(reply),
+            checksum: hashText(server.slice(reply.start, reply.end)),
+            isAborted: name === 'EXEC' && reply.type === '_',
+          },
+        }),
+        ...(ROUTINE.test(name)
+          ? { isRoutine: true }
+          : { command: { shape: shapeOf(name, args), words: [name, ...args] } }),
+        isInTransaction,
+        ...(reply && !isInTransaction && { idleAt: reply.end }),
+      });
+    }
+    return [...exchanges, ...this.unrequested().map((value) => ({ reply: replyOf(value), isInTransaction }))];
+  }
+
+  private replyTo(name: string, args: readonly string[]): Value | undefined {
+    const first = this.next();
+    const [, kind, un] = SUBSCRIPTION.exec(name) ?? [];
+    if (kind === undefined || first?.items === undefined) return first;
+    // The server confirms each channel separately.
+    const subscribed = this.subscriptions.get(kind)!;
+    const channels = args.length > 0 ? args : [...subscribed];
+    for (const channel of channels) subscribed.add(channel);
+    const last = channels.slice(1).reduce((latest) => this.next() ?? latest, first);
+    if (un !== undefined) for (const channel of channels) subscribed.delete(channel);
+    return { ...last, start: first.start };
+  }
+
+  private unrequested(): readonly Value[] {
+    for (let value = this.next(); value !== undefined; value = this.next()) this.pushed.push(value);
+    return this.pushed;
+  }
+
+  private next(): Value | undefined {
+    for (let value = valueAt(this.bytes, this.at); value !== undefined; value = valueAt(this.bytes, this.at)) {
+      this.at = value.end;
+      this.hasPushType ||= value.type === '>';
+      if (this.isPushed(value)) this.pushed.push(value);
+      else if (value.type !== '|') return value;
+    }
+    return undefined;
+  }
+
+  private isPushed({ type, items }: Value): boolean {
+    const kind = items?.[0]?.bytes ?? '';
+    if (this.hasPushType) return type === '>' && !kind.endsWith('subscribe');
+    return /^[ps]?message$/.test(kind) && [...this.subscriptions.values()].some(({ size }) => size > 0);
+  }
+}
+
+/** Returns undefined if the value is incomplete or malformed. */
+function valueAt(stream: string, start: number, depth = 0): Value | undefined {
+  const lineEnd = stream.indexOf('\r\n', start);
+  if (lineEnd < 0 || depth > DEPTH_MAX) return undefined;
+  const [type, line] = [stream[start]!, stream.slice(start + 1, lineEnd)];
+  let end = lineEnd + 2;
+  if ('+-:,#(_'.includes(type)) return { type, start, end, bytes: line };
+  if (line === '-1') return { type: '_', start, end, bytes: '' };
+  if (!/^\d+$/.test(line)) return undefined;
+  if ('$=!'.includes(type)) {
+    end += Number(line) + 2;
+    return end > stream.length ? undefined : { type, start, end, bytes: stream.slice(lineEnd + 2, end - 2) };
+  }
+  const items: Value[] = [];
+  while (items.length < Number(line) * ('%|'.includes(type) ? 2 : 1)) {
+    const item = valueAt(stream, end, depth + 1);
+    if (item === undefined) return undefined;
+    items.push(item);
+    end = item.end;
+  }
+  return { type, start, end, bytes: '', items };
+}
+
+function commandText(name: string, args: readonly string[]): string {
+  if (name === 'AUTH' || name === 'HELLO') return `${name} (arguments hidden)`;
+  const words = args.slice(0, VALUES_MAX).map((arg, index) => {
+    const isScript = index === 0 && name.startsWith('EVAL');
+    return valueText(isScript ? arg.replaceAll(/[ \t\r\n]+/g, ' ') : arg, /^\S+$/.test(arg) ? '' : '"');
+  });
+  return displayed([name, ...words, ...(args.length > VALUES_MAX ? ['…'] : [])].join(' '));
+}
+
+function replyOf(value: Value): NonNullable<Exchange['reply']> {
+  const { type, start, end, bytes, items } = value;
+  const errorCode = '-!'.includes(type) ? bytes.split(' ', 1)[0] : undefined;
+  return {
+    start,
+    end,
+    lastEnd: end,
+    text: displayed(replyText(value)),
+    errorCode,
+    confirmsWrite: '+:'.includes(type),
+    isEmpty: type === '_' || items?.length === 0,
+  };
+}
+
+function replyText({ type, bytes, items }: Value): string {
+  if (type === '_') return 'nil';
+  if (type === '#') return String(bytes === 't');
+  if (items === undefined) return '$='.includes(type) ? valueText(bytes, '"') : utf8(bytes);
+  const texts = [...items.slice(0, VALUES_MAX).map(replyText), ...(items.length > VALUES_MAX ? ['…'] : [])];
+  if (type !== '%') return `[${texts.join(', ')}]`;
+  return `{${texts.map((text, index) => `${index === 0 ? '' : index % 2 === 0 ? ', ' : ': '}${text}`).join('')}}`;
+}
+
+function shapeOf(name: string, args: readonly string[]): string {
+  // A driver sends a script's source the first time, and its hash afterwards.
+  const words = name.startsWith('EVAL') ? ['EVAL', args[1], args[1] === '0' ? '' : args[2]] : [name, '', args[0]];
+  const key = withoutIds(displayed(utf8(words.pop() ?? '')));
+  const condition =
+    name === 'SET' &&
+    args
+      .slice(2)
+      .find((arg) => /^[nx]x$/i.test(arg))
+      ?.toUpperCase();
+  return displayed([...words, key, condition].filter(Boolean).join(' '));
+}

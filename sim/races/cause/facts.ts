@@ -1,0 +1,175 @@
+// Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
+import type { Access, Moment } from '../access/access.js';
+import { isWrite, sharedNames } from '../access/conflicts.js';
+import { hasCommitted } from './faults.js';
+import type { Order } from './order.js';
+import { durationText, type Table } from './table.js';
+import type { Trial } from './trials.js';
+import { isRetried } from './waits.js';
+
+interface Unheard {
+  readonly notify: Access;
+  readonly sent: Moment;
+  readonly node: string;
+  /** All of the node's subscriptions to the channel. */
+  readonly listeners: readonly Access[];
+}
+
+/** A notification that was sent within this time of the end may still have been in flight. */
+const IN_FLIGHT_US = 50_000;
+const KEEPS_LIFETIME = /^([HZ]?INCR|DECR|APPEND|HM?SET|[LR]PUSH|[SZ]ADD)/i;
+const ERRORS_MAX = 2;
+/** These follow from an earlier error, or are part of a driver's routine. */
+const ROUTINE_ERRORS: readonly string[] = ['25P02', 'NOSCRIPT'];
+
+/** The last errors that were not retried successfully, and that the passing run does not have. */
+export function describeErrors(order: Order, passing: Order | undefined, table: Table): readonly string[] {
+  const codeOf = (access: Access | undefined): string | undefined => access?.reply?.errorCode;
+  return order.log.accesses
+    .filter((access) => codeOf(access) !== undefined && !ROUTINE_ERRORS.includes(codeOf(access)!))
+    .filter((access) => codeOf(passing?.find(access)) !== codeOf(access) && !isRetried(order, access))
+    .slice(-ERRORS_MAX)
+    .map((access) => `${table.mention(access)} failed with ${access.reply!.text}`);
+}
+
+/** The first statement that ran in another request's transaction, as happens after `pool.query('BEGIN')`. */
+export function describeSharedTransaction({ log: { accesses } }: Order, table: Table): readonly string[] {
+  const openers = new Map<string | undefined, Access>();
+  for (const access of accesses) {
+    const { id, work, transaction } = access;
+    if (work.kind !== 'request') continue;
+    if (transaction?.first === id) openers.set(id, access);
+    const opener = openers.get(transaction?.first);
+    if (opener === undefined || opener.work.id === work.id) continue;
+    return [
+      `${table.mention(access)} ran inside the transaction of ${table.mention(opener)}, because both requests used the same connection.`,
+    ];
+  }
+  return [];
+}
+
+/** `WATCH` belongs to a connection, so any `EXEC` on that connection ends it. */
+export function describeSharedWatch({ log: { accesses } }: Order, table: Table): readonly string[] {
+  const watches = new Map<string, readonly Access[]>();
+  for (const access of accesses) {
+    const { session, text, work } = access;
+    if (/^watch /i.test(text)) watches.set(session, [...(watches.get(session) ?? []), access]);
+    if (!/^(exec|unwatch|discard)$/i.test(text)) continue;
+    const other = watches.get(session)?.find((watch) => watch.work.id !== work.id && table.has(watch.work));
+    if (other !== undefined)
+      return [`${table.mention(access)} also ended ${table.mention(other)}, because they share a connection.`];
+    watches.delete(session);
+  }
+  return [];
+}
+
+/** Two transactions that used `now()` in the same write, and committed in the opposite order of those times. */
+export function describeTimestamps(order: Order, table: Table): readonly string[] {
+  const writes = table.works
+    .flatMap((work) => order.accessesOf(work))
+    .filter(
+      (one) =>
+        one.transaction &&
+        hasCommitted(one) &&
+        isWrite(one) &&
+        /\b(now\(\)|current_timestamp)/i.test(one.text) &&
+        [...table.keys].some((key) => key.transaction?.first === one.transaction!.first),
+    );
+  const startOf = (access: Access | undefined): number => access?.started?.order ?? NaN;
+  for (const older of writes) {
+    const newer = writes.find(
+      (one) =>
+        one.shape === older.shape &&
+        startOf(order.commitOf(one)) < startOf(older) &&
+        startOf(order.bodyOf(one)[0]) > startOf(order.bodyOf(older)[0]),
+    );
+    if (newer !== undefined)
+      return [
+        `${table.mention(older)} ran after ${table.mention(newer)} but got an earlier now(), because its transaction started first.`,
+      ];
+  }
+  return [];
+}
+
+/** A key that expired while the work that set it was still running, or between two uses by one work. */
+export function describeExpiry(order: Order, table: Table): readonly string[] {
+  for (const access of order.log.accesses) {
+    const { expiry, started, work, reply, database } = access;
+    if (!expiry || !started || reply?.isEmpty !== false) continue;
+    const expiredUs = started.atUs + expiry.afterMs * 1000;
+    const uses = order.log.accesses.filter(
+      (one) =>
+        one.database === database &&
+        one.started &&
+        one.started.order > started.order &&
+        one.touches.some(({ name }) => name === expiry.key),
+    );
+    const isChange = (one: Access): boolean =>
+      one.reply?.isEmpty === false &&
+      !KEEPS_LIFETIME.test(one.text) &&
+      one.touches.some(({ mode }) => mode === 'write');
+    const next = uses.find((one) => one.started!.atUs >= expiredUs || isChange(one));
+    const endUs = order.accessesOf(work).at(-1)!.reply?.sent.atUs ?? Infinity;
+    if (next === undefined || next.started!.atUs < expiredUs) continue;
+    if (!table.has(work) || next.started!.atUs > endUs) {
+      const before = uses.findLast((one) => one.work.id === next.work.id && one.started!.atUs < expiredUs);
+      if (before === undefined || (table.works.length > 0 && !table.has(next.work))) continue;
+      table.add(access);
+      return [`The key ${expiry.key} expired between ${table.mention(before)} and ${table.mention(next)}.`];
+    }
+    return [
+      `The key ${expiry.key} expired ${durationText(expiry.afterMs * 1000)} after ${table.mention(access)}, while ${table.nameOf(work)} was still running and before ${table.mention(next)}.`,
+    ];
+  }
+  return [];
+}
+
+/** The last notification that a listening node did not read, although it did in the passing run. */
+export function describeUnheard(trial: Trial, passing: Trial | undefined, table: Table): readonly string[] {
+  const usual = new Set(passing && unheard(passing).map(({ notify, node }) => `${node} ${notify.id}`));
+  const found = unheard(trial).findLast(({ notify, node }) => !usual.has(`${node} ${notify.id}`));
+  if (found === undefined) return [];
+  const { notify, node, listeners, sent } = found;
+  const before = listeners.findLast(({ started }) => started!.order < sent.order);
+  const after = listeners.find(({ started }) => started!.order >= sent.order);
+  const channel = sharedNames(onChannels(notify, 'write'), listeners[0]!).join(', ');
+  const head = `${node} never heard the notification on ${channel} from ${table.mention(notify)}`;
+  const hasEnded = trial.order.log.sessions.some(({ id, ended }) => id === before?.session && ended !== undefined);
+  if (after !== undefined) table.mark(after);
+  const reasons = [
+    before && `the connection of ${table.mention(before)} ${hasEnded ? 'was lost' : 'received nothing more'}`,
+    after
+      ? `${before ? 'the next one' : table.mention(after)} came ${durationText(after.started!.atUs - sent.atUs)} too late`
+      : 'it did not listen again',
+  ];
+  return [`${head}: ${reasons.filter(Boolean).join(', and ')}.`];
+}
+
+function onChannels({ database, touches }: Access, mode: 'read' | 'write'): Pick<Access, 'database' | 'touches'> {
+  return { database, touches: touches.filter((touch) => touch.kind === 'channel' && touch.mode === mode) };
+}
+
+function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
+  const { accesses } = order.log;
+  const listening = accesses.filter((access) => access.started && onChannels(access, 'read').touches.length > 0);
+  return accesses.flatMap((notify) => {
+    const sent = order.commitOf(notify)?.reply?.sent;
+    if (
+      sent === undefined ||
+      sent.atUs + IN_FLIGHT_US > endUs ||
+      !hasCommitted(notify) ||
+      notify.transaction?.last === notify.id
+    )
+      return [];
+    // A trigger does not fire for a statement that changes no row.
+    if (notify.reply!.isEmpty && notify.touches.some(({ kind }) => kind === 'table')) return [];
+    const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
+    return [...new Set(all.map(({ work }) => work.node))].flatMap((node) => {
+      const listeners = all.filter(({ work }) => work.node === node);
+      const isHeard = listeners.some(
+        ({ started, connection }) => started!.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,
+      );
+      return isHeard ? [] : { notify, sent, node, listeners };
+    });
+  });
+}

@@ -1,0 +1,173 @@
+import type { Access } from '../access/access.js';
+import { isWrite } from '../access/conflicts.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import { describeTarget } from '../../trace/trace-lines.js';
+import { cut } from '../../explanation/format/short-value.js';
+import { describeTrigger } from '../../explanation/format/story-lines.js';
+import type { Order } from './order.js';
+import { durationText, type Table } from './table.js';
+import type { Trial, Trials } from './trials.js';
+
+/** If a failure seems to need more faults than this, it needs their timing. */
+const FAULTS_MAX = 3;
+const MENTIONS_MAX = 2;
+const STATEMENT_LENGTH_MAX = 160;
+
+/** Faults that change only the timing. TCP turns a lost or reordered packet into a delay. */
+const DELAY = /^(slow-|latency-|hold)|^(pause|stalled-disk|bandwidth|clog|drop|duplicate|reorder)$/;
+
+export function isDelay({ fault }: PlannedFault): boolean {
+  return DELAY.test(fault);
+}
+
+/** The faults, other than delays, without each of which the run passes. Those that it does not need are removed first. */
+export function findNeededFaults(trials: Trials, original: Trial): readonly PlannedFault[] {
+  const outcomeWith = (faults: readonly PlannedFault[]): string | undefined =>
+    trials.run({ ...original.plan, faults })?.outcome;
+  if (outcomeWith([]) === 'fails') return [];
+  let kept = original.plan.faults.filter(({ name }) => original.faults.has(name));
+  const without = (fault: PlannedFault): PlannedFault[] => kept.filter((other) => other !== fault);
+  for (const fault of kept) if (!isDelay(fault) && outcomeWith(without(fault)) === 'fails') kept = without(fault);
+  const harmful = kept.filter((fault) => !isDelay(fault));
+  return harmful.length > FAULTS_MAX ? [] : harmful.filter((fault) => outcomeWith(without(fault)) === 'passes');
+}
+
+/** Any fault shifts the timing, and can expose a race that way. Then it is not enough while requests take turns. */
+export function areSufficient(trials: Trials, faults: readonly PlannedFault[]): boolean {
+  const { plan } = trials.original;
+  const serial = { ...plan, processes: { order: 0, ...plan.processes } };
+  return (
+    trials.run({ ...serial, faults })?.outcome === 'fails' &&
+    trials.run({ ...serial, faults: [] })?.outcome === 'passes'
+  );
+}
+
+export function describeFault(planned: PlannedFault, { faults }: Trial): string {
+  const { name, fault, at } = planned;
+  const { startUs, endUs } = faults.get(name)!;
+  const node = ('on' in at ? at.node : undefined) ?? 'a node';
+  const when = 'ms' in at ? `at ${durationText(startUs)}` : `when ${node} ${describeTrigger(at)}`;
+  const lasting = planned.forMs === 1 ? '' : ` for ${durationText(endUs - startUs)}`;
+  const target = describeTarget(planned, node);
+  const effects: Readonly<Record<string, string>> = {
+    'hold-message': `the connection stalled${lasting}`,
+    'reset-connection': 'the connection broke',
+    'slow-statement': `a statement on ${target} was delayed${lasting}`,
+    reset: `connections of ${target} broke`,
+    crash: `${target} crashed`,
+    pause: `${target} was paused${lasting}`,
+  };
+  return `${effects[fault] ?? `${fault} on ${target}${lasting},`} ${when}`;
+}
+
+/** The accesses whose connection ended before their reply was read. */
+export function lostAccesses({ log }: Order): readonly Access[] {
+  const ended = new Set(log.sessions.filter((session) => session.ended !== undefined).map(({ id }) => id));
+  return log.accesses.filter(({ reply, session }) => reply?.received === undefined && ended.has(session));
+}
+
+/** Says what became of the statements that lost their connection, and whether their writes were repeated. */
+export function describeLosses(order: Order, table: Table): readonly string[] {
+  const lost = lostAccesses(order).toSorted((a, b) => Number(isWrite(b)) - Number(isWrite(a)));
+  return lost.slice(0, MENTIONS_MAX).map((access) => {
+    const name = table.mention(access);
+    if (access.started === undefined) return `The connection was lost before ${name} reached ${access.database}.`;
+    if (order.commitOf(access) === access && isWrite(access) && hasCommitted(access))
+      return `${name} took effect, but the connection was lost before the reply arrived.`;
+    return `The connection ended during ${name}.`;
+  });
+}
+
+/** The last access of each work that was running when a fault started, or whose response was in flight. */
+export function interruptedAccesses(
+  { order, faults }: Trial,
+  needed: readonly PlannedFault[],
+  usualUs: number,
+): readonly Access[] {
+  const lost = lostAccesses(order);
+  if (lost.length > 0) return lost;
+  return needed.flatMap(({ name }) => {
+    const { startUs } = faults.get(name)!;
+    return order.log.works.flatMap((work) => {
+      const last = order.accessesOf(work).findLast(({ sent }) => sent.atUs <= startUs);
+      const endUs = work.kind === 'request' ? work.ended?.atUs : last?.reply?.sent.atUs;
+      return last !== undefined && (endUs ?? Infinity) + usualUs >= startUs ? last : [];
+    });
+  });
+}
+
+/** Shows the writes of the interrupted works that were committed more often than in the passing run, or less often. */
+export function describeOtherWrites(
+  failing: Order,
+  passing: Order,
+  interrupted: readonly Access[],
+  table: Table,
+): readonly string[] {
+  const [own, usual] = [writesByShape(failing), writesByShape(passing)];
+  const isInterrupted = (write: Access): boolean => interrupted.some(({ work }) => work.id === write.work.id);
+  const repeated = [...own]
+    .filter(([shape, writes]) => writes.length > (usual.get(shape)?.length ?? Infinity))
+    .flatMap(([, writes]) => {
+      const first = writes.findLast((write) =>
+        interrupted.some(({ work, sent }) => work.id === write.work.id && write.sent.order <= sent.order),
+      );
+      if (first === undefined || (failing.isRoutine(first) && !interrupted.includes(first))) return [];
+      const later = writes.slice(writes.indexOf(first) + 1).filter(({ work }) => work.label === first.work.label);
+      const again =
+        later.find(({ text }) => text === first.text) ??
+        later.find((write) => !passing.find(write) && lostAccesses(failing).length > 0);
+      return again === undefined ? [] : { first, again };
+    })
+    .sort(
+      (a, b) =>
+        Number(failing.isRoutine(a.first)) - Number(failing.isRoutine(b.first)) ||
+        b.first.sent.order - a.first.sent.order,
+    )
+    .slice(0, MENTIONS_MAX)
+    .map(({ first, again }) => `${table.mention(first)} was committed, and ${table.mention(again)} repeated it.`);
+  const missing = [...usual]
+    .filter(([shape, writes]) => writes.length > (own.get(shape)?.length ?? 0))
+    .flatMap(([shape, writes]) => {
+      // Jobs are numbered as they come, so their text identifies them better than their id.
+      const texts = new Set(own.get(shape)?.map(({ text }) => text));
+      const absent = writes.filter(({ text }) => !texts.has(text));
+      return absent.length === 1 ? absent : (writes.find((write) => !hasCommitted(failing.find(write))) ?? []);
+    })
+    .filter((write) => !passing.isRoutine(write) && (isInterrupted(write) || write.work.kind !== 'request'))
+    .sort((a, b) => a.sent.order - b.sent.order)
+    .slice(0, MENTIONS_MAX)
+    .map(({ text }) => `Only the passing run commits ${cut(text, STATEMENT_LENGTH_MAX)}`);
+  return [...repeated, ...missing];
+}
+
+/** Shows a write that was sent again after the application had stopped waiting for its reply, as it does on a timeout. */
+export function describeResentWrite(order: Order, table: Table): readonly string[] {
+  for (const first of lostAccesses(order).filter(
+    (access) => isWrite(access) && access.started && !access.transaction,
+  )) {
+    const again = order.log.accesses.find(
+      (one) => one !== first && one.text === first.text && one.sent.order > first.sent.order && hasCommitted(one),
+    );
+    if (again !== undefined)
+      return [
+        `${table.mention(first)} reached ${first.database}, but its reply was never read, and ${table.mention(again)} repeated it.`,
+      ];
+  }
+  return [];
+}
+
+export function hasCommitted(access: Access | undefined): boolean {
+  if (access?.reply === undefined || access.reply.errorCode !== undefined) return false;
+  return access.transaction === undefined || access.transaction.outcome === 'committed';
+}
+
+function writesByShape({ log }: Order): ReadonlyMap<string, readonly Access[]> {
+  const writes = new Map<string, Access[]>();
+  for (const access of log.accesses) {
+    if (!isWrite(access) || !hasCommitted(access) || access.reply!.isEmpty || access.transaction?.last === access.id)
+      continue;
+    if (!writes.has(access.shape)) writes.set(access.shape, []);
+    writes.get(access.shape)!.push(access);
+  }
+  return writes;
+}

@@ -1,0 +1,259 @@
+import type { Access } from '../access/access.js';
+import { conflicts, isWrite, sharedNames } from '../access/conflicts.js';
+import type { Cause } from '../access/cause.js';
+import { resetConnection } from '../../faults/kinds/database.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import type { RunCase, TargetViolation } from '../../minimise/run-case.js';
+import type { Scenario } from '../../scenario.js';
+import { describeUnreadSchema } from '../../usage/coverage.js';
+import { cutAtDifference } from '../../explanation/format/short-value.js';
+import type { ExecuteRun } from '../../explanation/what-if/no-return.js';
+import { addContext } from './context.js';
+import {
+  describeErrors,
+  describeExpiry,
+  describeSharedTransaction,
+  describeSharedWatch,
+  describeTimestamps,
+  describeUnheard,
+} from './facts.js';
+import {
+  areSufficient,
+  describeFault,
+  describeLosses,
+  describeOtherWrites,
+  describeResentWrite,
+  findNeededFaults,
+  interruptedAccesses,
+  isDelay,
+  lostAccesses,
+} from './faults.js';
+import type { Order, Pair } from './order.js';
+import { hasOtherReply, RaceSearch, type Proof } from './race-search.js';
+import { Table, verbOf } from './table.js';
+import { Trials, type Trial } from './trials.js';
+import { describeRepeatedValues } from './values.js';
+import { describeIdleTransactions, findWait } from './waits.js';
+
+type Finding = Pick<Cause, 'kind' | 'summary' | 'notes'>;
+
+/** The runs that are spent on pairs if a race is unlikely. */
+const FEW_RUNS = 12;
+const NAMES_MAX = 3;
+const RESULT_LENGTH_MAX = 120;
+
+/**
+ * Finds out why a run with a database failed, by repeating it with fewer faults and in other orders. Returns undefined if the
+ * run does not fail, or sent no statement.
+ */
+export function findCause(
+  scenario: Scenario,
+  runCase: RunCase,
+  target: TargetViolation,
+  execute: ExecuteRun,
+): Cause | undefined {
+  const trials = new Trials(scenario, runCase, target, execute);
+  const original = trials.run(runCase.plan);
+  if (original?.outcome !== 'fails' || original.order.log.accesses.length === 0) return undefined;
+  const table = new Table(original.order.log, trials.settleMs * 1000);
+  const finding = investigate(trials, original, table);
+  addContext(table, original.order, finding.kind === 'fault');
+  // Without a server, which cuts the experiments short, the schema is always unknown.
+  const unread = trials.isCutShort ? [] : (original.order.log.unreadSchemas ?? []);
+  const notes = [...finding.notes, ...unread.map((node) => `${describeUnreadSchema(node)}.`)];
+  return {
+    property: target.property,
+    ...finding,
+    notes,
+    ...(trials.isCutShort && { isCutShort: true }),
+    ...table.finish(),
+  };
+}
+
+function investigate(trials: Trials, original: Trial, table: Table): Finding {
+  const { order } = original;
+  const faults = findNeededFaults(trials, original);
+  const usual = trials.which('passes')[0] ?? findSerialPass(trials, original);
+  const faultList = listFaults(faults, original);
+  const alsoFaults = (): readonly string[] =>
+    faults.length === 0 ? [] : [`This run also needs a fault: ${faultList}.`, ...describeLosses(order, table)];
+  const wait = findWait(trials);
+  if (wait !== undefined)
+    return {
+      kind: wait.kind,
+      summary: wait.describe(table),
+      notes: [...describeSharedTransaction(order, table), ...alsoFaults()],
+    };
+
+  const isFaultEnough = faults.length > 0 && areSufficient(trials, faults);
+  const hasRequests = order.log.works.some(({ kind }) => kind === 'request');
+  if ((usual === undefined && hasRequests) || isFaultEnough) trials.limitTo(FEW_RUNS);
+  const search = new RaceSearch(trials, original);
+  const proof = search.findProof();
+  if (proof === undefined) {
+    if (faults.length > 0) {
+      const [first, ...notes] = describeFaults(trials, faults, usual!, table);
+      if (isFaultEnough) return { kind: 'fault', summary: `Cause: an injected fault. ${first}`, notes };
+      const summary =
+        'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
+      return { kind: 'fault', summary, notes: [first!, ...notes] };
+    }
+    return openFinding(trials, search.remainingPairs(), usual, table);
+  }
+  const summary = describePair(order, proof.pair, table);
+  const notes = [
+    describeProof(original, proof, table),
+    ...describeFacts(original, proof.passing, table),
+    ...alsoFaults(),
+  ];
+  return { kind: 'race', summary, notes };
+}
+
+function describeFacts(original: Trial, passing: Trial | undefined, table: Table): readonly string[] {
+  return [
+    ...describeUnheard(original, passing, table),
+    ...describeErrors(original.order, passing?.order, table),
+    ...describeExpiry(original.order, table),
+    ...describeSharedTransaction(original.order, table),
+    ...describeSharedWatch(original.order, table),
+    ...describeTimestamps(original.order, table),
+  ];
+}
+
+function describeFaults(
+  { original, settleMs }: Trials,
+  faults: readonly PlannedFault[],
+  passing: Trial,
+  table: Table,
+): readonly string[] {
+  const { order } = original;
+  const interrupted = interruptedAccesses(original, faults, settleMs * 1000);
+  const direct = [...describeLosses(order, table), ...describeUnheard(original, passing, table)];
+  const needs = describeNeed(faults, original);
+  // A fault that ends several connections also hits statements that do not matter.
+  const isExact = direct.length === 1 && faults.length === 1 && faults[0]!.fault === resetConnection.name;
+  // If the fault hit a routine statement, such as logging, any other statement would probably have served as well.
+  const routine = lostAccesses(order).find((access) => access.transaction === undefined && order.isRoutine(access));
+  const general = routine
+    ? [`${table.nameOf(routine.work)} lost its connection to ${routine.database} partway through.`]
+    : [];
+  const [first, ...rest] = isExact ? [...general, ...direct, needs] : [needs, ...direct];
+  const notes = [
+    ...rest,
+    ...describeErrors(order, passing.order, table),
+    ...describeOtherWrites(order, passing.order, interrupted, table),
+    ...describeExpiry(order, table),
+    ...describeSharedTransaction(order, table),
+    ...describeIdleTransactions(original, table),
+  ];
+  if (table.keys.size === 0 && interrupted.length > 0)
+    notes.unshift(`The fault came after ${listed(interrupted, (access) => table.mention(access))}.`);
+  return [first!, ...notes];
+}
+
+function openFinding(trials: Trials, remaining: readonly Pair[], usual: Trial | undefined, table: Table): Finding {
+  const { original } = trials;
+  const { order } = original;
+  // The facts are about the work that these sentences put into the table.
+  const experiments = [...describeControls(trials, original, table), ...describeRemaining(order, remaining, table)];
+  const facts = [...describeFacts(original, usual, table), ...describeResentWrite(order, table)];
+  // If no run passes, nothing suggests that a fact matters.
+  const lead = usual === undefined ? undefined : facts.shift();
+  const summary = lead === undefined ? 'No cause was proven.' : `Possible cause (not proven): ${lead}`;
+  const notes = [
+    ...facts,
+    ...experiments,
+    ...(trials.isExhausted ? ['Not every order of the conflicting statements was tried.'] : []),
+    ...(usual === undefined || remaining.length > 0
+      ? []
+      : describeOtherWrites(order, usual.order, [...table.keys], table)),
+    ...describeIdleTransactions(original, table),
+    ...(usual === undefined ? [] : describeRepeatedValues(trials.narrate(original), trials.narrate(usual))),
+  ];
+  return { kind: 'unknown', summary, notes };
+}
+
+function describeNeed(faults: readonly PlannedFault[], trial: Trial): string {
+  const noun = faults.every(isDelay) ? 'delay' : 'fault';
+  return `The run passes without ${faults.length === 1 ? `this ${noun}` : `these ${noun}s`}: ${listFaults(faults, trial)}.`;
+}
+
+function listFaults(faults: readonly PlannedFault[], trial: Trial): string {
+  return listed(faults, (fault) => describeFault(fault, trial));
+}
+
+function listed<T>(items: readonly T[], describe: (item: T) => string): string {
+  return (
+    items.slice(0, NAMES_MAX).map(describe).join('; ') +
+    (items.length > NAMES_MAX ? `; and ${items.length - NAMES_MAX} more` : '')
+  );
+}
+
+/** Runs the requests one at a time, in both directions, until a run passes. */
+function findSerialPass(trials: Trials, { plan }: Trial): Trial | undefined {
+  for (const order of [0, 1]) {
+    const trial = trials.run({ ...plan, faults: [], processes: { ...plan.processes, order } });
+    if (trial?.outcome === 'passes') return trial;
+  }
+  return undefined;
+}
+
+/** Says what the runs without faults have shown. */
+function describeControls({ all }: Trials, original: Trial, table: Table): readonly string[] {
+  const started = original.plan.faults.filter(({ name }) => original.faults.has(name));
+  if (all.find(({ plan }) => plan.faults.length === 0)?.outcome === 'passes') {
+    if (started.length === 1) table.markDelayed();
+    return [describeNeed(started, original)];
+  }
+  const serial = all.filter(({ plan }) => plan.faults.length === 0 && plan.processes?.order !== undefined);
+  if (serial.length === 0 || !serial[0]!.order.log.works.some(({ kind }) => kind === 'request')) return [];
+  const has = (outcome: Trial['outcome']): boolean => serial.some((trial) => trial.outcome === outcome);
+  if (has('fails'))
+    return [
+      `It also fails without faults, when the test's requests run one at a time${has('passes') ? ', but not in every order' : ''}.`,
+    ];
+  return has('passes') ? ["The run passes when the test's requests run one at a time."] : [];
+}
+
+/** The statement of a transaction that gives its end a conflict with another access. */
+function statementBehind(order: Order, access: Access, other: Access): Access {
+  const own = order.find(access);
+  if (own === undefined || own.transaction?.last !== own.id) return own ?? access;
+  return order.bodyOf(own).find((one) => isWrite(one) && conflicts(one, other)) ?? own;
+}
+
+function describePair(order: Order, pair: Pair, table: Table): string {
+  const [access, commit] = [order.find(pair.access)!, order.find(pair.commit) ?? pair.commit];
+  const write = statementBehind(order, commit, access);
+  const names = sharedNames(access, commit);
+  const firstUse = ({ work }: Access): number =>
+    order.accessesOf(work).find(({ touches }) => touches.some(({ name }) => names.includes(name)))?.sent.order ??
+    Infinity;
+  for (const { work } of [access, commit].sort((a, b) => firstUse(a) - firstUse(b))) table.nameOf(work);
+  table.mark(commit, statementBehind(order, access, commit));
+  const hasStarted =
+    (order.find(write)?.started?.order ?? Infinity) < access.started!.order && !order.isRedis(write.database);
+  const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
+  const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;
+  const committed = write !== commit || (hasStarted && !pair.sees) ? ' was committed' : '';
+  return `Cause: a race on ${access.touches.some(({ kind }) => kind === 'key') ? 'the key ' : ''}${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
+}
+
+function describeProof(original: Trial, { pair: { access }, passing }: Proof, table: Table): string {
+  const proof = 'With only these two in the other order, the failure goes away';
+  if (!hasOtherReply(access, original, passing)) return `${proof}.`;
+  const [own = '', other = ''] = [original, passing].map(({ order }) => order.find(access)!.reply?.text);
+  const [before, after] = cutAtDifference(own, other, RESULT_LENGTH_MAX);
+  const result = own === other ? 'a different result' : before === own ? after : `${after} instead of ${before}`;
+  return `${proof}, and ${table.nameOf(access.work)}'s ${verbOf(access)} returns ${result}.`;
+}
+
+function describeRemaining(order: Order, pairs: readonly Pair[], table: Table): readonly string[] {
+  if (pairs.length === 0) return [];
+  const texts = listed(
+    pairs,
+    ({ access, commit, sees }) =>
+      `${table.mention(access)} ran ${sees ? 'after' : 'before'} ${table.mention(order.find(commit) ?? commit)}`,
+  );
+  return [`Unlike in a passing run, ${texts}.`];
+}

@@ -1,0 +1,155 @@
+import type { Access, AccessLog, Work } from '../access/access.js';
+import { conflicts, isWrite } from '../access/conflicts.js';
+import { withoutIds } from '../../faults/aiming/activity.js';
+
+/** Two conflicting accesses of different works, and their order in one run. */
+export interface Pair {
+  /** The same in every run, whatever the order. */
+  readonly id: string;
+  readonly access: Access;
+  /** The end of a transaction, or a write outside one. Others see a write only when this has finished. */
+  readonly commit: Access;
+  /** Whether `access` started after `commit` had finished. Two writes that overlap both miss each other. */
+  readonly sees: boolean;
+}
+
+const KEEPS_SNAPSHOT = /^(begin|start|set) .*\b(repeatable read|serializable)\b/i;
+
+/** The order in which the conflicting accesses of one run took effect. */
+export class Order {
+  private readonly byId: ReadonlyMap<string, Access>;
+  private readonly byWork = new Map<string, Access[]>();
+  private readonly leaders = new Map<Access, Access>();
+  private readonly redisNodes = new Set<string>();
+  private allPairs: readonly Pair[] | undefined;
+  private routine: ReadonlySet<string> | undefined;
+
+  constructor(readonly log: AccessLog) {
+    this.byId = new Map(log.accesses.map((access) => [access.id, access]));
+    const snapshots = new Map<string | undefined, Access | undefined>();
+    for (const access of log.accesses) {
+      const { work, transaction, touches, connection, sent, text } = access;
+      if (!this.byWork.has(work.id)) this.byWork.set(work.id, []);
+      const previous = this.accessesOf(work).at(-1);
+      this.byWork.get(work.id)!.push(access);
+      if (touches.some(({ kind }) => kind === 'key')) this.redisNodes.add(access.database);
+      if (previous?.connection === connection && previous.sent.step === sent.step)
+        this.leaders.set(access, this.leaderOf(previous));
+      if (transaction === undefined || transaction.last === access.id) continue;
+      if (KEEPS_SNAPSHOT.test(text)) snapshots.set(transaction.first, undefined);
+      else if (snapshots.has(transaction.first)) {
+        snapshots.set(transaction.first, snapshots.get(transaction.first) ?? access);
+        this.leaders.set(access, snapshots.get(transaction.first)!);
+      }
+    }
+  }
+
+  /** This run's counterpart of an access of any run. */
+  find({ id }: Access): Access | undefined {
+    return this.byId.get(id);
+  }
+
+  accessesOf({ id }: Work): readonly Access[] {
+    return this.byWork.get(id) ?? [];
+  }
+
+  /** Whether most kinds of request run this statement, as they do for authentication or logging. */
+  isRoutine({ shape }: Access): boolean {
+    this.routine ??= routineShapes(this.log);
+    return this.routine.has(shape);
+  }
+
+  isRedis(database: string): boolean {
+    return this.redisNodes.has(database);
+  }
+
+  /** The first of the accesses that move together, because they share a pipeline or a transaction's snapshot. */
+  leaderOf(access: Access): Access {
+    return this.leaders.get(access) ?? access;
+  }
+
+  /** Undefined if the access's transaction never ended. */
+  commitOf(access: Access): Access | undefined {
+    return access.transaction === undefined ? access : this.byId.get(access.transaction.last ?? '');
+  }
+
+  /** The statements of an access's transaction, without the one that ends it. Outside a transaction, the access itself. */
+  bodyOf(access: Access): readonly Access[] {
+    const { first, last } = access.transaction ?? {};
+    const body = this.log.accesses.filter(({ id, transaction }) => transaction?.first === first && id !== last);
+    return first === undefined || body.length === 0 ? [access] : body;
+  }
+
+  /** The order that a pair of any run has in this run. Undefined if this run took a path without the pair. */
+  sees(pair: Pick<Pair, 'access' | 'commit'>): boolean | undefined {
+    const [access, commit] = [this.find(pair.access), this.find(pair.commit)];
+    const started = access?.started && this.leaderOf(access).started;
+    if (access === undefined || started === undefined) return undefined;
+    if (commit === undefined) return this.isUnfinished(pair.commit.work) ? false : undefined;
+    if (access.session === commit.session) return commit.offset < access.offset;
+    // Redis applies a command immediately, even if the reply waits for the disk.
+    const finished = this.isRedis(commit.database) ? commit.started : commit.reply?.sent;
+    return finished !== undefined && finished.order < started.order;
+  }
+
+  /** The pairs for which `isWanted` holds. */
+  pairs(isWanted: (pair: Omit<Pair, 'id'>) => boolean): readonly Pair[] {
+    return (this.allPairs ??= this.findPairs()).filter(isWanted);
+  }
+
+  private findPairs(): readonly Pair[] {
+    const accesses = this.log.accesses.filter(({ touches }) => touches.length > 0);
+    const commits = accesses.filter(
+      (one) => this.commitOf(one) === one && one.touches.some(({ mode }) => mode !== 'read'),
+    );
+    const pairs: Pair[] = [];
+    for (const commit of commits) {
+      for (const access of accesses) {
+        if (access.work.id === commit.work.id || !conflicts(access, commit)) continue;
+        const sees = this.sees({ access, commit });
+        if (sees !== undefined) pairs.push({ id: `${access.id}\n${commit.id}`, access, commit, sees });
+      }
+    }
+    return pairs;
+  }
+
+  /** The pairs that the other run has in the opposite order, with the order that they have here. */
+  reversedIn(other: Order): readonly Pair[] {
+    // A failure can end this run before a request has reached its commit.
+    const unreached = other.pairs((pair) => pair.sees && !this.find(pair.commit) && this.sees(pair) === false);
+    return [
+      ...this.pairs((pair) => other.sees(pair) === !pair.sees),
+      ...unreached.map((pair) => ({ ...pair, access: this.find(pair.access)!, sees: false })),
+    ];
+  }
+
+  /** Whether `other` is only another view of `pair`, so that no run can reverse one without the other. */
+  isSameConflict(pair: Pair, other: Pair): boolean {
+    const isSame = (a: Access | undefined, b: Access): boolean =>
+      a !== undefined && this.leaderOf(this.find(a) ?? a).id === this.leaderOf(this.find(b) ?? b).id;
+    if (isSame(pair.access, other.access) && isSame(pair.commit, other.commit)) return true;
+    if (!isWrite(pair.access)) return false;
+    const ownCommit = this.commitOf(pair.access);
+    if (isSame(ownCommit, other.access) && isSame(pair.commit, other.commit)) return true;
+    const isMirror = isSame(ownCommit, other.commit) && isSame(this.commitOf(other.access), pair.commit);
+    return isMirror && conflicts(pair.access, other.access);
+  }
+
+  private isUnfinished(work: Work): boolean {
+    const last = this.accessesOf(work).at(-1);
+    if (last === undefined) return false;
+    return last.reply?.received === undefined || (last.work.kind === 'request' && last.work.ended === undefined);
+  }
+}
+
+function routineShapes({ accesses }: AccessLog): ReadonlySet<string> {
+  const users = new Map<string, Set<string>>();
+  for (const { shape, work } of accesses) users.set(shape, (users.get(shape) ?? new Set()).add(withoutIds(work.label)));
+  const most = [...users.values()].reduce((count, { size }) => Math.max(count, size), 2);
+  return new Set([...users].flatMap(([shape, { size }]) => (size > 0.7 * most ? shape : [])));
+}
+
+/** The two accesses of a pair, the earlier one first. */
+export function inOrder({ access, commit, sees }: Omit<Pair, 'id'>): readonly [Access, Access] {
+  return sees ? [commit, access] : [access, commit];
+}

@@ -1,0 +1,228 @@
+import type { Access } from '../access/access.js';
+import { conflicts, isWrite } from '../access/conflicts.js';
+import { lostAccesses } from './faults.js';
+import { inOrder, type Pair } from './order.js';
+import { delayReply, requestOf, reverse } from './reverse.js';
+import type { Trial, Trials } from './trials.js';
+
+/** A failing and a passing run that differ in the order of one conflict. */
+export interface Proof {
+  readonly pair: Pair;
+  readonly failing: Trial;
+  readonly passing: Trial;
+}
+
+/** Comparing two runs is quadratic in their accesses. */
+const ACCESSES_MAX = 3000;
+/** How many other pairs one experiment may put back in order. */
+const REPAIRS_MAX = 8;
+/** Background work counts as concurrent with a request for this many statement times around each of its statements. */
+const REACH = 4;
+
+/** Reverses the conflicts of a failing run until one makes the failure go away. See decision 0099. */
+export class RaceSearch {
+  /** The failing run that the next experiment changes. It moves on, so that a race among three is reduced to two. */
+  private base: Trial;
+  private readonly controls = new Map<string, Trial>();
+  private readonly tried = new Set<string>();
+  private readonly differences = new Map<string, readonly Pair[]>();
+
+  constructor(
+    private readonly trials: Trials,
+    private readonly original: Trial,
+  ) {
+    this.base = original;
+  }
+
+  findProof(): Proof | undefined {
+    const { original, trials } = this;
+    if (original.order.log.accesses.length > ACCESSES_MAX) return void trials.limitTo(0);
+    const concurrent = this.concurrentPairs();
+    while (!trials.isExhausted) {
+      const pair = this.nextPair(concurrent);
+      if (pair === undefined) break;
+      const proof = this.test(pair);
+      if (proof !== undefined) return proof;
+    }
+    return undefined;
+  }
+
+  /** The pairs that no experiment has cleared, and that the most similar passing run has reversed. */
+  remainingPairs(): readonly Pair[] {
+    if (this.tried.size === 0) return [];
+    const lists = this.trials
+      .which('passes')
+      .map((passing) =>
+        this.reversed(this.original, passing).filter(
+          (pair) => !this.isCleared(pair) && hasEffect({ pair, failing: this.original, passing }),
+        ),
+      );
+    // Whether a work sees a commit is best shown by its first statement that could.
+    const seen = new Set<string>();
+    return (lists.sort((a, b) => a.length - b.length)[0] ?? [])
+      .sort((a, b) => a.access.sent.order - b.access.sent.order)
+      .filter(({ access, commit }) => seen.size < seen.add(`${access.work.id} ${commit.id}`).size);
+  }
+
+  /** The order of experiments decides their cost, and which cause is named if there are several. It proves nothing. */
+  private nextPair(concurrent: readonly Pair[]): Pair | undefined {
+    const passing = this.trials.which('passes');
+    const pairs = [...passing.flatMap((trial) => this.reversed(this.original, trial)), ...concurrent];
+    const preferences: readonly ((pair: Pair) => boolean)[] = [
+      (pair) =>
+        passing.some(
+          (trial) => trial.order.sees(pair) === !pair.sees && hasOtherReply(pair.access, this.original, trial),
+        ),
+      ({ access, commit }) => access.work.kind !== 'background' && commit.work.kind !== 'background',
+      (pair) => !pair.sees,
+      (pair) => !isWrite(pair.access),
+      (pair) => pair.access.transaction?.last !== pair.access.id,
+    ];
+    let open = pairs.filter((pair) => this.isOpen(pair));
+    for (const isPreferred of preferences) if (open.some(isPreferred)) open = open.filter(isPreferred);
+    return open.sort((a, b) => startOf(b) - startOf(a))[0];
+  }
+
+  private test(pair: Pair): Proof | undefined {
+    const { trials } = this;
+    this.tried.add(pair.id);
+    if (this.base.order.sees(pair) === undefined) this.base = this.original;
+    let trial = trials.which('passes').find((one) => this.proofFrom(pair, one)) ?? reverse(trials, this.base, pair);
+    for (let repairs = 0; repairs <= REPAIRS_MAX && trial?.order.sees(pair) === !pair.sees; repairs++) {
+      if (trial.outcome === 'fails') this.base = trial;
+      if (trial.outcome !== 'passes' || this.isCleared(pair)) break;
+      // The control moves everything but the pair, so it often differs from the passing run in nothing else.
+      if (repairs === 0 && this.proofFrom(pair, trial) === undefined) {
+        const control = delayReply(trials, this.base, pair);
+        if (control?.outcome === 'fails' && control.order.sees(pair) === pair.sees)
+          this.controls.set(pair.id, (this.base = control));
+      }
+      const proof = this.proofFrom(pair, trial);
+      if (proof !== undefined) return this.confirm(proof);
+      const others = this.otherReversed(pair, this.base, trial).toSorted((a, b) => startOf(a) - startOf(b));
+      // A pair that lies between the two accesses cannot keep its order, so the failing run has to give it up first.
+      const inner = others.find((other) => this.isInside(other, pair));
+      if (inner === undefined) trial = others[0] && reverse(trials, trial, others[0]);
+      else if (this.isOpen(inner)) {
+        const innerProof = this.test(inner);
+        if (innerProof !== undefined) return innerProof;
+      } else {
+        const next = reverse(trials, this.base, inner);
+        if (next?.outcome !== 'fails') break;
+        this.base = next;
+      }
+    }
+    return undefined;
+  }
+
+  private proofFrom(pair: Pair, passing: Trial): Proof | undefined {
+    if (passing.order.sees(pair) !== !pair.sees) return undefined;
+    const failing = this.trials
+      .which('fails')
+      .filter((trial) => trial.order.sees(pair) === pair.sees && lossesOf(trial) === lossesOf(passing))
+      .find((trial) => this.otherReversed(pair, trial, passing).length === 0);
+    return failing && { pair, failing, passing };
+  }
+
+  /** A delay changes more than an order. It can also hide a timeout, or a race in memory. */
+  private confirm({ pair: tested, failing, passing }: Proof): Proof | undefined {
+    const pair = [tested, ...this.reversed(failing, passing)]
+      .filter((one) => this.original.order.sees(one) === one.sees)
+      .find((one) => hasEffect({ pair: one, failing, passing }));
+    if (pair === undefined) return undefined;
+    const control = this.controls.get(pair.id) ?? delayReply(this.trials, failing, pair);
+    if (control === undefined || control.outcome === 'inconclusive') return undefined;
+    const isRefuted =
+      control.outcome === 'passes' && this.reversed(failing, control).every((one) => this.isCleared(one));
+    return isRefuted || this.isCleared(pair) ? undefined : { pair, failing, passing };
+  }
+
+  private isOpen(pair: Pair): boolean {
+    return !this.tried.has(pair.id) && this.original.order.sees(pair) === pair.sees && !this.isCleared(pair);
+  }
+
+  private isCleared(pair: Pair): boolean {
+    return this.trials.which('fails').some(({ order }) => order.sees(pair) === !pair.sees);
+  }
+
+  private isInside(inner: Pair, outer: Pair): boolean {
+    const [[first, second], [outerFirst, outerSecond]] = [inOrder(inner), inOrder(outer)];
+    const sent = (access: Access): number => this.base.order.find(access)?.sent.order ?? Infinity;
+    const isSameWorks = first.work.id === outerFirst.work.id && second.work.id === outerSecond.work.id;
+    return isSameWorks && sent(first) >= sent(outerFirst) && sent(second) <= sent(outerSecond);
+  }
+
+  private otherReversed(pair: Pair, failing: Trial, passing: Trial): readonly Pair[] {
+    return this.reversed(failing, passing).filter((other) => !failing.order.isSameConflict(pair, other));
+  }
+
+  private reversed(from: Trial, to: Trial): readonly Pair[] {
+    const key = [from, to].map((trial) => this.trials.all.indexOf(trial)).join();
+    if (!this.differences.has(key)) this.differences.set(key, from.order.reversedIn(to.order));
+    return this.differences.get(key)!;
+  }
+
+  /** Delaying a write until after the test's final check would hide any failure, so only concurrent work is reordered. */
+  private concurrentPairs(): readonly Pair[] {
+    const { original } = this;
+    const reachUs = REACH * this.trials.settleMs * 1000;
+    const sentUs = new Map(original.order.log.works.map((work) => [work.id, requestOf(original, work)?.atUs]));
+    const endedUs = new Map(original.order.log.sessions.map(({ id, ended }) => [id, ended?.atUs]));
+    const doneUsOf = ({ reply, session }: Access): number =>
+      (reply?.received ?? reply?.sent)?.atUs ?? endedUs.get(session) ?? Infinity;
+    const spanOf = (access: Access): readonly [number, number] => {
+      const { work, sent } = access;
+      const doneUs = doneUsOf(access);
+      if (work.kind !== 'request') return [sent.atUs - reachUs, doneUs + reachUs];
+      return [
+        sentUs.get(work.id) ?? work.started.atUs,
+        Math.max(work.ended?.atUs ?? doneUsOf(original.order.accessesOf(work).at(-1)!) + reachUs, doneUs),
+      ];
+    };
+    return original.order.pairs((pair) => {
+      const [first, second] = inOrder(pair);
+      // Work that sleeps between a read and its write is still exposed.
+      const isInterleaved =
+        !pair.sees &&
+        original.order.accessesOf(second.work).some((one) => one.sent.order < first.sent.order) &&
+        original.order
+          .accessesOf(first.work)
+          .some((one) => one.sent.order > first.sent.order && isWrite(one) && conflicts(one, second));
+      return spanOf(second)[0] <= spanOf(first)[1] || isInterleaved;
+    });
+  }
+}
+
+function startOf(pair: Pair): number {
+  return inOrder(pair)[0].started!.order;
+}
+
+/** A delay can make a fault miss its statement, and then the order is not what made the run pass. */
+function lossesOf({ order }: Trial): string {
+  return lostAccesses(order)
+    .map(({ id }) => id)
+    .sort()
+    .join('\n');
+}
+
+export function hasOtherReply(access: Access, one: Trial, other: Trial): boolean {
+  const [a, b] = [one.order.find(access)?.reply, other.order.find(access)?.reply];
+  return a !== undefined && b !== undefined && a.checksum !== b.checksum;
+}
+
+/** Whether the application or a property could notice the reversal. */
+function hasEffect({ pair: { access, commit }, failing, passing }: Proof): boolean {
+  if (hasOtherReply(access, failing, passing) || access.touches.some(({ kind }) => kind === 'channel')) return true;
+  if (!isWrite(access)) return false;
+  const { kind, foundAtEnd } = failing.violation!;
+  if (foundAtEnd !== undefined && kind === 'always') return true;
+  const fromOrder = failing.order.find(access)!.sent.order;
+  return failing.order.log.accesses.some(
+    (later) =>
+      later.reply &&
+      later.reply.sent.order > fromOrder &&
+      conflicts(later, access) &&
+      conflicts(later, commit) &&
+      hasOtherReply(later, failing, passing),
+  );
+}

@@ -1,0 +1,142 @@
+import type { Access, Work } from '../access/access.js';
+import { holdMessage, slowStatement } from '../../faults/kinds/database.js';
+import { holdFault, type HoldParams, type Message } from '../ordering/messages.js';
+import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
+import { inOrder, type Pair } from './order.js';
+import type { Trial, Trials } from './trials.js';
+
+/** A message that can be held, and when it was read. */
+interface Delivery {
+  readonly message: Message;
+  readonly readUs: number;
+}
+
+/** How many statements a request may need to reach a commit that the failing run did not reach. */
+const UNREACHED_STATEMENTS = 20;
+
+/** Repeats a run with the first access of a pair delayed. Returns the new run only if the pair really was reversed in it. */
+export function reverse(trials: Trials, trial: Trial, pair: Pair): Trial | undefined {
+  const sees = trial.order.sees(pair);
+  if (sees === undefined) return undefined;
+  const [earlier, later] = inOrder({ ...pair, sees });
+  const first = trial.order.leaderOf(trial.order.find(earlier)!);
+  for (const delivery of deliveriesBefore(trial, first, later.work)) {
+    for (const hold of holdsUntil(trials, trial, delivery, [first, later])) {
+      const next = trials.run(withHold(trial, hold, delivery));
+      if (next === undefined || next.order.sees(pair) === !sees) return next;
+      const held = next.faults.get(hold.name);
+      if (held === undefined || held.endUs - held.startUs >= hold.forMs! * 1000) break;
+    }
+  }
+  return undefined;
+}
+
+/** The control for `reverse`. It delays only the reply, so the application waits as long, but the pair keeps its order. */
+export function delayReply(trials: Trials, trial: Trial, pair: Pair): Trial | undefined {
+  const [earlier, later] = inOrder(pair);
+  const first = trial.order.leaderOf(trial.order.find(earlier)!);
+  const delivery = replyTo(trial, first);
+  if (delivery === undefined) return undefined;
+  const [hold] = holdsUntil(trials, trial, delivery, [first, later], Math.ceil(trials.settleMs / 4));
+  return trials.run(withHold(trial, hold!, delivery));
+}
+
+/** Ways to hold a message of the first access's work until the second has run: by its reply, or else by the clock. */
+function holdsUntil(
+  trials: Trials,
+  trial: Trial,
+  delivery: Delivery,
+  [first, later]: readonly [Access, Access],
+  lingerMs = 0,
+): readonly PlannedFault[] {
+  const { message } = delivery;
+  const second = trial.order.find(later);
+  const others = trial.order.accessesOf(later.work);
+  const settleUs = trials.settleMs * 1000;
+  const doneUs = second?.reply?.sent.atUs ?? trial.endUs + UNREACHED_STATEMENTS * settleUs;
+  const between = others.filter(({ sent }) => sent.atUs > message.atUs && sent.atUs < doneUs);
+  // Latencies are drawn anew, and a pool may have to open another connection.
+  const marginUs = (2 + Math.sqrt(between.length)) * settleUs;
+  const forMs = Math.ceil((Math.max(0, doneUs - message.atUs) + marginUs) / 1000);
+  // Where requests take turns, a hold would otherwise let a third one in.
+  const alone = others[0]!.work.started.atUs <= message.atUs && { aloneMs: forMs };
+  const until = second && replyTrigger(trial, second, first.work, delivery);
+  return (until === undefined ? [{}] : [{ until, ...(lingerMs > 0 && { lingerMs }) }, {}]).map((params) =>
+    holdFault(`experiment-${trials.all.length}`, message, forMs, { ...alone, ...params }),
+  );
+}
+
+function replyTo(trial: Trial, { connection, reply }: Access): Delivery | undefined {
+  const message = reply && lastMessage(trial, 'socket:response', connection, reply.sent.atUs);
+  return message && { message, readUs: reply!.received?.atUs ?? trial.endUs };
+}
+
+/** The message that started a request. */
+export function requestOf(trial: Trial, { connection, started }: Work): Message | undefined {
+  return lastMessage(trial, 'socket:request', connection, started.atUs);
+}
+
+function isHold({ fault }: PlannedFault): boolean {
+  return fault === holdMessage.name || fault === slowStatement.name;
+}
+
+function lastMessage(
+  { messages }: Trial,
+  type: string,
+  connection: string | undefined,
+  untilUs: number,
+): Message | undefined {
+  return messages.findLast((one) => one.connection === connection && one.type === type && one.atUs <= untilUs);
+}
+
+/** The messages whose delay delays an access, best first. On a shared connection, a delay also stops the other work. */
+function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly Delivery[] {
+  const { work, connection, sent, started = sent, database } = access;
+  const own = { message: lastMessage(trial, 'socket:request', connection, sent.atUs), readUs: started.atUs };
+  const isShared = trial.order
+    .accessesOf(other)
+    .some((one) => one.connection === connection && one.offset > access.offset);
+  const previous = trial.order
+    .accessesOf(work)
+    .findLast((one) => one.connection !== connection && (one.reply?.received?.order ?? Infinity) <= sent.order);
+  const earlier = previous ? replyTo(trial, previous) : { message: requestOf(trial, work), readUs: work.started.atUs };
+  // Redis clients pipeline, while SQL clients usually take another connection from their pool.
+  const choices = !isShared ? [own] : trial.order.isRedis(database) ? [earlier, own] : [own, earlier];
+  return choices.filter((choice): choice is Delivery => choice?.message !== undefined);
+}
+
+/** Names the reply to an access in a run in which the replies to the delayed work come later. */
+function replyTrigger(trial: Trial, access: Access, delayed: Work, { readUs }: Delivery): HoldParams['until'] {
+  const awaited = replyTo(trial, access)?.message;
+  if (awaited === undefined) return undefined;
+  const postponed = trial.order.accessesOf(delayed).filter(({ started }) => started && started.atUs >= readUs);
+  const overtaken = trial.messages
+    .filter(
+      ({ at }) =>
+        at.node === awaited.at.node && at.subject === awaited.subject && at.occurrence < awaited.at.occurrence,
+    )
+    .filter(({ connection, atUs }) =>
+      postponed.some(
+        (one) =>
+          one.connection === connection && one.started!.atUs <= atUs && atUs <= (one.reply?.sent.atUs ?? Infinity),
+      ),
+    );
+  return { ...awaited.at, occurrence: awaited.at.occurrence - overtaken.length };
+}
+
+/**
+ * Adds a hold to a run's plan. A later hold is dropped, because it would hit another message. A concurrent hold becomes a
+ * fixed delay, because it may wait for the work that is now delayed.
+ */
+function withHold({ plan, faults }: Trial, hold: PlannedFault, { message, readUs }: Delivery): FaultPlan {
+  const kept = plan.faults.flatMap((fault) => {
+    if (!isHold(fault)) return fault;
+    const active = faults.get(fault.name);
+    if (active === undefined || active.startUs > readUs) return [];
+    if (active.endUs <= message.atUs || fault.fault !== holdMessage.name) return fault;
+    const { aloneMs } = fault.params as HoldParams;
+    const forMs = Math.max(1, Math.round((active.endUs - active.startUs) / 1000));
+    return { ...fault, forMs, params: aloneMs === undefined ? {} : { aloneMs } };
+  });
+  return { ...plan, faults: [...kept, hold] };
+}

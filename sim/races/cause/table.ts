@@ -1,0 +1,154 @@
+import type { Access, AccessLog, Moment, Work } from '../access/access.js';
+import type { StatementRow, StatementTable } from '../access/cause.js';
+import { changesData } from '../access/conflicts.js';
+import { cut } from '../../explanation/format/short-value.js';
+
+const HIDDEN_TABLES_MAX = 3;
+const ROWS_MAX = 12;
+const COLUMNS_MAX = 4;
+const NAME_LENGTH_MAX = 60;
+
+function letterOf(column: number): string {
+  return String.fromCharCode(65 + column);
+}
+
+export function verbOf({ text }: Access): string {
+  return cut(/^(?!with\b)\w+/i.exec(text)?.[0].toUpperCase() ?? 'statement', NAME_LENGTH_MAX);
+}
+
+export function durationText(us: number): string {
+  return us < 1e6 ? `${Math.round(us / 1000)} ms` : `${Number((us / 1e6).toFixed(1))} s`;
+}
+
+function delaysUsOf({ sent, started = sent, reply }: Access): readonly [there: number, back: number] {
+  return [started.atUs - sent.atUs, reply?.received === undefined ? 0 : reply.received.atUs - reply.sent.atUs];
+}
+
+/** A command that blocked, such as `BRPOP`, belongs after the command that woke it. */
+function momentOf({ sent, started = sent, reply, text }: Access): Moment {
+  return reply !== undefined && /^(B[LRZ]\w*(POP|MOVE)|XREAD)/i.test(text) ? reply.sent : started;
+}
+
+/** Collects the statements that a report shows, and calls their works A, B and so on in the order of first mention. */
+export class Table {
+  readonly works: Work[] = [];
+  readonly keys = new Set<Access>();
+  private readonly shown = new Set<Access>();
+
+  /** @param usualUs A statement or reply that was in flight for longer is shown as delayed. */
+  constructor(
+    private readonly log: AccessLog,
+    private readonly usualUs = Infinity,
+  ) {}
+
+  has({ id }: Work): boolean {
+    return this.works.some((work) => work.id === id);
+  }
+
+  nameOf(work: Work): string {
+    return letterOf(this.columnOf(work));
+  }
+
+  /** Marks an access, and names it for a sentence, as in `A's UPDATE (server.js:12)`. */
+  mention(access: Access): string {
+    this.mark(access);
+    const { work, caller } = access;
+    const place = caller === undefined ? '' : ` (${caller.place.replace(/.*[\\/]/, '')})`;
+    return `${this.nameOf(work)}'s ${verbOf(access)}${place}`;
+  }
+
+  /** Shows these accesses as key statements. */
+  mark(...accesses: readonly Access[]): void {
+    for (const access of accesses) {
+      this.columnOf(access.work);
+      this.keys.add(access);
+      this.shown.add(access);
+    }
+  }
+
+  /** Marks the first access that was delayed on its way to the server or back. */
+  markDelayed(): void {
+    this.mark(...this.log.accesses.filter((access) => Math.max(...delaysUsOf(access)) > this.usualUs).slice(0, 1));
+  }
+
+  /** Shows these accesses while there is room. */
+  add(...accesses: readonly Access[]): void {
+    for (const access of accesses) {
+      if (this.shown.size >= ROWS_MAX || (this.works.length >= COLUMNS_MAX && !this.has(access.work))) continue;
+      this.columnOf(access.work);
+      this.shown.add(access);
+    }
+  }
+
+  finish(): StatementTable {
+    const accesses = this.log.accesses
+      .filter(({ work }) => this.has(work))
+      .sort((a, b) => momentOf(a).order - momentOf(b).order);
+    const rows: StatementRow[] = [];
+    let previous: number | undefined;
+    for (const [index, access] of accesses.entries()) {
+      if (!this.shown.has(access)) continue;
+      rows.push({
+        column: this.columnOf(access.work),
+        atUs: momentOf(access).atUs,
+        step: (access.caller ?? access.sent).step,
+        isKey: this.keys.has(access),
+        folded: previous === undefined ? 0 : index - previous - 1,
+        lines: this.linesOf(access),
+      });
+      previous = index;
+    }
+    const titles = this.works.map(({ id, node, label, kind }, column) => {
+      const isUncertain =
+        kind === 'request' && [...this.keys].some(({ work, mayBeQueued }) => mayBeQueued && work.id === id);
+      return `${letterOf(column)}: ${node}, ${isUncertain ? 'work started by ' : ''}${cut(label, NAME_LENGTH_MAX)}`;
+    });
+    return { titles, rows, keySteps: rows.filter(({ isKey }) => isKey).map(({ step }) => step) };
+  }
+
+  private columnOf(work: Work): number {
+    if (!this.has(work)) this.works.push(work);
+    return this.works.findIndex(({ id }) => id === work.id);
+  }
+
+  private linesOf(access: Access): StatementRow['lines'] {
+    const { caller, session, text, wait, started, reply, transaction, database } = access;
+    const [delayUs, replyDelayUs] = delaysUsOf(access);
+    const opener = transaction && this.log.accesses.find(({ id }) => id === transaction.first);
+    const hidden = access.touches.filter(
+      (touch) => touch.kind === 'table' && changesData(touch) && !text.toLowerCase().includes(touch.name.toLowerCase()),
+    );
+    const isCommit = /^(commit|end)\b/i.test(text);
+    const waits = [
+      this.keys.has(access) &&
+        !isCommit &&
+        hidden.length > 0 &&
+        `may also write ${[...new Set(hidden.map(({ name }) => name))].slice(0, HIDDEN_TABLES_MAX).join(', ')} through a trigger, function or cascade`,
+      isCommit && reply && (opener ?? access) === access && 'no transaction was open on this connection',
+      delayUs > this.usualUs && `delayed ${durationText(delayUs)}`,
+      wait !== undefined && 'waits for a lock',
+      replyDelayUs > this.usualUs && `reply delayed ${durationText(replyDelayUs)}`,
+      opener &&
+        opener.work.id !== access.work.id &&
+        `in a transaction that ${this.has(opener.work) ? this.nameOf(opener.work) : 'other work'} opened on this connection`,
+      !transaction && this.hasOpenTransaction(access) && 'on another connection, outside the transaction',
+    ];
+    const isOpen = this.log.sessions.some(({ id, ended }) => id === session && ended === undefined);
+    const missing = started ? '(no reply)' : isOpen ? '(still in flight)' : `(never reached ${database})`;
+    const result = reply === undefined ? missing : `${reply.text}${reply.received ? '' : ' (reply not received)'}`;
+    return [
+      { kind: 'origin', text: caller?.place ?? `session ${session}` },
+      { kind: 'statement', text },
+      ...waits.flatMap((remark) => (remark ? { kind: 'wait' as const, text: remark } : [])),
+      { kind: reply?.received && reply.errorCode === undefined ? 'result' : 'error', text: `→ ${result}` },
+    ];
+  }
+
+  private hasOpenTransaction({ work, database, sent }: Access): boolean {
+    const last = this.log.accesses.findLast(
+      (one) => one.work.id === work.id && one.database === database && one.sent.order < sent.order && one.transaction,
+    );
+    const ended = this.log.sessions.find(({ id }) => id === last?.session)?.ended;
+    return last !== undefined && last.transaction!.last !== last.id && (ended?.order ?? Infinity) > sent.order;
+  }
+}

@@ -1,0 +1,168 @@
+// Who waits for whom. These are observations of the failing run, so they need no experiment.
+import type { Access, Work } from '../access/access.js';
+import { conflicts } from '../access/conflicts.js';
+import type { Cause } from '../access/cause.js';
+import type { Order } from './order.js';
+import { durationText, type Table } from './table.js';
+import type { Trial, Trials } from './trials.js';
+
+interface Wait {
+  /** The same for the same wait in another run. */
+  readonly id: string;
+  readonly waiter: Work;
+  readonly kind: Extract<Cause['kind'], 'deadlock' | 'lock' | 'pool'>;
+  describe(table: Table): string;
+}
+
+const DEADLOCK_DETECTED = '40P01';
+/** `lock_timeout` and `statement_timeout`. */
+const TIMEOUTS: readonly (string | undefined)[] = ['55P03', '57014'];
+/** A shorter wait may just have been cut off by the end of the run. */
+const STUCK_US = 900_000;
+const MENTIONS_MAX = 3;
+
+/** Finds a wait that goes with the failure. Background work may rightly wait forever, as a standby does for the leader's lock. */
+export function findWait(trials: Trials): Wait | undefined {
+  const [passing, failing] = [trials.which('passes').map(waitsOf), trials.which('fails').map(waitsOf)];
+  const { setup } = trials.runCase;
+  const isAwaited = ({ kind, node }: Work): boolean =>
+    kind !== 'background' ||
+    (trials.original.violation!.kind === 'eventually' &&
+      setup.nodes.some(({ id, role }) => id === node && role === 'client'));
+  return waitsOf(trials.original).find(
+    ({ id, kind, waiter }) =>
+      !passing.flat().some((wait) => wait.id === id) &&
+      failing.every((waits) => waits.some((wait) => wait.kind === kind)) &&
+      (passing.length > 0 || kind === 'deadlock' || isAwaited(waiter)),
+  );
+}
+
+/** The waits that never ended, or that ended in an error without a successful retry. */
+function waitsOf(trial: Trial): readonly Wait[] {
+  const { order, endUs } = trial;
+  const waiting = order.log.accesses.filter((access) => access.wait !== undefined && !isRetried(order, access));
+  const deadlocks = waiting
+    .filter(({ reply }) => reply?.errorCode === DEADLOCK_DETECTED)
+    .reverse()
+    .map((victim): Wait => ({
+      id: `deadlock ${victim.shape}`,
+      kind: 'deadlock',
+      waiter: victim.work,
+      describe: (table) =>
+        `Deadlock: ${describeChain(order, victim, table)}. PostgreSQL aborted ${table.nameOf(victim.work)}.`,
+    }));
+  const locks = waiting
+    .filter(({ reply, sent, session }) => {
+      const untilUs = order.log.sessions.find(({ id }) => id === session)?.ended?.atUs ?? endUs;
+      return reply?.received === undefined ? untilUs - sent.atUs >= STUCK_US : TIMEOUTS.includes(reply.errorCode);
+    })
+    .map((stuck): Wait => ({
+      id: `lock ${stuck.work.kind} ${stuck.shape}`,
+      kind: 'lock',
+      waiter: stuck.work,
+      describe: (table) => `Lock wait: ${describeChain(order, stuck, table)}.`,
+    }));
+  return [...deadlocks, findPoolWait(trial), ...locks].filter((wait) => wait !== undefined);
+}
+
+export function isRetried(order: Order, { work, shape, sent }: Access): boolean {
+  return order
+    .accessesOf(work)
+    .some((later) => later.sent.order > sent.order && later.shape === shape && later.reply && !later.reply.errorCode);
+}
+
+/** Follows the holders of locks, until one is not waiting or the chain closes. */
+function describeChain(order: Order, start: Access, table: Table): string {
+  const untilOrder = start.reply?.sent.order ?? Infinity;
+  const past = order.log.accesses.filter(({ started }) => started !== undefined && started.order < untilOrder);
+  const parts: string[] = [];
+  for (let waiter = start; parts.length < MENTIONS_MAX;) {
+    const name = table.mention(waiter);
+    const ofHolder = past.filter(({ session }) => session === waiter.wait!.holder);
+    const last = ofHolder.at(-1);
+    if (last === undefined) return [...parts, `${name} waits for a lock`].join(', and ');
+    const isLocking = (one: Access): boolean =>
+      conflicts(waiter, { ...one, touches: one.touches.filter(({ mode }) => mode !== 'read') });
+    const locker = order.bodyOf(last).find(isLocking) ?? ofHolder.findLast(isLocking);
+    const holder = table.nameOf((locker ?? last).work);
+    const isOwn = (locker ?? last).work.id === waiter.work.id;
+    parts.push(`${name} waits for a lock that ${holder}${isOwn ? ' itself holds on another connection' : ' holds'}`);
+    table.mark(locker ?? last);
+    if (last === start) break;
+    if (
+      last.wait === undefined ||
+      (last.reply !== undefined && last.reply.sent.atUs < (start.reply?.sent.atUs ?? Infinity))
+    ) {
+      if (((locker ?? last).work.ended?.order ?? Infinity) < untilOrder)
+        parts.push(`${holder} has responded without releasing it`);
+      break;
+    }
+    waiter = last;
+  }
+  return parts.join(', and ');
+}
+
+function findPoolWait({ order, endUs }: Trial): Wait | undefined {
+  const { works, sessions, accesses } = order.log;
+  const waiters = works.filter(({ waitsForPool }) => waitsForPool && endUs - waitsForPool.since.atUs >= STUCK_US);
+  const [first] = waiters;
+  if (first === undefined) return undefined;
+  const atUs = first.waitsForPool!.since.atUs + STUCK_US;
+  const lastUses = sessions
+    .filter(({ ended }) => (ended?.atUs ?? Infinity) > atUs)
+    .flatMap(({ id }) => accesses.findLast(({ session, sent }) => session === id && sent.atUs < atUs) ?? [])
+    .filter(({ work, database }) => work.node === first.node && !order.isRedis(database));
+  const describe = (table: Table): string => {
+    const names = waiters.slice(0, MENTIONS_MAX).map((work) => {
+      const place = work.waitsForPool!.caller?.place;
+      return `${table.nameOf(work)}${place === undefined ? '' : ` (${place})`}`;
+    });
+    const uses = lastUses.slice(0, MENTIONS_MAX).map((last) => {
+      const { work, transaction, reply, wait } = last;
+      table.mark(last);
+      const name = table.nameOf(work);
+      if (reply === undefined) return wait ? describeChain(order, last, table) : `${name} is running a statement`;
+      const state = waiters.some(({ id }) => id === work.id)
+        ? ' and waits for another'
+        : work.ended && work.ended.atUs < atUs
+          ? ' and has already responded'
+          : '';
+      const isOpen = transaction !== undefined && transaction.last !== last.id;
+      return `${name} ${isOpen ? 'holds one in an open transaction' : 'was the last to use one'}${state}`;
+    });
+    const open = `${first.node} has ${lastUses.length} open${uses.length === 0 ? '' : `: ${uses.join('; ')}`}`;
+    return `Pool exhausted: ${names.join(' and ')} ${names.length === 1 ? 'waits' : 'wait'} for a connection. ${open}.`;
+  };
+  return { id: 'pool', kind: 'pool', waiter: waiters.find(({ kind }) => kind !== 'background') ?? first, describe };
+}
+
+/** Only the pool of `pg` reports its waiters. An exhausted pool of another library shows as transactions that stay idle. */
+export function describeIdleTransactions({ order, endUs }: Trial, table: Table): readonly string[] {
+  const { accesses, sessions } = order.log;
+  const nextUs = new Map(sessions.map(({ id, ended }) => [id, ended?.atUs ?? endUs]));
+  const idle = accesses.toReversed().flatMap((access) => {
+    const { id, session, transaction, reply, sent } = access;
+    const idleUs = nextUs.get(session)! - (reply?.received?.atUs ?? Infinity);
+    nextUs.set(session, sent.atUs);
+    return transaction !== undefined && transaction.last !== id && idleUs >= STUCK_US ? { access, idleUs } : [];
+  });
+  const { work, database } = idle[0]?.access ?? {};
+  const own = new Set(
+    accesses.filter((one) => one.work.node === work?.node && one.database === database).map(({ session }) => session),
+  );
+  const isAll = own.size > 0 && [...own].every((id) => idle.some(({ access }) => access.session === id));
+  return [
+    ...idle
+      .slice(-MENTIONS_MAX)
+      .reverse()
+      .map(
+        ({ access, idleUs }) =>
+          `After ${table.mention(access)}, its transaction stayed open and idle for ${durationText(idleUs)}.`,
+      ),
+    ...(isAll
+      ? [
+          `${work!.node} opened no other connection to ${database}. If its pool is full, every further statement waits for these.`,
+        ]
+      : []),
+  ];
+}

@@ -1,0 +1,155 @@
+// Keys and values are Latin-1 strings, because they may be binary.
+import { Buffer, isUtf8 } from 'node:buffer';
+import { parseReply, encodeCommand } from '../../database/engines/redis-client.js';
+import type { DatabaseParams } from '../../database/params.js';
+import type { Calls, ChangeLog, Row } from './change-log.js';
+
+type Entry = readonly [key: string, database: number, ttlMs: number, dump: string, type: string, contents: unknown];
+
+/** Returns the entries of the given keys, or of all keys, in every database that has any. */
+const READ = `
+  local reads = { string = {'GET'}, hash = {'HGETALL'}, set = {'SMEMBERS'}, list = {'LRANGE', 0, -1},
+    zset = {'ZRANGE', 0, -1, 'WITHSCORES'}, stream = {'XRANGE', '-', '+'} }
+  local entries = {}
+  for database in string.gmatch(redis.call('INFO', 'keyspace'), 'db(%d+):') do
+    redis.call('SELECT', database)
+    for _, key in ipairs(#ARGV > 0 and ARGV or redis.call('KEYS', '*')) do
+      local kind = redis.call('TYPE', key).ok
+      local read = reads[kind] or {'DUMP'}
+      if kind ~= 'none' then
+        entries[#entries + 1] = { key, tonumber(database), redis.call('PTTL', key), redis.call('DUMP', key), kind,
+          redis.call(read[1], key, unpack(read, 2)) }
+      end
+    end
+  end
+  return entries`;
+
+/** Takes the first four fields of entries. An empty dump deletes the key. */
+const WRITE = `
+  for at = 1, #ARGV, 4 do
+    redis.call('SELECT', ARGV[at + 1])
+    if ARGV[at + 3] == '' then redis.call('DEL', ARGV[at])
+    else redis.call('RESTORE', ARGV[at], ARGV[at + 2], ARGV[at + 3], 'REPLACE') end
+  end`;
+
+/** `undo` also renews the keys that are about to expire, so that every trial finds them. */
+const RENEWAL_MS = 30_000;
+
+/** Learns the changed keys from client-side caching, which also reports the writes of scripts. */
+export class RedisLog implements ChangeLog {
+  private readonly saved = new Map<string, Entry[]>();
+  /** When each changed key was last written. */
+  private readonly changed = new Map<string, number>();
+  /** When saved keys will expire, unless they are written. */
+  private readonly expiries = new Map<string, number>();
+  private nextExpiryMs = Infinity;
+
+  constructor(
+    private readonly params: DatabaseParams,
+    private readonly wallMs: () => number,
+  ) {}
+
+  *start(): Calls {
+    const password = this.params.settings['requirepass'];
+    for (const session of password ? ['data', 'events'] : [])
+      yield* command(['AUTH', Buffer.from(password!).toString('latin1')], session);
+    const listener = yield* command(['CLIENT', 'ID'], 'events');
+    yield* command(['SUBSCRIBE', '__redis__:invalidate'], 'events');
+    yield* command(['CLIENT', 'TRACKING', 'ON', 'BCAST', 'REDIRECT', String(listener)]);
+    const entries = (yield* command(['EVAL', READ, '0'])) as Entry[];
+    for (const entry of entries) this.saved.set(entry[0], [...(this.saved.get(entry[0]) ?? []), entry]);
+    this.noteExpiries(entries);
+  }
+
+  notify(received: Buffer): number {
+    let used = 0;
+    for (let reply; (reply = parseReply(received, used, 'latin1')); used = reply.end) {
+      // A flush names no keys.
+      const keys = (reply.value as (string[] | null)[])[2] ?? this.saved.keys();
+      for (const key of keys) this.changed.set(key, this.wallMs());
+    }
+    return used;
+  }
+
+  *read(): Calls<readonly Row[]> {
+    const current = yield* this.current();
+    const present = new Set(current.map(([key]) => key));
+    const hasExpired = (key: string): boolean => !present.has(key) && this.expiries.get(key)! <= this.changed.get(key)!;
+    const before = this.savedEntries().filter(([key]) => !hasExpired(key));
+    const rows = new Map<string, Row>();
+    for (const [index, [key, database, ttlMs, , type, contents]] of [...before, ...current].entries()) {
+      const name = (database === 0 ? '' : `${database}:`) + decoded(key);
+      for (const member of membersOf(type, contents)) {
+        const value = { ...member, ...(ttlMs >= 0 && { '(expires)': true }) };
+        const id = JSON.stringify([name, value]);
+        const count = (rows.get(id)?.count ?? 0) + (index < before.length ? -1 : 1);
+        const writtenMs = this.changed.get(key)!;
+        rows.set(id, { kind: 'key', name, value, count, writtenMs, ...(ttlMs >= 0 && { ttlMs }) });
+      }
+    }
+    return [...rows.values()].filter(({ count }) => count !== 0);
+  }
+
+  *undo(): Calls {
+    const soonMs = this.wallMs() + RENEWAL_MS;
+    if (this.nextExpiryMs < soonMs) {
+      this.nextExpiryMs = Infinity;
+      for (const [key, atMs] of this.expiries) {
+        if (atMs < soonMs) this.changed.set(key, 0);
+        else this.nextExpiryMs = Math.min(this.nextExpiryMs, atMs);
+      }
+    }
+    if (this.changed.size === 0) return;
+    const deletions = (yield* this.current()).flatMap(([key, database]) => [key, database, 0, '']);
+    const saved = this.savedEntries();
+    const writes = saved.flatMap(([key, database, ttlMs, dump]) => [key, database, Math.max(0, ttlMs), dump]);
+    const keys = [...this.changed.keys()];
+    this.noteExpiries(saved);
+    yield* command(['EVAL', WRITE, '0', ...deletions, ...writes].map(String));
+    // The script's own notifications arrive before this reply.
+    yield* command(['PING']);
+    for (const key of keys) this.changed.delete(key);
+  }
+
+  private *current(): Calls<readonly Entry[]> {
+    return this.changed.size === 0 ? [] : ((yield* command(['EVAL', READ, '0', ...this.changed.keys()])) as Entry[]);
+  }
+
+  private savedEntries(): readonly Entry[] {
+    return [...this.changed.keys()].flatMap((key) => this.saved.get(key) ?? []);
+  }
+
+  private noteExpiries(entries: readonly Entry[]): void {
+    for (const [key, , ttlMs] of entries) {
+      if (ttlMs < 0) continue;
+      this.expiries.set(key, this.wallMs() + ttlMs);
+      this.nextExpiryMs = Math.min(this.nextExpiryMs, this.wallMs() + ttlMs);
+    }
+  }
+}
+
+function* command(words: readonly string[], session = 'data'): Calls<unknown> {
+  return yield {
+    session,
+    bytes: encodeCommand(words, 'latin1'),
+    parse: (received) => parseReply(received, 0, 'latin1'),
+  };
+}
+
+/** Lists and streams lose their order, as the rows of a table have none. */
+function membersOf(type: string, contents: unknown): readonly object[] {
+  if (type === 'hash') return [Object.fromEntries(pairsOf(contents))];
+  if (type === 'zset') return pairsOf(contents).map(([value, score]) => ({ value, score }));
+  if (type === 'stream') return (contents as unknown[][]).map(([, fields]) => Object.fromEntries(pairsOf(fields)));
+  return [contents as string | string[]].flat().map((value) => ({ value: decoded(value) }));
+}
+
+function pairsOf(contents: unknown): readonly (readonly [string, string])[] {
+  const words = (contents as string[]).map(decoded);
+  return words.flatMap((word, index) => (index % 2 === 0 ? [[word, words[index + 1]!] as const] : []));
+}
+
+function decoded(text: string): string {
+  const bytes = Buffer.from(text, 'latin1');
+  return bytes.toString(isUtf8(bytes) ? 'utf8' : 'hex');
+}

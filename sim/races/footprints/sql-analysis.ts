@@ -1,0 +1,375 @@
+import type * as Sql from 'libpg-query';
+import type { Touch } from '../access/access.js';
+import type { SqlCommand } from '../access/wire/exchange.js';
+import type { Routine, Schema, Table } from './catalog.js';
+import { builtInTouches, named, setting } from './sql-built-ins.js';
+import { addChange, anything, hasSideEffects, keyColumns, touchOf, type Analysis } from './sql-changes.js';
+import { namesOf, parseSql, walk } from './sql-parser.js';
+import { bodyOf, optionOf } from './sql-routines.js';
+import { fromWire, Scope, Source, union, type Bindings, type Values } from './sql-scope.js';
+
+/** What the server replied to a statement. */
+export interface Result {
+  readonly statement: unknown;
+  readonly isEmpty: boolean;
+  readonly returned: SqlCommand['returned'];
+}
+
+/** These statements touch only what the statements and expressions inside them touch. */
+const TRANSPARENT =
+  /^(Transaction|ConstraintsSet|Explain|DeclareCursor|Fetch|ClosePortal|Deallocate|Return|Vacuum|CheckPoint)Stmt$/;
+const FRESH_DEFAULT = /^\(*(\w+\.)?(nextval|gen_random_uuid|uuid_generate_v[14]|uuidv[47])\([^()]*\)+(::\w+)?$/;
+/** A statement that leads to more changes and calls than this counts as touching anything. */
+const VISITS_MAX = 1000;
+const ACCESS_EXCLUSIVE = 8;
+const NOTHING: Bindings = new Map();
+
+/** Collects what one statement may read and write, from its syntax tree and the server's catalog. */
+export class SqlAnalysis implements Analysis {
+  readonly touches: Touch[] = [];
+  isCheckedAtCommit = false;
+  mayClash: boolean;
+  /** The names of the functions that it calls. */
+  readonly calls = new Set<string>();
+  /** The first table that is read with `SKIP LOCKED`. */
+  queue: string | undefined;
+  private readonly visited = new Set<string>();
+  /** The locking clauses of the queries whose `FROM` clause is being analysed. */
+  private locks: readonly Sql.Node[] = [];
+
+  constructor(
+    readonly schema: Schema,
+    private readonly result?: Result,
+  ) {
+    this.mayClash = result === undefined;
+  }
+
+  add(...touches: Touch[]): void {
+    this.touches.push(...touches);
+  }
+
+  isNew(...key: unknown[]): boolean {
+    if (this.visited.size < VISITS_MAX) return this.visited.size < this.visited.add(JSON.stringify(key)).size;
+    this.add(anything('write'));
+    return false;
+  }
+
+  expressions(table: Table, list: string): readonly string[] {
+    const [scope, source] = [new Scope(NOTHING), new Source(table.relation.name, table)];
+    scope.sources.push(source);
+    if (list === '*') source.readAll();
+    else if (list !== '') this.text(`SELECT ${list}`, scope);
+    return [...source.columns];
+  }
+
+  run(routine: Pick<Routine, 'language' | 'definition' | 'isVolatile'>, given: Bindings): void {
+    if (!this.isNew(routine.definition, [...given])) return;
+    const body = bodyOf(routine);
+    if (body === undefined) return this.add(anything(routine.isVolatile ? 'write' : 'read'));
+    const variables = new Map([...given].filter(([name]) => !body.assigned.has(name.split('.')[0]!)));
+    let isPositional = true;
+    for (const [index, { name = '', mode, defexpr }] of body.parameters.entries()) {
+      isPositional &&= mode === 'FUNC_PARAM_DEFAULT' || mode === 'FUNC_PARAM_IN';
+      const values = isPositional && !body.assigned.has(name) ? variables.get(`$${index + 1}`) : undefined;
+      variables.set(name, values).set(`$${index + 1}`, values);
+      this.visit(defexpr, new Scope(NOTHING));
+    }
+    for (const name of body.assigned) variables.set(name, undefined);
+    this.visit(body.statements, new Scope(variables));
+  }
+
+  visit(tree: unknown, scope: Scope): void {
+    walk(tree, (type, node) => {
+      if (type === 'ColumnRef') scope.read(namesOf((node as Sql.ColumnRef).fields));
+      else if (type === 'FuncCall') this.call(node as Sql.FuncCall, scope);
+      else if (type.endsWith('Stmt') && !TRANSPARENT.test(type)) this.statement({ [type]: node } as Sql.Node, scope);
+      else return false;
+      return true;
+    });
+  }
+
+  private text(sql: string, scope: Scope): void {
+    const statements = parseSql(sql);
+    if (statements === undefined) this.add(anything('write'));
+    this.visit(statements, scope);
+  }
+
+  private statement(node: Sql.Node, scope: Scope): void {
+    if ('SelectStmt' in node) this.select(node.SelectStmt, scope);
+    else if ('InsertStmt' in node) this.insert(node.InsertStmt, scope);
+    else if ('UpdateStmt' in node) this.modify(node.UpdateStmt, scope);
+    else if ('DeleteStmt' in node) this.modify(node.DeleteStmt, scope);
+    else if ('MergeStmt' in node) this.merge(node.MergeStmt, scope);
+    else if ('CallStmt' in node) this.call(node.CallStmt.funccall!, scope);
+    else if ('NotifyStmt' in node) this.add(...named('channel', 'write', fromWire(node.NotifyStmt.conditionname)));
+    else if ('ListenStmt' in node) this.add(...named('channel', 'read', fromWire(node.ListenStmt.conditionname)));
+    else if ('UnlistenStmt' in node) this.add(...named('channel', 'read', fromWire(node.UnlistenStmt.conditionname)));
+    else if ('DiscardStmt' in node) this.add(...named('lock', 'lock', undefined));
+    else if ('VariableShowStmt' in node) this.add(...setting('read', fromWire(node.VariableShowStmt.name)));
+    else if ('VariableSetStmt' in node)
+      this.add(...setting('write', node.VariableSetStmt.is_local ? [] : fromWire(node.VariableSetStmt.name)));
+    else if ('DoStmt' in node) {
+      const [source = '', language = 'plpgsql'] = ['as', 'language'].map((name) => optionOf(node.DoStmt.args, name));
+      this.run({ language, definition: `DO '${source.replaceAll("'", "''")}'`, isVolatile: true }, NOTHING);
+    } else if ('LockStmt' in node) {
+      const mode = node.LockStmt.mode === ACCESS_EXCLUSIVE ? 'write' : 'lock';
+      for (const { RangeVar } of node.LockStmt.relations as { RangeVar: Sql.RangeVar }[])
+        for (const table of this.tables(RangeVar, 'write')) this.add(touchOf(table, mode, NOTHING));
+    } else this.add(anything('write'));
+  }
+
+  /** Returns the values of each column of the result, as far as they are known. */
+  private select(node: Sql.SelectStmt, outer: Scope): readonly Values[] {
+    const { withClause, fromClause, larg, rarg, lockingClause = [], targetList = [], ...rest } = node;
+    const scope = this.scopeWith(withClause, outer);
+    const [outerLocks, locks] = [this.locks, [...this.locks, ...lockingClause]];
+    this.locks = locks;
+    this.from(fromClause, node.whereClause, scope);
+    this.locks = outerLocks;
+    for (const side of [larg, rarg]) if (side) this.select(side, scope);
+    if (node.intoClause) this.add(anything('write'));
+    this.visit(rest, scope);
+    this.lock(locks, scope);
+    const targets = targetsOf(targetList);
+    if (this.result?.statement === node && isPlain(node) && scope.sources.length === 1) {
+      // The conditions read all candidates, but the other columns are read only in the rows that were returned.
+      const source = scope.sources[0]!;
+      const isSortedByResult = JSON.stringify(node.sortClause ?? []).includes('"A_Const"');
+      const sorted = new Set<unknown>();
+      walk(node.sortClause, (_name, value) => void sorted.add(value));
+      this.visit(
+        targets.filter(({ name }) => isSortedByResult || sorted.has(name)),
+        scope,
+      );
+      this.finish(scope);
+      if (this.result.isEmpty || source.table === undefined) return [];
+      for (const [column, values] of this.returnedKeys(node, source.table)) source.values.set(column, values);
+    }
+    this.visit(targets, scope);
+    this.finish(scope);
+    const rows = node.valuesLists?.map((row) => ('List' in row ? row.List.items! : [])) ?? [
+      targets.map(({ val }) => val!),
+    ];
+    if (node.groupClause || rows.some((row) => row.some(isStar))) return [];
+    return rows[0]!.map((_, index) => union(rows.map((row) => scope.valuesOf(row[index]))));
+  }
+
+  private lock(clauses: readonly Sql.Node[], { sources }: Scope): void {
+    for (const {
+      LockingClause: { strength, waitPolicy },
+    } of clauses as { LockingClause: Sql.LockingClause }[]) {
+      for (const { table, values } of sources) {
+        if (table === undefined) continue;
+        if (waitPolicy === 'LockWaitSkip') this.queue ??= table.name;
+        const columns = strength === 'LCS_FORKEYSHARE' ? keyColumns(table) : undefined;
+        this.add(touchOf(table, strength!.endsWith('SHARE') ? 'share' : 'lock', values, columns));
+      }
+    }
+  }
+
+  private insert(node: Sql.InsertStmt, outer: Scope): void {
+    const { relation, cols, selectStmt, onConflictClause: conflict, withClause, ...rest } = node;
+    this.mayClash ||= conflict?.action === 'ONCONFLICT_NOTHING';
+    const around = this.scopeWith(withClause, outer);
+    const query = selectStmt && 'SelectStmt' in selectStmt ? selectStmt.SelectStmt : undefined;
+    const given = query ? this.select(query, around) : [];
+    const rows = query?.valuesLists?.map((row) => ('List' in row ? row.List.items! : []));
+    for (const table of this.tables(relation!, 'write')) {
+      const { columns } = table.relation;
+      const names = query ? (cols ? targetsOf(cols) : columns).map(({ name }) => name) : [];
+      const assigned = new Map<string, Values>();
+      const fresh: string[] = [];
+      for (const column of columns) {
+        const index = node.override === 'OVERRIDING_USER_VALUE' && column.default ? -1 : names.indexOf(column.name);
+        const isDefault = index < 0 || rows?.every((row) => row[index] && 'SetToDefault' in row[index]);
+        const fallback = given[index] ?? this.defaultOf(column.default ?? (column.type ? 'NULL' : ''));
+        assigned.set(column.name, isDefault ? fallback : given[index]);
+        if (isDefault && FRESH_DEFAULT.test(column.default ?? '')) fresh.push(column.name);
+      }
+      if (!conflict) for (const [name, values] of this.returnedKeys(node, table)) assigned.set(name, values);
+      addChange(this, { table, kind: 'insert', before: NOTHING, assigned, fresh });
+      const scope = new Scope(around.variables, around);
+      const target = this.addSource(scope, relation!, table);
+      scope.sources.push(new Source('excluded'));
+      this.visit([rest, conflict?.whereClause], scope);
+      if (conflict?.action !== 'ONCONFLICT_UPDATE') continue;
+      for (const {
+        IndexElem: { name },
+      } of (conflict.infer?.indexElems ?? []) as { IndexElem: Sql.IndexElem }[])
+        if (name !== undefined && !hasSideEffects(table)) target.values.set(name, assigned.get(name));
+      addChange(this, {
+        table,
+        kind: 'update',
+        before: target.values,
+        ...this.assignments(conflict.targetList, scope),
+      });
+      this.finish(scope);
+    }
+  }
+
+  private defaultOf(expression: string): Values {
+    // Which of two new rows gets the lower id is not a conflict.
+    if (FRESH_DEFAULT.test(expression)) return undefined;
+    const [node] = parseSql(`SELECT ${expression}`) ?? [];
+    return node && 'SelectStmt' in node ? this.select(node.SelectStmt, new Scope(NOTHING))[0] : undefined;
+  }
+
+  private modify(node: Sql.UpdateStmt & Sql.DeleteStmt, outer: Scope): void {
+    const { relation, withClause, targetList, fromClause, usingClause, ...rest } = node;
+    for (const table of this.tables(relation!, 'write')) {
+      const scope = this.scopeWith(withClause, outer);
+      const target = this.addSource(scope, relation!, table);
+      this.from(fromClause ?? usingClause, node.whereClause, scope);
+      this.visit(rest, scope);
+      const assignments = this.assignments(targetList, scope);
+      this.finish(scope);
+      if (this.result?.statement === node && this.result.isEmpty && !hasSideEffects(table)) continue;
+      addChange(this, { table, kind: targetList ? 'update' : 'delete', before: target.values, ...assignments });
+    }
+  }
+
+  private merge({ relation, withClause, sourceRelation, ...rest }: Sql.MergeStmt, outer: Scope): void {
+    for (const table of this.tables(relation!, 'write')) {
+      const scope = this.scopeWith(withClause, outer);
+      this.addSource(scope, relation!, table).readAll();
+      this.from([sourceRelation!], undefined, scope);
+      this.visit(rest, scope);
+      this.finish(scope);
+      for (const column of table.relation.columns) this.defaultOf(column.default ?? '');
+      const assigned = new Map(table.relation.columns.map(({ name }) => [name, undefined]));
+      for (const kind of ['insert', 'update', 'delete'] as const)
+        addChange(this, { table, kind, before: NOTHING, assigned });
+    }
+  }
+
+  private assignments(
+    list: readonly Sql.Node[] | undefined,
+    scope: Scope,
+  ): { assigned: Bindings; isIncrement: boolean } {
+    const targets = targetsOf(list);
+    const isIncrement = scope.sources.length === 1 && targets.every(addsConstant);
+    if (!isIncrement) this.visit(targets, scope);
+    const entries = targets.map(
+      ({ name, val, indirection }) => [name!, indirection ? undefined : scope.valuesOf(val)] as const,
+    );
+    return { assigned: new Map(entries), isIncrement };
+  }
+
+  private scopeWith(clause: Sql.WithClause | undefined, outer: Scope): Scope {
+    const scope = new Scope(outer.variables, outer);
+    const tables = (clause?.ctes ?? []).flatMap((node) => ('CommonTableExpr' in node ? node.CommonTableExpr : []));
+    if (clause?.recursive) for (const { ctename } of tables) scope.commonTables.add(ctename!);
+    for (const { ctename, ctequery } of tables) {
+      this.visit(ctequery, scope);
+      scope.commonTables.add(ctename!);
+    }
+    return scope;
+  }
+
+  private from(items: readonly Sql.Node[] = [], where: Sql.Node | undefined, scope: Scope): void {
+    const { sources } = scope;
+    const conditions: [Sql.Node | undefined, readonly Source[]][] = [[where, sources]];
+    const add = (item: Sql.Node): void => {
+      if ('RangeVar' in item) return this.relation(item.RangeVar, scope);
+      if ('RangeTableSample' in item) return add(item.RangeTableSample.relation!);
+      if (!('JoinExpr' in item)) {
+        this.visit(item, scope);
+        return void sources.push(new Source((Object.values(item)[0] as Sql.RangeSubselect).alias?.aliasname));
+      }
+      const { larg, rarg, quals, jointype, usingClause, isNatural, alias } = item.JoinExpr;
+      const first = sources.length;
+      add(larg!);
+      const firstRight = sources.length;
+      add(rarg!);
+      this.visit(quals, scope);
+      for (const name of namesOf(usingClause)) scope.read([name]);
+      if (isNatural || alias) for (const source of sources.slice(first)) source.readAll();
+      scope.hasOuterJoin ||= jointype !== 'JOIN_INNER';
+      if (jointype === 'JOIN_INNER') conditions.push([quals, sources.slice(first)]);
+      if (jointype === 'JOIN_LEFT') conditions.push([quals, sources.slice(firstRight)]);
+    };
+    items.forEach(add);
+    // The second round carries values across joins.
+    for (const [condition, affected] of [...conditions, ...conditions]) scope.restrict(condition, affected);
+  }
+
+  private relation(range: Sql.RangeVar, scope: Scope): void {
+    const isCommon = range.schemaname === undefined && scope.commonTables.has(range.relname!);
+    const count = scope.sources.length;
+    for (const table of isCommon ? [] : this.tables(range, 'read')) {
+      const { query } = table.relation;
+      if (query === null) this.addSource(scope, range, table);
+      else if (this.isNew(query, this.locks)) this.text(query, new Scope(NOTHING));
+    }
+    // With other names for the columns, conditions say nothing about the table's own.
+    for (const { table } of range.alias?.colnames ? scope.sources.splice(count) : [])
+      this.add(touchOf(table!, 'read', NOTHING));
+    if (scope.sources.length === count) scope.sources.push(new Source(range.alias?.aliasname ?? range.relname));
+  }
+
+  private addSource(scope: Scope, { alias, relname }: Sql.RangeVar, table: Table): Source {
+    const source = new Source(alias?.aliasname ?? relname, table);
+    for (const policy of table.relation.policies) {
+      source.readAll();
+      if (this.isNew(table.name, policy)) this.expressions(table, policy);
+    }
+    scope.sources.push(source);
+    return source;
+  }
+
+  private tables({ relname = '', schemaname }: Sql.RangeVar, mode: 'read' | 'write'): readonly Table[] {
+    const tables = this.schema.tablesNamed(relname, schemaname);
+    const isSystem = schemaname === 'information_schema' || relname.startsWith('pg_');
+    if (tables.length === 0) this.add(isSystem ? { kind: 'table', name: relname, mode } : anything(mode));
+    return tables;
+  }
+
+  private finish({ sources }: Scope): void {
+    for (const { table, values, columns } of sources) if (table) this.add(touchOf(table, 'read', values, columns));
+  }
+
+  private returnedKeys(statement: unknown, table: Table): Bindings {
+    const returned = this.result?.statement === statement ? this.result?.returned : undefined;
+    const keys = keyColumns(table);
+    const known = table.relation.columns.filter(
+      ({ name, number }) => keys.includes(name) && returned?.get(number)?.length,
+    );
+    return new Map(known.map(({ name, number }) => [name, union(returned!.get(number)!.map(fromWire))]));
+  }
+
+  private call({ funcname, args = [], ...rest }: Sql.FuncCall, scope: Scope): void {
+    const [name = '', schema] = namesOf(funcname).reverse();
+    this.calls.add(name);
+    this.visit([args, rest], scope);
+    const given = new Map(args.map((arg, index) => [`$${index + 1}`, scope.valuesOf(arg)]));
+    for (const routine of this.schema.routinesNamed(name, schema)) this.run(routine, given);
+    this.add(...builtInTouches(name, args, scope));
+  }
+}
+
+function targetsOf(list: readonly Sql.Node[] = []): readonly Sql.ResTarget[] {
+  return list.flatMap((node) => ('ResTarget' in node ? node.ResTarget : []));
+}
+
+/** Whether each row of the result is a row of the query's source. */
+function isPlain({ targetList, groupClause, distinctClause, havingClause }: Sql.SelectStmt): boolean {
+  return (
+    !groupClause && !distinctClause && !havingClause && targetsOf(targetList).every(({ val }) => 'ColumnRef' in val!)
+  );
+}
+
+function isStar(node: Sql.Node): boolean {
+  const path =
+    'ColumnRef' in node ? node.ColumnRef.fields : 'A_Indirection' in node ? node.A_Indirection.indirection : [];
+  return path!.some((part) => 'A_Star' in part);
+}
+
+function addsConstant({ name, val, indirection }: Sql.ResTarget): boolean {
+  const { name: operator, lexpr, rexpr } = 'A_Expr' in val! ? val.A_Expr : ({} as Sql.A_Expr);
+  if (indirection || !lexpr || !rexpr || !['+', '-'].includes(namesOf(operator).join())) return false;
+  return (
+    'ColumnRef' in lexpr &&
+    namesOf(lexpr.ColumnRef.fields).at(-1) === name &&
+    ('A_Const' in rexpr || 'ParamRef' in rexpr)
+  );
+}

@@ -1,0 +1,152 @@
+// What follows from changing the rows of a table: checks of constraints, cascades and triggers.
+import type { Touch } from '../access/access.js';
+import { columnNames, type Relation, type Routine, type Schema, type Table } from './catalog.js';
+import { bodyOf } from './sql-routines.js';
+import { NULL, rowsOf, storedValues, type Bindings, type Values } from './sql-scope.js';
+
+export interface Change {
+  readonly table: Table;
+  readonly kind: 'insert' | 'update' | 'delete';
+  /** What is known about the rows before the change. */
+  readonly before: Bindings;
+  readonly assigned: Bindings;
+  /** The columns that got a value which no other row has. */
+  readonly fresh?: readonly string[];
+  /** Whether each assignment only adds a constant to its column. */
+  readonly isIncrement?: boolean;
+}
+
+/** The analysis of the statement that makes a change. */
+export interface Analysis {
+  readonly schema: Schema;
+  isCheckedAtCommit: boolean;
+  /** Whether a new row may have met an existing one with the same key. */
+  readonly mayClash: boolean;
+  add(touch: Touch): void;
+  /** Returns false if this has been asked before, which ends recursion. */
+  isNew(...key: unknown[]): boolean;
+  /** Analyses a list of expressions over a table, and returns the columns that they use. */
+  expressions(table: Table, list: string): readonly string[];
+  run(routine: Routine, variables: Bindings): void;
+}
+
+const TRIGGER_BITS = { row: 1, before: 2, insert: 4, delete: 8, update: 16 };
+
+export function anything(mode: 'read' | 'write'): Touch {
+  return { kind: 'anything', name: '', mode };
+}
+
+export function touchOf(table: Table, mode: Touch['mode'], rows: Bindings, columns?: Iterable<string>): Touch {
+  return { kind: 'table', name: table.name, mode, ...rowsOf(table, rows), ...(columns && { columns: [...columns] }) };
+}
+
+/** Whether a statement can have an effect although it changes no row of this table. */
+export function hasSideEffects({ family }: Table): boolean {
+  const { row, before } = TRIGGER_BITS;
+  return family.some(
+    ({ isOpaque, triggers }) => isOpaque || triggers.some(({ type }) => !(type & row) || type & before),
+  );
+}
+
+export function addChange(analysis: Analysis, asked: Change): void {
+  const { table, kind, before } = asked;
+  if (!analysis.isNew(table.name, kind, [...before], [...asked.assigned], asked.isIncrement)) return;
+  if (table.family.some(({ isOpaque }) => isOpaque)) analysis.add(anything('write'));
+  const assigned = new Map([...asked.assigned].map(([name, values]) => [name, storedValues(table, name, values)]));
+  const change = { ...asked, assigned };
+  for (const { name, isGenerated } of table.relation.columns) if (isGenerated) assigned.set(name, undefined);
+  const hasTriggers = addTriggers(analysis, change, assigned);
+  const after = new Map([...before, ...assigned]);
+  const isMove = mayMove(change);
+  if (isMove) for (const rows of [before, after]) analysis.add(touchOf(table, 'write', rows));
+  else if (kind === 'update') {
+    const mode = asked.isIncrement && !hasTriggers ? 'increment' : 'write';
+    for (const rows of [before, after]) analysis.add(touchOf(table, mode, rows, assigned.keys()));
+  } else analysis.add(kind === 'insert' ? touchOf(table, kind, after) : touchOf(table, 'write', before));
+  // A row that moves must meet all constraints of its new partition.
+  const arrival: Change = isMove ? { ...change, kind: 'insert' } : change;
+  if (kind !== 'delete') for (const member of table.family) addConstraints(analysis, arrival, member, after);
+  if (kind !== 'insert') addReferences(analysis, change);
+  // A foreign key that points to a single partition treats a move as a deletion.
+  if (isMove) addReferences(analysis, { ...change, kind: 'delete' });
+}
+
+/** Whether an update can move whole rows from one partition to another. */
+function mayMove({ table, kind, assigned }: Change): boolean {
+  const isKeyAssigned = (member: Relation): boolean =>
+    member.partitionKey.includes(0) || columnNames(member, member.partitionKey).some((name) => assigned.has(name));
+  return kind === 'update' && table.family.some(isKeyAssigned);
+}
+
+/** Also forgets the values of the columns that a trigger may assign. Returns whether there are any triggers. */
+function addTriggers(analysis: Analysis, { table, kind, before }: Change, assigned: Map<string, Values>): boolean {
+  const { row, insert, update } = TRIGGER_BITS;
+  // An update can move a row to another partition.
+  const events =
+    kind === 'update' && table.family.length > 1 ? insert | update | TRIGGER_BITS.delete : TRIGGER_BITS[kind];
+  const triggers = table.family.flatMap((member) => member.triggers).filter(({ type }) => type & events);
+  const routines = triggers.map(({ routine }) => analysis.schema.catalog.routines.find(({ id }) => id === routine));
+  for (const [index, { type, isDeferrable }] of triggers.entries()) {
+    analysis.isCheckedAtCommit ||= isDeferrable;
+    if (!(type & row && type & TRIGGER_BITS.before)) continue;
+    const body = routines[index] && bodyOf(routines[index]);
+    const changed = body?.assigned;
+    for (const { name } of table.relation.columns)
+      if (!changed || changed.has('new') || body!.returnsOther || changed.has(`new.${name}`))
+        assigned.set(name, undefined);
+  }
+  const fields = (record: string, values: Bindings): (readonly [string, Values])[] =>
+    [...values].map(([name, value]) => [`${record}.${name}`, value]);
+  const after = kind === 'delete' ? [] : [...fields('new', before), ...fields('new', assigned)];
+  for (const routine of routines) if (routine) analysis.run(routine, new Map([...fields('old', before), ...after]));
+  return triggers.length > 0;
+}
+
+function addConstraints(analysis: Analysis, change: Change, member: Relation, after: Bindings): void {
+  const { table, kind, before, assigned, fresh = [] } = change;
+  const isChanged = (columns: readonly string[]): boolean =>
+    kind === 'insert' || columns.some((name) => assigned.has(name));
+  for (const check of member.checks) {
+    const columns = analysis.expressions(table, check);
+    if (kind === 'update' && isChanged(columns)) analysis.add(touchOf(table, 'read', before, columns));
+  }
+  for (const key of member.keys) {
+    const equal = columnNames(member, key.equal);
+    const columns = [...equal, ...analysis.expressions(table, key.others)];
+    if (!isChanged(columns) || equal.some((name) => fresh.includes(name))) continue;
+    analysis.isCheckedAtCommit ||= key.isDeferrable;
+    // A duplicate waits for any change to the existing row.
+    analysis.add(touchOf(table, 'share', renamed(after, equal, equal), analysis.mayClash ? undefined : columns));
+  }
+  for (const key of member.foreignKeys) {
+    const [columns, parent] = [columnNames(member, key.columns), analysis.schema.tables.get(key.target)!];
+    if (!isChanged(columns) || columns.some((name) => after.get(name)?.every((value) => value === NULL))) continue;
+    const rows = renamed(after, columns, columnNames(parent.relation, key.targetColumns));
+    analysis.add(touchOf(parent, 'share', rows, keyColumns(parent)));
+  }
+}
+
+function addReferences(analysis: Analysis, { table, kind, before, assigned }: Change): void {
+  for (const { child, key } of analysis.schema.referencesTo(table)) {
+    const targets = columnNames(analysis.schema.tables.get(key.target)!.relation, key.targetColumns);
+    if (kind === 'update' && !targets.some((name) => assigned.has(name))) continue;
+    const columns = columnNames(child.relation, key.columns);
+    const rows = renamed(before, targets, columns);
+    const action = kind === 'delete' ? key.onDelete : key.onUpdate;
+    analysis.isCheckedAtCommit ||= key.isDeferrable;
+    analysis.add(touchOf(child, 'share', rows, columns));
+    // These stand for NO ACTION and RESTRICT.
+    if (action === 'a' || action === 'r') continue;
+    const unknown = new Map(columns.map((name) => [name, undefined]));
+    addChange(analysis, { table: child, kind: action === 'c' ? kind : 'update', before: rows, assigned: unknown });
+  }
+}
+
+/** The columns that `FOR KEY SHARE` protects. */
+export function keyColumns({ relation }: Table): readonly string[] {
+  return [...new Set(relation.keys.flatMap(({ equal }) => columnNames(relation, equal)))];
+}
+
+function renamed(values: Bindings, from: readonly string[], to: readonly string[]): Bindings {
+  return new Map(from.map((name, index) => [to[index]!, values.get(name)]));
+}

@@ -1,0 +1,198 @@
+// Resolves the names in a query, and finds the values that its conditions allow for each column.
+import type { A_Const, A_Expr, Node, TypeCast } from 'libpg-query';
+import type { Rows } from '../access/access.js';
+import type { SqlValue } from '../access/wire/exchange.js';
+import type { Table } from './catalog.js';
+import { namesOf } from './sql-parser.js';
+
+/** The possible values of an expression. Undefined stands for any value. */
+export type Values = readonly string[] | undefined;
+/** By column, or by the name of a variable such as `$1`, `amount` or `new.id`. */
+export type Bindings = ReadonlyMap<string, Values>;
+
+/** No string in PostgreSQL contains this character. */
+export const NULL = '\0';
+/** A longer list counts as any value, which keeps comparisons cheap. */
+const VALUES_MAX = 200;
+const COMPARED_LENGTH = 500;
+const EXACT_CAST = /^(int[248]|bool|uuid|text|varchar|citext)$/;
+const INTEGER = /^\s*[+-]?\d+\s*$/;
+
+/** An entry of a `FROM` clause. A subquery, a function or a view has no table. */
+export class Source {
+  readonly values = new Map<string, Values>();
+  /** The columns that are read. */
+  readonly columns = new Set<string>();
+
+  constructor(
+    readonly alias: string | undefined,
+    readonly table?: Table,
+  ) {}
+
+  has(column: string): boolean {
+    return this.table?.relation.columns.some(({ name }) => name === column) === true;
+  }
+
+  readAll(): void {
+    for (const { name } of this.table?.relation.columns ?? []) this.columns.add(name);
+  }
+}
+
+type Constraint = readonly [source: Source, column: string, values: readonly string[]];
+
+/** One level of a query. */
+export class Scope {
+  readonly sources: Source[] = [];
+  readonly commonTables: Set<string>;
+  /** An outer join adds nulls that are in no table. */
+  hasOuterJoin = false;
+
+  constructor(
+    readonly variables: Bindings,
+    private readonly outer?: Scope,
+  ) {
+    this.commonTables = new Set(outer?.commonTables);
+  }
+
+  /** Marks all that a reference can mean as read. */
+  read(names: readonly string[]): void {
+    const [column, alias] = [names.at(-1)!, names.at(-2)];
+    const sources = this.sources.filter((source) => source.alias === (alias ?? source.alias));
+    const owners = sources.filter((source) => source.has(column));
+    for (const owner of owners) owner.columns.add(column);
+    if (owners.length > 0) return;
+    for (const source of sources)
+      if (column === '*' || alias !== undefined || source.alias === column) source.readAll();
+    if (alias === undefined ? column !== '*' : sources.length === 0) this.outer?.read(names);
+  }
+
+  /** Applies a condition that each used row of these sources must meet. */
+  restrict(condition: Node | undefined, sources: readonly Source[] = this.sources): void {
+    for (const [source, column, values] of condition ? this.constraintsOf(condition) : [])
+      if (sources.includes(source) && !source.values.has(column)) source.values.set(column, values);
+  }
+
+  valuesOf(node: Node | undefined): Values {
+    if (node === undefined) return undefined;
+    if ('A_Const' in node) return constantOf(node.A_Const);
+    if ('ParamRef' in node) return this.variables.get(`$${node.ParamRef.number}`);
+    if ('TypeCast' in node) return cast(this.valuesOf(node.TypeCast.arg), node.TypeCast);
+    if (!('ColumnRef' in node)) return undefined;
+    const names = namesOf(node.ColumnRef.fields);
+    const [source, ...others] = this.candidates(names);
+    if (source === undefined) return this.variables.get(names.join('.'));
+    const values = others.length > 0 ? undefined : source.values.get(names.at(-1)!);
+    return values && this.mayBeNull() ? [...values, NULL] : values;
+  }
+
+  private mayBeNull(): boolean {
+    return this.hasOuterJoin || this.outer?.mayBeNull() === true;
+  }
+
+  private candidates(names: readonly string[]): readonly Source[] {
+    const [column, alias] = [names.at(-1)!, names.at(-2)];
+    const found = this.sources.filter((source) => (alias === undefined ? source.has(column) : source.alias === alias));
+    if (found.length === 0 && alias === undefined) found.push(...this.sources.filter(({ table }) => !table));
+    if (found.length === 0) return this.outer?.candidates(names) ?? [];
+    // Which of a column and a variable is meant depends on the language and its settings.
+    return this.variables.has(names.join('.')) ? [new Source(undefined)] : found;
+  }
+
+  private constraintsOf(node: Node): readonly Constraint[] {
+    if ('A_Expr' in node) return this.comparison(node.A_Expr);
+    if ('NullTest' in node && node.NullTest.nulltesttype === 'IS_NULL' && !this.hasOuterJoin)
+      return this.constraint(node.NullTest.arg, [NULL]);
+    if (!('BoolExpr' in node) || node.BoolExpr.boolop === 'NOT_EXPR') return [];
+    const parts = node.BoolExpr.args!.map((part) => this.constraintsOf(part));
+    if (node.BoolExpr.boolop === 'AND_EXPR') return parts.flat();
+    return parts[0]!.flatMap(([source, column]) => {
+      const values = union(parts.map((part) => part.find((other) => other[0] === source && other[1] === column)?.[2]));
+      return values ? [[source, column, values] as const] : [];
+    });
+  }
+
+  private comparison({ kind, name, lexpr, rexpr }: A_Expr): readonly Constraint[] {
+    if (namesOf(name).at(-1) !== '=') return [];
+    const equals = (column: Node | undefined, values: Values): readonly Constraint[] =>
+      this.constraint(
+        column,
+        values?.filter((value) => value !== NULL),
+      );
+    if (kind === 'AEXPR_OP') return [...equals(lexpr, this.valuesOf(rexpr)), ...equals(rexpr, this.valuesOf(lexpr))];
+    return kind === 'AEXPR_IN' || kind === 'AEXPR_OP_ANY' ? equals(lexpr, this.elementsOf(rexpr!)) : [];
+  }
+
+  private elementsOf(node: Node): Values {
+    if ('TypeCast' in node) return cast(this.elementsOf(node.TypeCast.arg!), node.TypeCast);
+    const items = 'List' in node ? node.List.items : 'A_ArrayExpr' in node ? node.A_ArrayExpr.elements : undefined;
+    if (items !== undefined) return union(items.map((item) => this.valuesOf(item)));
+    const arrays = this.valuesOf(node);
+    return arrays && union(arrays.map(simpleArray));
+  }
+
+  private constraint(node: Node | undefined, values: Values): readonly Constraint[] {
+    if (node === undefined || values === undefined || !('ColumnRef' in node)) return [];
+    const names = namesOf(node.ColumnRef.fields);
+    const [source, ...others] = this.candidates(names);
+    const stored = others.length === 0 && source?.table && storedValues(source.table, names.at(-1)!, values);
+    return stored ? [[source, names.at(-1)!, stored]] : [];
+  }
+}
+
+export function union(lists: readonly Values[]): Values {
+  const all = new Set(lists.flat());
+  return all.has(undefined) || all.size > VALUES_MAX ? undefined : ([...all] as string[]);
+}
+
+export function fromWire(value: SqlValue): Values {
+  return value === undefined ? undefined : [value ?? NULL];
+}
+
+/** The values as a column holds them, if that is known. */
+export function storedValues({ relation }: Table, column: string, values: Values): Values {
+  const type = relation.columns.find(({ name }) => name === column)?.type;
+  return values && union(values.map((value) => converted(value, type)));
+}
+
+export function rowsOf(table: Table, bindings: Bindings): { rows?: Rows } {
+  const entries = [...bindings].flatMap(([column, values]) => {
+    const stored = storedValues(table, column, values);
+    return stored ? [[column, stored.map(canonical)] as const] : [];
+  });
+  return entries.length === 0 ? {} : { rows: Object.fromEntries(entries) };
+}
+
+/** Values that may be equal get the same text. That some unequal ones do too only adds conflicts. */
+export function canonical(value: string): string {
+  const text = value.trim().slice(0, COMPARED_LENGTH).toLowerCase();
+  const digits = text.replaceAll(/[{}-]/g, '');
+  if (/^[\da-f]{32}$/.test(digits)) return digits;
+  return INTEGER.test(text) ? text.replace(/^\+?(-?)0*(?=\d)/, '$1').replace(/^-0$/, '0') : text;
+}
+
+function converted(value: string, type: string | null | undefined): Values {
+  if (value === NULL) return [value];
+  if (type === 'boolean') return [String(!/^\s*([fn0]|of)/i.test(value))];
+  return type === 'string' || (type === 'integer' && INTEGER.test(value)) ? [value] : undefined;
+}
+
+function cast(values: Values, { typeName }: TypeCast): Values {
+  const name = namesOf(typeName?.names).at(-1)!;
+  if (values === undefined || typeName?.typmods || !EXACT_CAST.test(name)) return undefined;
+  const type = name === 'bool' ? 'boolean' : name.startsWith('int') ? 'integer' : 'string';
+  return union(values.map((value) => converted(value, type)));
+}
+
+function constantOf({ isnull, ival, fval, sval, boolval }: A_Const): Values {
+  if (isnull) return [NULL];
+  if (ival) return [String(ival.ival ?? 0)];
+  if (boolval) return [String(boolval.boolval ?? false)];
+  if (fval) return converted(fval.fval!, 'integer');
+  return sval && [sval.sval ?? ''];
+}
+
+/** The elements of an array literal that has one dimension and no escapes. */
+function simpleArray(text: string): Values {
+  const items = /^\{(.*)\}$/.exec(text)?.[1]!.split(',');
+  return items && union(items.map((item) => /^("?)([^"\\{}]*)\1$/.exec(item)?.slice(2)));
+}

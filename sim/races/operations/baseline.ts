@@ -1,0 +1,223 @@
+import { withoutIds } from '../../faults/aiming/activity.js';
+import { AcceptList } from './outcome/accept-list.js';
+import { allRows } from './outcome/collector.js';
+import { Comparison } from './outcome/comparison.js';
+import { Noise } from './outcome/noise.js';
+import { byName, entriesFor } from './outcome/problems.js';
+import { EPOCH_MS } from './scenario.js';
+import type { BootKind, Lab } from './trials/lab.js';
+import { runWithJobLast } from './trials/periodic-jobs.js';
+import { quietPeriod, type IdleEvent } from './trials/quiet-period.js';
+import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
+
+/** The runs of one serial order. */
+export interface Repetition {
+  readonly runs: readonly TrialRun[];
+  /** Whether the order gives another outcome when the servers remember an earlier trial. */
+  readonly needsFreshBoots: boolean;
+  /** The data that differs then. */
+  readonly drifting?: readonly string[];
+  /** The tables and keys that differ even between fresh boots. */
+  readonly unstable: readonly string[];
+}
+
+/** Long enough to see a job that runs every minute. */
+const IDLE_MS = 61_000;
+const IDLE_ROUNDS_MAX = 3;
+
+/** Learns what the servers do without concurrency, and which parts of that are noise. */
+export class Baseline {
+  readonly accepted: AcceptList;
+  readonly comparison: Comparison;
+  /** The shapes of the statements that idle servers send. */
+  readonly polls = new Set<string>();
+  /** The tables and columns that idle servers change. A rare change has its table as the value. */
+  readonly periodic = new Map<string, string | undefined>();
+  readonly alone = new Map<string, Repetition>();
+  /** The operations that have succeeded in some trial. */
+  readonly succeeded = new Set<string>();
+  /** Why the connections of each refused operation may have failed. */
+  readonly advice = new Map<string, readonly string[]>();
+  private readonly freshRuns = new Map<string, TrialRun>();
+  private readonly jobsLast = new WeakMap<TrialRun, TrialRun | undefined>();
+
+  constructor(
+    private readonly lab: Lab,
+    accept: readonly string[],
+    private readonly beforeTrial: () => void,
+  ) {
+    this.accepted = new AcceptList(accept);
+    this.comparison = new Comparison(new Noise(), this.accepted);
+  }
+
+  async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
+    const { lab, comparison, freshRuns } = this;
+    const { operations, isAcross = false, isVaried = false, isOnTime } = trial;
+    const key =
+      kind === 'fresh' && isSerial(trial) ? JSON.stringify([operations, isAcross, isVaried, isOnTime]) : undefined;
+    if (key !== undefined && freshRuns.has(key)) return freshRuns.get(key)!;
+    this.beforeTrial();
+    const run = await lab.run(trial, kind);
+    if (key !== undefined) freshRuns.set(key, run);
+    comparison.noise.notice(run.rows);
+    for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
+    if (isSerial(trial) && trial.timing === undefined) this.noteWrites(run);
+    return run;
+  }
+
+  private noteWrites(run: TrialRun): void {
+    if (run.results.length === 0 || run.failure !== undefined) return;
+    const rows = this.comparison.differences(run.rows, []).map(({ row }) => row);
+    this.lab.noteWrites(run, rows);
+  }
+
+  /** Fresh boots are deterministic, so their serial runs are kept until this is called. */
+  forgetFreshRuns(): void {
+    this.freshRuns.clear();
+  }
+
+  /** Learns what the servers do by themselves, and moves the trials past their start-up jobs. Returns a run that failed. */
+  async watchIdleServers(): Promise<TrialRun | undefined> {
+    const { lab } = this;
+    const { lengthMs } = lab.period;
+    lab.period.startMs = 0;
+    lab.retire();
+    const trial = { operations: [], waitsFully: true };
+    const runs = [await this.run(trial, 'used')];
+    let quiet = { startMs: 0, isCertain: false };
+    while (!quiet.isCertain && runs.length <= IDLE_ROUNDS_MAX && runs.at(-1)!.failure === undefined) {
+      runs.push(await this.run({ ...trial, leastMs: Math.max(IDLE_MS, 2 * lengthMs) }, 'used'));
+      quiet = quietPeriod(
+        runs.flatMap(eventsOf),
+        runs[0]!.startMs,
+        Math.max(...runs.map(({ endMs }) => endMs)),
+        lengthMs,
+      );
+    }
+    if (runs.at(-1)!.failure !== undefined) return runs.at(-1);
+    if (quiet.startMs > runs[0]!.startMs) lab.period.startMs = quiet.startMs;
+    this.learnIdleWork(runs, quiet.startMs);
+    return undefined;
+  }
+
+  /** Trials begin at `startMs`, so data that the servers wrote only before then is still compared. */
+  private learnIdleWork(runs: readonly TrialRun[], startMs: number): void {
+    const { periodic, accepted, comparison } = this;
+    for (const { shape, sent } of runs.flatMap(({ accesses }) => accesses))
+      if (sent.atUs >= startMs * 1000) this.polls.add(shape);
+    for (const entry of periodic.keys()) accepted.delete(entry);
+    periodic.clear();
+    comparison.noise.learn(runs[0]!.rows, runs[1]!.rows, true);
+    const frequent = new Set(runs[0]!.rows.map(({ name }) => name));
+    for (const [name, rows] of runs.slice(1).flatMap((run) => [...byName(comparison.differences(run.rows, []))])) {
+      // Neither a sweeper nor a key without a prefix may exempt other data.
+      if (rows.every(({ count, row }) => count < 0 || row.writtenMs! < EPOCH_MS + startMs) || name.startsWith('<'))
+        continue;
+      for (const entry of entriesFor(rows)) {
+        periodic.set(entry, frequent.has(name) ? undefined : name);
+        accepted.add(entry);
+      }
+    }
+  }
+
+  async watchAlone(name: string): Promise<Repetition> {
+    const trial = { operations: [name], waitsFully: true };
+    this.lab.forgetWrites(name);
+    let first = await this.run(trial, 'used');
+    // An earlier operation may have used up a rate limit.
+    if (first.results[0]?.isRefused && this.lab.trialsOfBoot > 1) {
+      this.lab.retire();
+      first = await this.run(trial, 'used');
+    }
+    if (first.results[0]?.isRefused && first.failure === undefined) this.advice.set(name, this.lab.advice());
+    // A rare job must not hide the races of a table that the operations write.
+    const endMs = EPOCH_MS + (first.spans[0]?.endMs ?? 0);
+    for (const [entry, table] of this.periodic) {
+      if (!first.rows.some((row) => row.name === table && row.writtenMs! <= endMs)) continue;
+      this.periodic.delete(entry);
+      this.accepted.delete(entry);
+    }
+    const repeated = await this.repeat(first, 'used');
+    const repetition = repeated.needsFreshBoots ? await this.recheck(name, repeated) : repeated;
+    this.alone.set(name, repetition);
+    return repetition;
+  }
+
+  /** A rare job may have run during a trial. Unlike the servers' memory, it does not change the next trials too. */
+  private async recheck(name: string, repetition: Repetition): Promise<Repetition> {
+    const { runs, unstable } = repetition;
+    this.lab.forgetWrites(name);
+    for (const run of runs) this.noteWrites(run);
+    if ((await this.repeats(runs[0]!)) && (await this.repeats(runs[0]!)))
+      return { runs, unstable, needsFreshBoots: false };
+    this.lab.retire();
+    return repetition;
+  }
+
+  /** For each serial run with a periodic job between its operations, the order in which that job follows both. */
+  async withJobsLast(serial: readonly TrialRun[]): Promise<readonly TrialRun[]> {
+    const record = (trial: Trial): Promise<TrialRun> => this.run(trial, 'recorded');
+    for (const run of serial) {
+      if (!this.jobsLast.has(run)) this.jobsLast.set(run, await runWithJobLast(run, this.polls, record));
+    }
+    return serial.flatMap((run) => this.jobsLast.get(run) ?? []);
+  }
+
+  /** Runs a serial order again, and learns from the differences. */
+  async repeat(first: TrialRun, kind: BootKind): Promise<Repetition> {
+    if (first.failure !== undefined) return { runs: [first], needsFreshBoots: false, unstable: [] };
+    const { noise } = this.comparison;
+    const varied = { ...first.trial, isVaried: true, waitsFully: true };
+    const used = [first];
+    if (kind === 'used') {
+      const second = await this.run(varied, kind);
+      // A new boot repeats the random values of the previous one, which would then look like constants.
+      used.push(second, ...(this.lab.trialsOfBoot === 1 ? [await this.run(varied, kind)] : []));
+      if (this.lab.trialsOfBoot > 1) noise.learn(allRows(used.at(-2)!), allRows(used.at(-1)!), true);
+      if (used.every((run) => this.areSame(first, run))) return { runs: used, needsFreshBoots: false, unstable: [] };
+    }
+    const runs: [TrialRun, TrialRun] = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')];
+    noise.learn(allRows(runs[0]), allRows(runs[1]), false);
+    if (this.polls.size > 0 && !this.areSame(...runs)) {
+      runs[1] = await this.run({ ...varied, isOnTime: true }, 'fresh');
+      noise.learn(allRows(runs[0]), allRows(runs[1]), false);
+    }
+    const unstable = entriesFor(this.comparison.differences(runs[0].rows, runs[1].rows));
+    const needsFreshBoots = used.some((run) => !this.areSame(runs[0], run));
+    if (!needsFreshBoots) return { runs, needsFreshBoots, unstable };
+    const drifting = entriesFor(
+      used.map((run) => this.comparison.differences(run.rows, runs[0].rows)).find((found) => found.length > 0) ?? [],
+    );
+    return { runs, needsFreshBoots, unstable, drifting };
+  }
+
+  /** Whether these operations still do on the current boot what they did at first. */
+  async stillRepeat(names: readonly string[]): Promise<boolean> {
+    for (const name of new Set(names)) if (!(await this.repeats(this.alone.get(name)!.runs[0]!))) return false;
+    return true;
+  }
+
+  private async repeats(first: TrialRun): Promise<boolean> {
+    const { operations } = first.trial;
+    for (const waitsFully of [false, true])
+      if (this.areSame(first, await this.run({ operations, waitsFully }, 'used'))) return true;
+    return false;
+  }
+
+  private areSame(a: TrialRun, b: TrialRun): boolean {
+    const statuses = ({ results }: TrialRun): string =>
+      results.map(({ status, isRefused }) => status ?? isRefused).join();
+    return (
+      a.failure === b.failure && statuses(a) === statuses(b) && this.comparison.differences(a.rows, b.rows).length === 0
+    );
+  }
+}
+
+function eventsOf({ accesses, rows }: TrialRun): readonly IdleEvent[] {
+  return [
+    ...accesses.map(({ work, shape, sent }) => ({ kind: `${work.node} ${shape}`, atMs: sent.atUs / 1000 })),
+    ...rows
+      .filter(({ kind }) => kind === 'request')
+      .map(({ name, writtenMs }) => ({ kind: withoutIds(name), atMs: writtenMs! - EPOCH_MS })),
+  ];
+}

@@ -1,0 +1,53 @@
+import type { Row } from '../../changes/change-log.js';
+
+/** The entries of the `accept` option. It remembers which of them have matched something. */
+export class AcceptList {
+  private readonly patterns = new Map<string, RegExp>();
+  private readonly used = new Set<string>();
+
+  constructor(entries: readonly string[]) {
+    for (const entry of entries) this.add(entry);
+  }
+
+  get entries(): readonly string[] {
+    return [...this.patterns.keys()];
+  }
+
+  get unused(): readonly string[] {
+    return this.entries.filter((entry) => !this.used.has(entry));
+  }
+
+  add(entry: string): void {
+    const source = entry.replace(/[\\^$.+?()[\]{}|]/g, '\\$&').replace(/\*+/g, '.*');
+    this.patterns.set(entry, new RegExp(`^${source}$`, 's'));
+  }
+
+  delete(entry: string): void {
+    this.patterns.delete(entry);
+  }
+
+  /** A finding's name has the form `a + b`, `a interrupted` or `a repeated`. */
+  hasFinding(name: string): boolean {
+    const names = [name, name.split(' + ').reverse().join(' + ')];
+    // `order*` is meant for tables, and must not hide the findings of an operation called `order`.
+    return this.matches(names, (entry) => / \+ | (interrupted|repeated)$/.test(entry));
+  }
+
+  /** Returns the row without its accepted columns, or undefined if all of it is accepted. */
+  without(row: Row): Row | undefined {
+    if (this.patterns.size === 0 || row.kind === 'result') return row;
+    if (this.matches([row.name])) return undefined;
+    const columns = Object.entries(row.value as object);
+    const isAccepted = (column: string): boolean =>
+      this.matches([`${row.name}.${column}`], (entry) => entry.includes('.'));
+    return { ...row, value: Object.fromEntries(columns.filter(([column]) => !isAccepted(column))) };
+  }
+
+  private matches(names: readonly string[], applies: (entry: string) => boolean = () => true): boolean {
+    const found = [...this.patterns].filter(
+      ([entry, pattern]) => applies(entry) && names.some((name) => pattern.test(name)),
+    );
+    for (const [entry] of found) this.used.add(entry);
+    return found.length > 0;
+  }
+}

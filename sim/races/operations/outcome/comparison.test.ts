@@ -1,0 +1,90 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { parseJson } from '../../changes/change-log.js';
+import { readOperations } from '../definition.js';
+import { AcceptList } from './accept-list.js';
+import { Comparison } from './comparison.js';
+import { Noise } from './noise.js';
+import { raceProblem } from './problems.js';
+
+const row = (name: string, value: object, kind = 'table') => ({ kind, name, value, count: 1 });
+
+/** The rows of three orders and their lines. Each run has its own ids, tokens and times. */
+function rowsOf(run: number, lines: readonly (readonly [parent: number, cents: number])[]) {
+  const id = (order: number) => 10_000 + run * 10 + ((order + run) % 3);
+  const orders = [0, 1, 2].flatMap((order) => [
+    row('orders', { id: id(order), user: order, at: new Date(1.7e12 + run * 1000).toJSON() }),
+    row(`cart:t${id(order)}`, { value: JSON.stringify({ [id(order)]: { count: lines.length } }) }, 'key'),
+  ]);
+  const all = [...orders, ...lines.map(([parent, cents]) => row('lines', { parent: id(parent), cents }))];
+  return run % 2 === 0 ? all : all.reverse();
+}
+
+const lines = fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { minLength: 1, maxLength: 2 });
+
+test('two runs differ exactly if an amount or a parent does, also with saved noise', () => {
+  fc.assert(
+    fc.property(lines, lines, lines, (learnt, a, other) => {
+      const noise = new Noise();
+      noise.learn(rowsOf(0, learnt), rowsOf(1, learnt), true);
+      const comparison = new Comparison(noise, new AcceptList([]));
+      const saved = new Comparison(new Noise(noise.save(rowsOf(2, a))), new AcceptList([]));
+      for (const b of [a, other]) {
+        const areSame = String(a.toSorted()) === String(b.toSorted());
+        expect(comparison.differences(rowsOf(2, a), rowsOf(3, b)).length === 0).toBe(areSame);
+        expect(comparison.digest(rowsOf(2, a)) === saved.digest(rowsOf(3, b))).toBe(areSame);
+      }
+    }),
+  );
+});
+
+test.each([true, false])('a number that varies is noise only between fresh boots (same boot: %s)', (isSameBoot) => {
+  const [first, second] = [1, 2].map((visits) => [row('pages', { visits })]);
+  const comparison = new Comparison(new Noise(), new AcceptList([]));
+  comparison.noise.learn(first, second, isSameBoot);
+  expect(comparison.differences(first, second)).toHaveLength(isSameBoot ? 2 : 0);
+});
+
+test.each([
+  [2, [200, 200], undefined],
+  [1, [200, 409], undefined],
+  [1, [500, 200], 'response'],
+  [2, [200, 409], 'response'],
+  [1, [200, 200], 'data'],
+  [3, [200, 409], 'data'],
+])('a count of %i after the statuses %j is the problem %s', (count, statuses, kind) => {
+  const outcome = (total: number, codes: number[]) => ({
+    rows: [row('likes', { total })],
+    results: codes.map((status) => ({ operation: 'like', status, isRefused: status >= 400 })),
+  });
+  const comparison = new Comparison(new Noise(), new AcceptList([]));
+  const alone = outcome(1, [200]);
+  expect(raceProblem(comparison, outcome(count, statuses), [outcome(2, [200, 200])], [alone, alone])?.kind).toBe(kind);
+});
+
+test('an accepted entry matches only its own kind', () => {
+  const list = new AcceptList(['order*', 'b + a', 'users.seen', 'gone']);
+  expect(['a + b', 'order + order'].map((name) => list.hasFinding(name))).toEqual([true, false]);
+  expect(list.without(row('orders', {}))).toBeUndefined();
+  expect(list.without(row('users', { id: 1, seen: 2 })).value).toEqual({ id: 1 });
+  expect(list.unused).toEqual(['gone']);
+});
+
+test('large numbers keep their digits', () => {
+  expect(parseJson('[9007199254740993, "a\\" 9007199254740993", 1]')).toEqual([
+    '9007199254740993',
+    'a" 9007199254740993',
+    1,
+  ]);
+});
+
+test.each([
+  [{ operations: {} }, /^operations: expected 1 to 100/],
+  [{ operations: { a: Promise.resolve() } }, /^operations\.a: expected a function/],
+  [{ operations: { a: { run() {}, atomc: true } } }, /did you mean "atomic"/],
+  [{ seeds: 3 }, /with operations: seeds: there is no such option/],
+  [{ accept: 'audit' }, /^accept: expected a list/],
+  [{ faults: { maxDown: 1 } }, /^faults: expected/],
+])('refuses the options %j', (options, message) => {
+  expect(() => readOperations({ servers: {}, operations: { a() {} }, ...options })).toThrow(message);
+});

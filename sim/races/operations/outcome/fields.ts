@@ -1,0 +1,73 @@
+import { parseJson, type Row } from '../../changes/change-log.js';
+
+/** A scalar in a row, or a part of a name that may be an id. */
+export interface Field {
+  /** Noise is learnt for each path. It has the table, the column, the place in any JSON, and the type. */
+  readonly path: string;
+  readonly type: 'time' | 'number' | 'text' | 'flag';
+  readonly text: string;
+  /** The innermost key, or `id` for a part of a name. */
+  readonly key: string;
+}
+
+/** A row whose fields have been turned into strings. */
+export interface FlatRow {
+  readonly name: string;
+  readonly columns: readonly (readonly [label: string, text: string])[];
+}
+
+export interface FieldReader {
+  /** Whether a JSON key or a part of a name is fixed. Anything else is a field, as in `session:f81d`. */
+  isWord(part: string): boolean;
+  read(field: Field): string;
+}
+
+const DEPTH_MAX = 30;
+/** A date, or the seconds, milliseconds or microseconds of the years in which runs take place. */
+const TIME = /^(\d{4}-\d\d-\d\d([T ][\d:.]+ ?(Z|[+-][\d:]+)?)?|1[6-9]\d{8}(\d{3}){0,2}(\.\d+)?)$/;
+const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/;
+
+export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRow {
+  const columns: [string, string][] = [];
+  const step = (path: string, part: string, isFixed: boolean): readonly [path: string, shown: string] =>
+    isFixed || reader.isWord(part) ? [`${path}/${part}`, part] : [`${path}/*`, reader.read(field(path, 'id', part))];
+
+  function visit(given: unknown, path: string, label: string, key: string, depth: number): void {
+    const item = unpacked(given);
+    const entries = typeof item === 'object' && item !== null && depth < DEPTH_MAX ? Object.entries(item) : [];
+    if (entries.length === 0) columns.push([label, reader.read(field(`${path}=`, key, item))]);
+    for (const [part, inner] of entries) {
+      if (Array.isArray(item)) visit(inner, `${path}[]`, `${label}[${part}]`, key, depth + 1);
+      else {
+        const [innerPath, shown] = step(path, part, kind === 'table' && depth === 0);
+        visit(inner, innerPath, depth === 0 ? shown : `${label}.${shown}`, part, depth + 1);
+      }
+    }
+  }
+
+  const hasIds = kind === 'key' || kind === 'request';
+  let path: string = kind;
+  const shownName = name.replace(hasIds ? /[^:/ ]+/g : /.+/s, (part) => {
+    const [next, shown] = step(path, part, !hasIds);
+    path = next;
+    return shown;
+  });
+  visit(value, `${path} `, '', '', 0);
+  return { name: shownName, columns };
+}
+
+function field(path: string, key: string, value: unknown): Field {
+  const isScalar = typeof value === 'string' || typeof value === 'number';
+  const text = isScalar ? String(value) : JSON.stringify(value);
+  const type = !isScalar ? 'flag' : TIME.test(text) ? 'time' : NUMBER.test(text) ? 'number' : 'text';
+  return { path: `${path} ${type}`, type, text, key };
+}
+
+/** Applications often store JSON as a string. */
+function unpacked(value: unknown): unknown {
+  try {
+    return typeof value === 'string' && /^[[{]/.test(value) ? parseJson(value) : value;
+  } catch {
+    return value;
+  }
+}

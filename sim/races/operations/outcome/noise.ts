@@ -1,0 +1,134 @@
+import type { Row } from '../../changes/change-log.js';
+import { groupBy } from '../../search/timeline.js';
+import { flatten, type Field, type FlatRow } from './fields.js';
+
+/** What a `Noise` knows, as plain data. */
+export type SavedNoise = Readonly<Record<'words' | 'ids' | 'ignored' | 'constants', readonly string[]>>;
+
+const ID_KEY = /(^|[_-])(id|pk)s?$|[a-z]I[dD]s?$|^ID$/;
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+/** Longer values, such as signed tokens and sentences, can be equal merely because they were made in the same second. */
+const ID = /^\S{1,64}$/;
+const RECENT_MS = 60_000;
+const DAY_MS = 86_400_000;
+/** No whole number of hours lies near the boundary that this gives. */
+const ROUNDED_UP_DAYS = 0.27;
+
+/** Learns from repeated serial runs which values differ by chance. */
+export class Noise {
+  private readonly words: Set<string>;
+  /** The paths that hold generated ids. */
+  private readonly ids: Set<string>;
+  /** The paths that hold times and other values that mean nothing. */
+  private readonly ignored: Set<string>;
+  /** The values that existed before a trial or are the same in each, with their paths. They are never renamed. */
+  private readonly constants: Set<string>;
+
+  constructor(saved?: SavedNoise) {
+    this.words = new Set(saved?.words);
+    this.ids = new Set(saved?.ids);
+    this.ignored = new Set(saved?.ignored);
+    this.constants = new Set(saved?.constants);
+  }
+
+  /** Returns the part that matters for these rows. */
+  save(rows: readonly Row[]): SavedNoise {
+    const fields = this.fieldsOf(rows);
+    const among = (known: Set<string>, used: string[]): string[] => [...new Set(used)].filter((one) => known.has(one));
+    const paths = fields.map(({ path }) => path);
+    return {
+      words: among(this.words, [...wordsOf(rows)]),
+      ids: among(this.ids, paths),
+      ignored: among(this.ignored, paths),
+      constants: among(this.constants, fields.filter(({ path }) => this.ids.has(path)).map(constantOf)),
+    };
+  }
+
+  /** Learns what one run shows by itself: old values, UUIDs, and the time at which a row was written. */
+  notice(rows: readonly Row[]): void {
+    for (const row of rows) {
+      for (const field of this.fieldsOf([row])) {
+        if (row.count < 0) this.constants.add(constantOf(field));
+        else if (UUID.test(field.text)) this.ids.add(field.path);
+        else if (field.type === 'time' && Math.abs(msUntil(field.text, row.writtenMs)) < RECENT_MS)
+          this.ignored.add(field.path);
+      }
+    }
+  }
+
+  /**
+   * Compares two runs of the same order.
+   * @param isSameBoot If so, a number or word that differs may come from the servers' memory, and does not count as noise.
+   */
+  learn(first: readonly Row[], second: readonly Row[], isSameBoot: boolean): void {
+    const repeated = wordsOf(second);
+    for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);
+    this.notice([...first, ...second]);
+    const others = this.addedByPath(second);
+    const varying: Field[] = [];
+    for (const [path, fields] of this.addedByPath(first)) {
+      const texts = new Set(others.get(path)?.map(({ text }) => text));
+      for (const field of fields) {
+        if (texts.has(field.text)) {
+          if (isSameBoot) this.constants.add(constantOf(field));
+        } else if (others.get(path)?.length === fields.length) varying.push(field);
+      }
+    }
+    const generated = new Set(varying.filter(looksGenerated).map(({ text }) => text));
+    for (const { path, type, text } of varying) {
+      if (type === 'time') this.ignored.add(path);
+      else if (generated.has(text)) this.ids.add(path);
+      else if (!isSameBoot || path.startsWith('result')) this.ignored.add(path);
+    }
+  }
+
+  /** Replaces a row's noise. `rename` gets each generated id. */
+  mask(row: Row, rename: (id: Field) => string): FlatRow {
+    return this.flatten(row, (field) => {
+      if (this.ignored.has(field.path))
+        return field.type === 'time' ? maskedTime(field.text, row.writtenMs) : '<varies>';
+      if (!this.ids.has(field.path) || this.constants.has(constantOf(field))) return field.text;
+      return ID.test(field.text) ? rename(field) : '<varies>';
+    });
+  }
+
+  private addedByPath(rows: readonly Row[]): ReadonlyMap<string, readonly Field[]> {
+    const added = rows.flatMap((row) => Array.from({ length: row.count }, () => row));
+    return groupBy(this.fieldsOf(added), ({ path }) => path);
+  }
+
+  private fieldsOf(rows: readonly Row[]): readonly Field[] {
+    const fields: Field[] = [];
+    for (const row of rows) this.flatten(row, (field) => String(fields.push(field)));
+    return fields;
+  }
+
+  private flatten(row: Row, read: (field: Field) => string): FlatRow {
+    return flatten(row, { isWord: (part) => this.words.has(part), read });
+  }
+}
+
+function constantOf({ path, text }: Field): string {
+  return `${path} ${text}`;
+}
+
+function wordsOf(rows: readonly Row[]): ReadonlySet<string> {
+  const words = new Set<string>();
+  for (const row of rows) flatten(row, { isWord: (part) => /\d/.test(part) || !!words.add(part), read: () => '' });
+  return words;
+}
+
+function looksGenerated({ type, text, key }: Field): boolean {
+  return type === 'text' ? !/^([a-z_ -]{0,15}|[A-Z_]{0,15})$/.test(text) : type === 'number' && ID_KEY.test(key);
+}
+
+/** A deadline keeps its distance in days, so that one renewal differs from two. */
+function maskedTime(time: string, nowMs: number | undefined): string {
+  const days = Math.floor(msUntil(time, nowMs) / DAY_MS + ROUNDED_UP_DAYS);
+  return days > 0 ? `<time + ${days} d>` : '<time>';
+}
+
+function msUntil(time: string, nowMs = NaN): number {
+  const ms = time.includes('-') ? Date.parse(`${time.slice(0, 19)}Z`) : Number(time.slice(0, 10)) * 1000;
+  return ms - nowMs;
+}

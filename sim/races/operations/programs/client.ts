@@ -1,0 +1,63 @@
+// Runs inside a simulated process. Loads a test file, runs the setup of one of its tests, and then operations on command.
+import { inspect } from 'node:util';
+import { loadDefinition } from '../../../process/inline-client/test-api.js';
+import { observe } from '../../../process/observe.js';
+import type { OperationsDefinition } from '../definition.js';
+import type { Command, Result } from './protocol.js';
+import { currentReplica } from './routing.js';
+
+type Ending = Omit<Result, 'type' | 'operation' | 'slot'>;
+
+const REASON_LENGTH_MAX = 200;
+
+async function endingOf(returned: unknown): Promise<Ending> {
+  const status = statusOf(returned);
+  if (status === undefined) return { isRefused: false, value: jsonOf(returned) };
+  // An unread body would keep its connection busy.
+  const body = returned instanceof Response && !returned.bodyUsed ? await returned.text() : '';
+  return { status, isRefused: status >= 400, reason: status >= 400 ? body.slice(0, REASON_LENGTH_MAX) : '' };
+}
+
+function refusalOf(error: unknown): Ending {
+  const { response, cause } = Object(error) as Record<string, unknown>;
+  const status = statusOf(response) ?? statusOf(error);
+  const reason =
+    (error instanceof Error ? error.message : inspect(error)) + (cause instanceof Error ? ` (${cause.message})` : '');
+  const hint =
+    error instanceof TypeError && cause === undefined && state === undefined ? ' (setup returned nothing)' : '';
+  return { isRefused: true, reason: reason.slice(0, REASON_LENGTH_MAX) + hint, ...(status && { status }) };
+}
+
+/** Knows the responses of fetch, node:http and the usual client libraries. */
+function statusOf(value: unknown): number | undefined {
+  const { statusCode, status = statusCode } = Object(value) as Record<string, unknown>;
+  return typeof status === 'number' && status >= 100 && status < 600 ? status : undefined;
+}
+
+function jsonOf(value: unknown): string {
+  try {
+    return JSON.stringify(value) ?? 'null';
+  } catch {
+    return JSON.stringify(inspect(value));
+  }
+}
+
+const { setup, operations } = await loadDefinition<OperationsDefinition>();
+const state = await setup?.();
+
+async function run(name: string): Promise<Ending> {
+  const operation = operations[name]!;
+  return endingOf(await (typeof operation === 'function' ? operation(state) : operation.run(state)));
+}
+
+process.on('message', (command: Command) => {
+  if ('observe' in command) return observe(command.observe);
+  const { operation, slot, replica } = command;
+  if (!Object.hasOwn(operations, operation))
+    throw new Error(`the operation ${operation} was missing when the test file was loaded again`);
+  void currentReplica
+    .run(replica, run, operation)
+    .catch(refusalOf)
+    .then((ending) => observe<Result>({ type: 'operation-ended', operation, slot, ...ending }));
+});
+observe({ type: 'setup-ended' });

@@ -1,0 +1,37 @@
+// Runs inside the client's process. Sends the connections of an operation to one replica of each server.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import dns from 'node:dns';
+import http from 'node:http';
+import https from 'node:https';
+import { place } from '../../../process/inline-client/test-api.js';
+
+export const currentReplica = new AsyncLocalStorage<number>();
+const replicatedHosts = new Set(place.replicated.map((host) => host.toLowerCase()));
+const replica = (): number => currentReplica.getStore() ?? 1;
+
+const { lookup } = dns;
+Reflect.set(dns, 'lookup', (host: string, ...rest: unknown[]): unknown =>
+  Reflect.apply(lookup, dns, [replicatedHosts.has(host) ? `${host}-${replica()}` : host, ...rest]),
+);
+
+// Each replica needs its own keep-alive connections. An agent keeps them apart by the name of their options.
+for (const { Agent } of [http, https]) {
+  const agent = Agent.prototype as unknown as { getName: (options?: { replica?: number }) => string };
+  const { getName } = agent;
+  agent.getName = function (options = {}) {
+    return `${getName.call(this, options)}:${(options.replica ??= replica())}`;
+  };
+}
+
+const { fetch } = globalThis;
+let secondPool: unknown;
+globalThis.fetch = (input, init) => {
+  if (replica() === 1) return fetch(input, init);
+  // The default pool exists once a class of fetch has been used.
+  void Headers;
+  const pools = [2, 1].map((version): unknown =>
+    Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`)),
+  );
+  secondPool ??= Reflect.construct(pools.find(Boolean)!.constructor, []);
+  return fetch(input, { dispatcher: secondPool, ...init } as RequestInit);
+};

@@ -1,0 +1,32 @@
+// Runs inside the process of a sink, before its main module. Observes the requests that may change something.
+import { Buffer } from 'node:buffer';
+import { subscribe } from 'node:diagnostics_channel';
+import type { IncomingMessage } from 'node:http';
+import { observe } from '../../../process/observe.js';
+import type { SinkRequest } from './protocol.js';
+
+const BODY_BYTES_MAX = 1024 * 1024;
+
+subscribe('http.server.request.start', (message) => {
+  const { request } = message as { readonly request: IncomingMessage };
+  const { method = '', url = '', headers } = request;
+  if (['GET', 'HEAD', 'OPTIONS'].includes(method)) return;
+  const chunks: Buffer[] = [];
+  let size = 0;
+  // Node drops the rest of a body once the server has responded, unless something reads it.
+  Reflect.set(request, '_dump', () => request.resume());
+  const push = request.push.bind(request);
+  request.push = (chunk: Buffer | null): boolean => {
+    if (chunk === null)
+      observe<SinkRequest>({
+        ...{ type: 'sink-request', method, url, body: Buffer.concat(chunks).toString('utf8', 0, BODY_BYTES_MAX) },
+        isForm: headers['content-type']?.includes('urlencoded') === true,
+        idempotencyKey: String(headers['idempotency-key'] ?? headers['x-idempotency-key'] ?? ''),
+      });
+    else if (size < BODY_BYTES_MAX) {
+      size += chunk.length;
+      chunks.push(Buffer.from(chunk));
+    }
+    return push(chunk);
+  };
+});

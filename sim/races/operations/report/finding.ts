@@ -1,0 +1,147 @@
+import type { AccessLog } from '../../access/access.js';
+import type { Cause } from '../../access/cause.js';
+import { Table } from '../../cause/table.js';
+import { cut } from '../../../explanation/format/short-value.js';
+import type { Outcome } from '../outcome/collector.js';
+import type { Difference } from '../outcome/comparison.js';
+import { byName, changedColumns, entriesFor, EXPIRING_MS_MAX, type Problem } from '../outcome/problems.js';
+import { PROPERTY } from '../scenario.js';
+import type { TrialRun } from '../trials/trial.js';
+import { interruptedAccess, lineOf, sideBySide } from './statements.js';
+
+/** A trial whose outcome is not allowed. */
+export interface Suspect extends Problem {
+  readonly name: string;
+  readonly isAtomic: boolean;
+  readonly run: TrialRun;
+}
+
+/** A suspect that a fresh boot has confirmed. */
+export interface Finding {
+  readonly name: string;
+  readonly operations: readonly string[];
+  readonly kind: Problem['kind'];
+  readonly isFailure: boolean;
+  readonly summary: string;
+  /** The heading of the findings that have the same kind and tables. */
+  readonly cause: string;
+  /** The statement that was interrupted, or an empty string. */
+  readonly place: string;
+  /** The entries of `accept` that would hide the wrong rows. */
+  readonly entries: readonly string[];
+  readonly details: readonly string[];
+}
+
+const ROWS_MAX = 8;
+const LINE_LENGTH_MAX = 160;
+const VALUE_LENGTH_MAX = 40;
+
+export function isFailure({ kind, isAtomic }: Suspect): boolean {
+  return kind === 'half-finished' ? isAtomic : kind !== 'response' && kind !== 'expiring';
+}
+
+export function summaryOf({ name, kind, run, differences }: Suspect): string {
+  const tables = tablesOf(differences);
+  const texts = {
+    data: `no serial order leaves this in ${tables}`,
+    expiring: `no serial order leaves this in ${tables}, but it expires within ${EXPIRING_MS_MAX / 60_000} minutes`,
+    response: 'a serial order leaves the same data, but gives other responses',
+    'half-finished': `it had neither its whole effect nor none, in ${tables}`,
+    repeated: `it did not have its effect exactly once, in ${tables}`,
+    error: run.failure,
+  };
+  return `${name}: ${texts[kind]}`;
+}
+
+/** @param keep Saves the artifact, and returns the lines that say how to open it. */
+export async function describeFinding(
+  suspect: Suspect,
+  log: AccessLog | undefined,
+  polls: ReadonlySet<string>,
+  keep: (cause: Cause | undefined) => Promise<readonly string[]>,
+): Promise<Finding> {
+  const { name, kind, run, nearest, differences } = suspect;
+  const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
+  const { interruption } = run.trial;
+  const line = lineOf(interruptedAccess(run, accesses));
+  const statement = interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1').replace(/^WITH /, 'a statement on ');
+  const place = run.interrupted ? `${statement}${line === undefined ? '' : ` (${line})`}` : '';
+  const headings = {
+    data: `Race on ${tablesOf(differences)}`,
+    expiring: 'Race on expiring keys',
+    response:
+      nearest && hasRefusal(nearest) && !hasRefusal(run)
+        ? 'Both requests succeeded, where the serial order refuses one'
+        : 'Responses that no serial order gives',
+    'half-finished': `Half-finished write${place && ` at ${place}`}`,
+    repeated: 'Not idempotent',
+    error: 'A process failed or hung',
+  };
+  const { shown, lines } = sideBySide(run, accesses, new Set(differences.map(({ row }) => row.name)), polls);
+  const notes = [
+    ...(nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : []),
+    ...rowLines(differences),
+  ].map(printable);
+  const table = new Table({ works: [], sessions: [], ...log, accesses });
+  table.mark(...shown.slice(0, 1));
+  table.add(...shown);
+  const saved: Cause = {
+    ...{ property: PROPERTY, summary: printable(summaryOf(suspect)), notes, ...table.finish() },
+    kind: interruption === undefined || interruption.kind === 'hold' ? 'race' : 'fault',
+  };
+  const details = [...notes, ...lines, ...(await keep(kind === 'error' || shown.length === 0 ? undefined : saved))];
+  return {
+    name,
+    operations: [...new Set(run.trial.operations)],
+    kind,
+    isFailure: isFailure(suspect),
+    summary: summaryOf(suspect),
+    cause: headings[kind],
+    place: kind === 'half-finished' || kind === 'response' ? '' : place,
+    details,
+    entries: entriesFor(differences),
+  };
+}
+
+function hasRefusal({ results }: Outcome): boolean {
+  return results.some(({ isRefused }) => isRefused);
+}
+
+function tablesOf(differences: readonly Difference[]): string {
+  return cut([...byName(differences).keys()].sort().join(', '), LINE_LENGTH_MAX / 2);
+}
+
+function resultsOf({ results }: Outcome): string {
+  const texts = results.map(({ operation, status, value, reason }) => {
+    const result = status ?? (value === 'null' ? 'done' : value) ?? `threw ${reason}`;
+    return `${operation} → ${cut(String(result), VALUE_LENGTH_MAX)}`;
+  });
+  return texts.join(', ') || 'no change';
+}
+
+/** The columns that differ come first, because a long row is cut. */
+function rowLines(differences: readonly Difference[]): readonly string[] {
+  const lines = [...byName(differences)].flatMap(([name, rows]) => {
+    const changed = new Set(changedColumns(rows));
+    const rankOf = ([label, text]: readonly [string, string]): number =>
+      changed.has(label) ? 0 : /^(<.*>|null)$/.test(text) ? 2 : 1;
+    return rows
+      .toSorted((a, b) => b.count - a.count)
+      .map(({ columns, count }) => {
+        const cells = columns
+          .toSorted((a, b) => rankOf(a) - rankOf(b))
+          .map(([label, text]) => `${label}: ${cut(text, VALUE_LENGTH_MAX)}`);
+        const times = Math.abs(count) > 1 ? `${Math.abs(count)} × ` : '';
+        return cut(
+          `  ${count > 0 ? '+' : '-'} ${times}${name}${columns[0]?.[0] ? ` (${cells.join(', ')})` : ''}`,
+          LINE_LENGTH_MAX,
+        );
+      });
+  });
+  return lines.length > ROWS_MAX ? [...lines.slice(0, ROWS_MAX), `  and ${lines.length - ROWS_MAX} more rows`] : lines;
+}
+
+/** Rows and responses come from the application. */
+export function printable(line: string): string {
+  return line.replace(/\p{Cc}/gu, ' ');
+}

@@ -1,0 +1,190 @@
+import type { Access } from '../../access/access.js';
+import { changesData, isWrite } from '../../access/conflicts.js';
+import { cut } from '../../../explanation/format/short-value.js';
+import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
+import { ConflictIndex } from '../trials/conflict-index.js';
+import type { Trial, TrialRun } from '../trials/trial.js';
+
+/** Consecutive lines in the column of a statement. */
+interface Entry {
+  readonly access: Access;
+  readonly order: number;
+  readonly cells: readonly string[];
+}
+
+const COLUMN_WIDTH = 62;
+const STATEMENTS_MAX = 10;
+const NOTES = { hold: 'was delayed', reset: 'was lost', crash: 'was sent, and the server crashed' };
+
+/** The application's line, without most of its folders. */
+export function lineOf(access: Access | undefined): string | undefined {
+  return access?.caller?.place.split('/').slice(-2).join('/');
+}
+
+function noteOf({ interruption }: Trial, subject: string): string {
+  return `${interruption!.place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[interruption!.kind]}`;
+}
+
+function wrapped(text: string, width: number, lines: number): readonly string[] {
+  if (lines === 1 || text.length <= width) return [text];
+  const end = text.lastIndexOf(' ', width) + 1 || width;
+  return [text.slice(0, end).trimEnd(), ...wrapped(text.slice(end), width, lines - 1)];
+}
+
+export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: readonly Access[]): Access | undefined {
+  const offsetOf = (access: Access): number | undefined =>
+    (trial.interruption?.place.isReply ? access.reply : access)?.offset;
+  return accesses.find(
+    (access) => access.connection === interrupted?.connection && offsetOf(access)! >= interrupted.offset,
+  );
+}
+
+/** Whether the statement comes from a job or background work, including a poller that `setup` started. */
+function isUnasked({ work }: Access, { startMs }: TrialRun): boolean {
+  return work.node !== CLIENT && (work.kind !== 'request' || work.started.atUs < startMs * 1000);
+}
+
+/** Keeps a poller only if it was interrupted, or went on to write the wrong rows. */
+function withoutPollers(
+  run: TrialRun,
+  accesses: readonly Access[],
+  tables: ReadonlySet<string>,
+  polls: ReadonlySet<string>,
+): readonly Access[] {
+  const marked = interruptedAccess(run, accesses);
+  // After a race between requests, a poller that sees their rows sends statements that it does not send while idle.
+  const endMs = marked && !isUnasked(marked, run) ? Math.max(...run.spans.map((span) => span.endMs)) : Infinity;
+  const isInvolved = (access: Access): boolean =>
+    access.shape === marked?.shape || (!polls.has(access.shape) && changesAny(access, tables));
+  const involved = new Set(accesses.filter(isInvolved).map(({ work }) => work.id));
+  return accesses.filter((access) => {
+    if (access === marked || !isUnasked(access, run)) return true;
+    const { shape, work, sent, reply } = access;
+    if (!polls.has(shape)) return involved.has(work.id) || sent.atUs < endMs * 1000;
+    return involved.has(work.id) && (reply?.isEmpty !== true || endsTransaction(access));
+  });
+}
+
+function changesAny({ touches }: Access, tables: ReadonlySet<string>): boolean {
+  return touches.some((touch) => changesData(touch) && tables.has(touch.name));
+}
+
+function endsTransaction({ id, transaction }: Access): boolean {
+  return transaction?.last === id;
+}
+
+/** Picks the statements that explain the wrong rows, and the ends of their transactions. */
+function select(
+  run: TrialRun,
+  columns: readonly (readonly Access[])[],
+  marked: Access | undefined,
+  tables: ReadonlySet<string>,
+): readonly Access[] {
+  const isRace = run.trial.interruption?.kind === 'hold' || run.trial.startsTogether;
+  const rankOf = (access: Access): number =>
+    access === marked ? 0 : access.wait ? 1 : access.touches.some(({ name }) => tables.has(name)) ? 2 : 3;
+  const candidates = columns.flatMap((own, column) => {
+    const rivals = new ConflictIndex(columns[1 - column] ?? []);
+    // The inserts of duplicate rows need not conflict with anything.
+    const races = (access: Access): boolean => changesAny(access, tables) || rivals.conflictsWith(access);
+    return own.filter((access) => rankOf(access) < 2 || (isRace ? races(access) : isWrite(access)));
+  });
+  const essential = candidates.filter((access) => rankOf(access) < 3).length;
+  // If not all fit, two reads and two writes of the wrong rows say more by themselves.
+  const count =
+    candidates.length > STATEMENTS_MAX && essential >= 4 ? Math.min(essential, STATEMENTS_MAX) : STATEMENTS_MAX;
+  const chosen = candidates.sort((a, b) => rankOf(a) - rankOf(b) || orderOf(a) - orderOf(b)).slice(0, count);
+  const ids = new Set(chosen.flatMap(({ id, transaction }) => [id, transaction?.last]));
+  return [...new Set([...chosen, ...columns.flat().filter(({ id }) => ids.has(id))])];
+}
+
+function orderOf({ started, sent }: Access): number {
+  return (started ?? sent).order;
+}
+
+/** A statement's lines. Its result comes separately if it waited for a lock, or another statement started before it had finished. */
+function entriesOf(
+  access: Access,
+  shown: readonly Access[],
+  notes: readonly unknown[],
+  width: number,
+): readonly Entry[] {
+  const { wait, reply, transaction, session } = access;
+  const comment = [lineOf(access), ...notes].filter(Boolean).join(', ');
+  const text = access.text
+    .replace(/('[^']*')|(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1$2')
+    .replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
+  const cells = [
+    ...(comment ? [`-- ${comment}`] : []),
+    ...wrapped(text, width - 1, Math.max(2, Math.floor((2 * STATEMENTS_MAX) / shown.length))),
+  ];
+  const [order, end, result] = [orderOf(access), reply?.sent.order ?? Infinity, reply?.text ?? 'no reply'];
+  const commits =
+    reply !== undefined && !reply.errorCode && !reply.isEmpty && isWrite(access) && transaction === undefined;
+  const isOverlapped = shown.some(
+    (other) => other.session !== session && orderOf(other) > order && orderOf(other) < end,
+  );
+  if (!wait && !(isOverlapped && reply && (commits || endsTransaction(access))))
+    return [{ access, order, cells: [...cells, `→ ${result}`] }];
+  const suffix = commits ? ', committed' : '';
+  return [
+    { access, order, cells: [...cells, wait ? '… waits for a lock' : '… not committed yet'] },
+    { access, order: end, cells: [cut(`→ ${result}`, width - 2 - suffix.length) + suffix] },
+  ];
+}
+
+/**
+ * Shows a trial's statements in one column for each operation.
+ * @param tables The tables whose rows are wrong.
+ * @param polls The shapes of the statements that idle servers send.
+ */
+export function sideBySide(
+  run: TrialRun,
+  all: readonly Access[],
+  tables: ReadonlySet<string>,
+  polls: ReadonlySet<string>,
+): { readonly shown: readonly Access[]; readonly lines: readonly string[] } {
+  const { spans, trial } = run;
+  const accesses = withoutPollers(
+    run,
+    all.filter(({ sent }) => sent.atUs >= run.startMs * 1000),
+    tables,
+    polls,
+  );
+  const firstWork = accesses.find((access) => !isUnasked(access, run))?.work;
+  const marked = interruptedAccess(run, accesses);
+  const columnOf = ({ work }: Access): number =>
+    Number(
+      trial.startsTogether ? work.id !== firstWork?.id : work.started.atUs >= (spans[1]?.startMs ?? Infinity) * 1000,
+    );
+  const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
+  const shown = select(run, columns, marked, tables);
+  if (shown.length === 0) return { shown, lines: [] };
+
+  const width = (COLUMN_WIDTH * 2) / spans.length;
+  const row = (cells: readonly string[]): string =>
+    cells
+      .map((cell) => cut(cell, width - 1).padEnd(width))
+      .join(' | ')
+      .trimEnd();
+  const titles = columns.map((own, column) => {
+    const { work } = own.find((access) => access.work.kind === 'request' && !isUnasked(access, run)) ?? {};
+    const parts = [trial.startsTogether ? '' : trial.operations[column], work && `${work.label} on ${work.node}`];
+    return parts.filter(Boolean).join(': ');
+  });
+  const lines = shown
+    .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
+    .flatMap((access) => {
+      const { kind, node } = access.work;
+      const owner = isUnasked(access, run) && `${kind === 'job' ? 'a job' : 'background work'} on ${node}`;
+      return entriesOf(access, shown, [owner, access === marked && noteOf(trial, 'this')], width);
+    })
+    .sort((a, b) => a.order - b.order)
+    .flatMap(({ access, cells }) =>
+      cells.map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : '')))),
+    );
+  const folded = accesses.length - shown.length;
+  const other =
+    run.interrupted && !marked ? [noteOf(trial, `the request to ${trial.interruption!.place.subject}`)] : [];
+  return { shown, lines: [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])] };
+}

@@ -1,0 +1,75 @@
+import {
+  serversCluster,
+  serversScenario,
+  type ServersDefinition,
+  type TestPlace,
+} from '../../process/inline-client/servers-scenario.js';
+import { scenario } from '../../define-scenario.js';
+import type { Monitor } from '../../properties/property.js';
+import type { Scenario } from '../../scenario.js';
+import type { Setup } from '../../setup.js';
+import type { OperationsDefinition } from './definition.js';
+import { AcceptList } from './outcome/accept-list.js';
+import { allRows, Collector } from './outcome/collector.js';
+import { Comparison } from './outcome/comparison.js';
+import { Noise, type SavedNoise } from './outcome/noise.js';
+
+/** Ends the workload of a saved trial. The run fails if it has the outcome that was found to be wrong. */
+export type Verdict = {
+  readonly type: 'trial-ended';
+  readonly message: string;
+  readonly digest: string;
+  readonly noise: SavedNoise;
+  readonly ignored: readonly string[];
+};
+
+export const PROPERTY = 'matches-a-serial-order';
+/** Runs start on a weekday morning, so that no trial crosses midnight. */
+export const EPOCH_MS = Date.UTC(2025, 0, 15, 9);
+/** A fault starts up to 1 ms after its message was sent, and must get there first. */
+const LATENCY_MS = 1.2;
+/** A boot ends when its trials do, and an artifact is cut there. */
+const DURATION_MS = 86_400_000;
+
+/** The scenario of a `simulateServers` test of either kind. */
+export function testScenario(place: TestPlace, definition: ServersDefinition | OperationsDefinition): Scenario {
+  return 'operations' in definition && definition.operations !== undefined
+    ? operationsScenario(place, definition)
+    : serversScenario(place, definition as ServersDefinition);
+}
+
+/** Boots the servers and runs `setup`. The trials come from the workload and the plan. */
+export function operationsScenario(place: TestPlace, { servers }: OperationsDefinition): Scenario {
+  const client = new URL('./programs/client.js', import.meta.url);
+  const sink = new URL('./programs/sink.js', import.meta.url);
+  const { name, programs, nodes } = serversCluster(place, servers, { client, sink });
+  return scenario({
+    ...{
+      name,
+      programs,
+      faults: 'none',
+      faultMs: DURATION_MS,
+      healMs: 0,
+      latencyMs: { min: LATENCY_MS, max: LATENCY_MS },
+    },
+    setup: () => ({ nodes, epochMs: EPOCH_MS }),
+    properties: {
+      always: { [PROPERTY]: savedFinding },
+      sometimes: { 'trial-ended': () => ({ watches: ['trial-ended'], observe: () => true }) },
+    },
+    endsWhen: 'trial-ended',
+  });
+}
+
+function savedFinding(setup: Setup): Monitor {
+  const collector = new Collector(setup);
+  return {
+    observe(record) {
+      collector.observe(record);
+      if (record.observation.type !== 'trial-ended') return undefined;
+      const { message, digest, noise, ignored } = record.observation as Verdict;
+      const comparison = new Comparison(new Noise(noise), new AcceptList(ignored));
+      return comparison.digest(allRows(collector.outcome)) === digest ? message : undefined;
+    },
+  };
+}

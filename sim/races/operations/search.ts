@@ -1,0 +1,284 @@
+import type { Cause } from '../access/cause.js';
+import { drawSetup } from '../../draw-setup.js';
+import type { RunResult } from '../../run.js';
+import type { Scenario } from '../../scenario.js';
+import { Baseline } from './baseline.js';
+import { effectCheck, pairCheck, type Check } from './checks.js';
+import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
+import { describeFinding, isFailure, summaryOf, type Finding, type Suspect } from './report/finding.js';
+import { allRows } from './outcome/collector.js';
+import type { Problem } from './outcome/problems.js';
+import type { Coverage, SearchResult } from './report/report.js';
+import { stepsOf } from './trials/interruptions.js';
+import { Lab, TrialsLengthened, type BootKind } from './trials/lab.js';
+import type { Trial, TrialRun } from './trials/trial.js';
+
+export interface SearchHost {
+  /** Called before each trial. The search stops if it throws. */
+  onProgress(status: string, shareDone: number): void;
+  /** Called as soon as there is a finding, or a reason why the search will be slow. */
+  announce(line: string): void;
+  /** Saves the run of a finding, and returns the lines that say how to open it. */
+  keep(name: string, result: RunResult, cause: Cause | undefined): Promise<readonly string[]>;
+}
+
+const HEAL_MS = 10_000;
+const ERROR: Problem = { kind: 'error', differences: [] };
+
+/** Runs all checks of a test. Its fields hold what is known so far. */
+export class OperationSearch implements SearchResult {
+  readonly operations: readonly Operation[];
+  readonly findings: Finding[] = [];
+  readonly warnings: string[] = [];
+  readonly unchecked = new Map<string, string>();
+  readonly coverage = new Map<string, Coverage>();
+  readonly acceptedFindings = new Set<string>();
+  readonly hasReplicas: boolean;
+  readonly lab: Lab;
+  /** The operations that did something. It is filled in at the end. */
+  readonly tested = new Set<string>();
+  private readonly baseline: Baseline;
+  private readonly completed = new Set<string>();
+  private shareDone = 0;
+  private status = 'running setup';
+
+  constructor(
+    scenario: Scenario,
+    private readonly definition: OperationsDefinition,
+    private readonly host: SearchHost,
+  ) {
+    this.operations = readOperations(definition);
+    this.hasReplicas = drawSetup(scenario, 1, {}).nodes.some(({ hostName }) => hostName !== undefined);
+    this.lab = new Lab(scenario, definition.healMs ?? HEAL_MS);
+    this.baseline = new Baseline(this.lab, definition.accept ?? [], () =>
+      host.onProgress(`${this.status}, trial ${this.lab.trials + 1}`, this.shareDone),
+    );
+  }
+
+  async run(): Promise<void> {
+    try {
+      await this.runRemainingChecks();
+    } catch (error) {
+      if (!(error instanceof TrialsLengthened)) throw error;
+      // Operations time out, so the trials can grow only a few times.
+      this.baseline.forgetFreshRuns();
+      await this.run();
+    } finally {
+      this.lab.close();
+    }
+  }
+
+  private async runRemainingChecks(): Promise<void> {
+    const failed = await this.baseline.watchIdleServers();
+    if (failed !== undefined) return this.reportError('setup', failed);
+    const usable = await this.usableOperations();
+    const checks = this.checksOf(usable);
+    for (const [index, check] of checks.entries()) {
+      if (this.completed.has(check.name)) continue;
+      this.status = `${check.name} (${index + 1} of ${checks.length})`;
+      this.shareDone = index / checks.length;
+      await this.complete(check);
+      this.completed.add(check.name);
+      this.baseline.forgetFreshRuns();
+    }
+    this.addWarnings(usable);
+  }
+
+  private async usableOperations(): Promise<readonly Operation[]> {
+    const usable: Operation[] = [];
+    for (const operation of this.operations) {
+      this.status = `running ${operation.name} alone`;
+      const { runs, unstable, drifting } = await this.baseline.watchAlone(operation.name);
+      if (drifting !== undefined)
+        this.host.announce(
+          `each trial of ${operation.name} needs a boot, because earlier trials change ${drifting.join(', ') || 'its status'}`,
+        );
+      const failed = runs.find(({ failure }) => failure !== undefined);
+      if (failed !== undefined) await this.reportError(operation.name, failed);
+      else if (unstable.length > 0) this.reportUnstable(operation.name, unstable);
+      else usable.push(operation);
+    }
+    return usable;
+  }
+
+  private checksOf(operations: readonly Operation[]): readonly Check[] {
+    const { baseline, lab, hasReplicas } = this;
+    const hasFaults = typeof this.definition.faults === 'object';
+    return [
+      ...operations.flatMap((a, index) => operations.slice(index).map((b) => pairCheck(a.name, b.name, baseline, lab))),
+      ...operations.flatMap((operation) => [
+        ...(hasFaults || operation.atomic ? [effectCheck(operation, false, baseline, hasReplicas)] : []),
+        ...(operation.idempotent ? [effectCheck(operation, true, baseline, hasReplicas)] : []),
+      ]),
+    ];
+  }
+
+  /** Tries the current boot, then a new one, and then a fresh boot for each trial. */
+  private async complete(check: Check): Promise<void> {
+    const { baseline } = this;
+    const needsFreshBoots = check.operations.some((name) => baseline.alone.get(name)!.needsFreshBoots);
+    for (let attempt = 0; attempt < 2 && !needsFreshBoots; attempt++) {
+      const suspects = await this.examine(check, 'used');
+      if (suspects !== undefined && (await baseline.stillRepeat(check.operations))) {
+        if (await this.confirm(check, suspects)) return;
+        break;
+      }
+      this.lab.retire();
+    }
+    await this.confirm(check, (await this.examine(check, 'fresh'))!);
+    this.lab.retire();
+  }
+
+  /** Returns undefined if a serial order has stopped repeating. */
+  private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | undefined> {
+    const { baseline, hasReplicas } = this;
+    const { name, isAtomic } = check;
+    const coverage = { trials: 0, missed: 0, usedFreshBoots: kind === 'fresh' };
+    this.coverage.set(name, coverage);
+    const serial = await this.runAll(check.orders(hasReplicas), kind);
+    const failed = serial.find(({ failure }) => failure !== undefined);
+    if (failed !== undefined) return [{ name, isAtomic, run: failed, ...ERROR }];
+    const allowed = new Set(serial);
+    const suspects: Suspect[] = [];
+    const newProblemOf = (run: TrialRun): Suspect | undefined => {
+      const suspect = suspectOf(check, run, [...allowed]);
+      return suspect && !suspects.some((other) => covers(other, suspect)) ? suspect : undefined;
+    };
+    for (const isAcross of hasReplicas ? [true, false] : [false]) {
+      let hasRepeated = false;
+      for (const trial of check.trials(serial, isAcross)) {
+        let run = await baseline.run(trial, kind);
+        coverage.trials++;
+        if (trial.interruption !== undefined && run.interrupted === undefined) coverage.missed++;
+        if (newProblemOf(run) === undefined) continue;
+        // The difference may be noise that only this pair has, or background work that had not finished.
+        for (const order of hasRepeated ? [] : check.orders(isAcross)) {
+          const first = await baseline.run({ ...order, waitsFully: true }, kind);
+          const { runs, needsFreshBoots, unstable } = await baseline.repeat(first, kind);
+          const broken = runs.find(({ failure }) => failure !== undefined);
+          if (broken !== undefined) return [...suspects, { name, isAtomic, run: broken, ...ERROR }];
+          if (unstable.length > 0) {
+            this.reportUnstable(name, unstable);
+            return suspects;
+          }
+          if (needsFreshBoots) return undefined;
+          for (const each of runs) allowed.add(each);
+        }
+        if (!hasRepeated && kind === 'fresh')
+          for (const each of await this.allowedRuns(check, isAcross)) allowed.add(each);
+        hasRepeated = true;
+        if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
+        suspects.push(...[newProblemOf(run) ?? []].flat());
+      }
+    }
+    return suspects.filter((suspect) => isFailure(suspect) || !suspects.some(isFailure));
+  }
+
+  /** Reports the suspects that fresh boots repeat. Returns false if one that concerns data has gone away. */
+  private async confirm(check: Check, suspects: readonly Suspect[]): Promise<boolean> {
+    let isConfirmed = true;
+    for (const suspect of suspects) {
+      if (suspect.kind !== 'error' && this.baseline.accepted.hasFinding(check.name)) {
+        this.acceptedFindings.add(check.name);
+        continue;
+      }
+      const { trial } = suspect.run;
+      const run = await this.baseline.run(trial, 'recorded');
+      const result = await this.endRecording({ ...suspect, run });
+      // The serial orders come last, so that the next check can use their boot.
+      const confirmed = suspectOf(check, run, await this.allowedRuns(check, trial.isAcross ?? false));
+      if (confirmed !== undefined) await this.report(confirmed, result);
+      isConfirmed &&= confirmed?.kind === suspect.kind || suspect.kind === 'response';
+    }
+    return isConfirmed;
+  }
+
+  /** The serial orders on fresh boots, and those that a periodic job adds. Warns if it adds any. */
+  private async allowedRuns(check: Check, isAcross: boolean): Promise<readonly TrialRun[]> {
+    const { baseline, warnings } = this;
+    const serial = await this.runAll(check.orders(isAcross), 'fresh');
+    const runs = (await baseline.withJobsLast(serial)).filter((run) => check.problemOf(run, serial)?.kind === 'data');
+    if (runs.length === 0) return serial;
+    const warning = `${check.name}: the data depends on whether a periodic job runs between the two or after both. Both outcomes were allowed.`;
+    if (baseline.accepted.hasFinding(check.name)) this.acceptedFindings.add(check.name);
+    else if (!warnings.includes(warning)) warnings.push(warning);
+    return [...serial, ...runs];
+  }
+
+  private async reportError(name: string, { trial, failure }: TrialRun): Promise<void> {
+    const run = await this.baseline.run(trial, 'recorded');
+    const suspect = { name, isAtomic: false, run: { ...run, failure: run.failure ?? failure }, ...ERROR };
+    await this.report(suspect, await this.endRecording(suspect));
+  }
+
+  /** The suspect's run must be the latest, on a recorded boot. */
+  private endRecording(suspect: Suspect): Promise<RunResult> {
+    const { comparison, accepted } = this.baseline;
+    const rows = allRows(suspect.run);
+    const [digest, noise] = [comparison.digest(rows), comparison.noise.save(rows)];
+    return this.lab.fail({
+      type: 'trial-ended',
+      message: summaryOf(suspect),
+      digest,
+      noise,
+      ignored: accepted.entries,
+    });
+  }
+
+  private async report(suspect: Suspect, result: RunResult): Promise<void> {
+    if (this.findings.some(({ summary }) => summary === summaryOf(suspect))) return;
+    const finding = await describeFinding(suspect, result.accessLog, this.baseline.polls, (cause) =>
+      this.host.keep(suspect.name, result, cause),
+    );
+    this.findings.push(finding);
+    this.host.announce(`${finding.isFailure ? 'found' : 'warning:'} ${finding.summary}`);
+  }
+
+  private async runAll(trials: readonly Trial[], kind: BootKind): Promise<TrialRun[]> {
+    const runs: TrialRun[] = [];
+    for (const trial of trials) runs.push(await this.baseline.run(trial, kind));
+    return runs;
+  }
+
+  private reportUnstable(name: string, entries: readonly string[]): void {
+    if (this.baseline.accepted.hasFinding(name)) return void this.acceptedFindings.add(name);
+    const reason = `it leaves different data in ${entries.join(', ')} even without concurrency.`;
+    this.unchecked.set(name, `${reason} Make that data repeatable, or add it to accept.`);
+  }
+
+  private addWarnings(usable: readonly Operation[]): void {
+    const { warnings } = this;
+    const { alone, succeeded, polls, periodic, accepted, advice } = this.baseline;
+    for (const { name } of usable) {
+      const run = alone.get(name)!.runs[0]!;
+      const { status, reason } = run.results[0]!;
+      if (!succeeded.has(name))
+        warnings.push(`${name} tested nothing, because it always failed: ${[status, reason].join(' ').trim()}`);
+      else if (stepsOf(run, 0, polls).length === 0)
+        warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
+      else this.tested.add(name);
+      const { startMs, endMs, messages } = run.spans[0]!;
+      if (endMs - startMs <= 1 && messages.length > 0 && this.tested.has(name))
+        warnings.push(
+          `${name} returned before its request had a response, so its refusals are not seen. Return the response.`,
+        );
+    }
+    warnings.push(...new Set([...advice].flatMap(([name, lines]) => (succeeded.has(name) ? [] : lines))));
+    if (periodic.size > 0)
+      warnings.push(`Not compared, because idle servers change them: ${[...periodic.keys()].join(', ')}.`);
+    for (const entry of accepted.unused)
+      if (!periodic.has(entry))
+        warnings.push(`accept: '${entry}' matches no finding and no changed data. Correct or remove it.`);
+  }
+}
+
+function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun[]): Suspect | undefined {
+  const problem = run.failure === undefined ? check.problemOf(run, serial) : ERROR;
+  return problem && { name: check.name, isAtomic: check.isAtomic, run, ...problem };
+}
+
+/** Two races of one pair count as the same if they leave wrong rows in a common table. */
+function covers(known: Suspect, { kind, differences }: Suspect): boolean {
+  const names = new Set(known.differences.map(({ name }) => name));
+  return known.kind === kind && (kind !== 'data' || differences.some(({ name }) => names.has(name)));
+}

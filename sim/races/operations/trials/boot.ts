@@ -1,0 +1,129 @@
+import { addressOf } from '../../../../runtime/actor/address.js';
+import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
+import { createCalendar } from '../../../../runtime/node/calendar.js';
+import type { Random } from '../../../../runtime/ports.js';
+import type { ChangeRequest } from '../../changes/change-tracker.js';
+import { drawSetup } from '../../../draw-setup.js';
+import { isMessage, type LoggedActivity, type Message } from '../../ordering/messages.js';
+import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
+import { PROCESS_ACTOR } from '../../../process/messages.js';
+import type { RunResult } from '../../../run.js';
+import type { Scenario } from '../../../scenario.js';
+import type { Setup } from '../../../setup.js';
+import { databaseOf } from '../../../process-nodes.js';
+import { InvalidRun } from '../../../world/inputs/invalid-run.js';
+import { SteeredRun } from './steered-run.js';
+import { Collector } from '../outcome/collector.js';
+import type { Command } from '../programs/protocol.js';
+import type { Verdict } from '../scenario.js';
+
+const SEED = 1;
+const SETUP_MS_MAX = 3_600_000;
+const REPORT_MS_MAX = 60_000;
+
+/** Running servers and their client. Its methods advance the simulation, so call them inside `fromEventLoop`. */
+export class Boot {
+  readonly run: SteeredRun;
+  readonly setup: Setup;
+  readonly collector: Collector;
+  /** Called for each message between two servers. */
+  onMessage: ((message: Message) => void) | undefined;
+  private readonly databases: readonly string[];
+  private readonly randoms: Random[] = [];
+
+  /** @param isRecorded Whether the run keeps what an artifact and a report need. */
+  constructor(
+    scenario: Scenario,
+    readonly isRecorded: boolean,
+  ) {
+    const setup = (this.setup = drawSetup(scenario, SEED, {}));
+    this.collector = new Collector(setup);
+    this.databases = setup.nodes.filter((node) => databaseOf(scenario, node)).map(({ id }) => id);
+    const collects = () => ({ observe: (record: ObservedRecord) => void this.collector.observe(record) });
+    const properties = { always: { ...(isRecorded && scenario.properties.always), collects } };
+    this.run = new SteeredRun(
+      { ...scenario, properties },
+      { seed: SEED, setup },
+      { keepAccesses: true, omitOwners: !isRecorded, keepTrace: isRecorded, narrate: isRecorded },
+      { calendar: createCalendar(), machineRandom: (_name, own) => this.randoms[this.randoms.push(own) - 1]! },
+      (activity) => this.note(activity),
+    );
+  }
+
+  /** Runs `setup` and its background work, at least until `untilMs`, and starts to log changes. Returns any failure. */
+  prepare(healMs: number, untilMs: number, isVaried: boolean): string | undefined {
+    const { run } = this;
+    if (!run.runUntil(() => this.collector.isSetUp, SETUP_MS_MAX))
+      return this.failure() ?? `setup() did not return within an hour of simulated time: ${run.waitsOf(CLIENT)}`;
+    run.runFor(Math.max(healMs, untilMs - run.nowMs));
+
+    this.require({ changes: 'start', skippedIds: isVaried ? 7 : 0 });
+    return this.failure();
+  }
+
+  /** Lets the servers idle until this time, and undoes their changes. Returns false if it cannot undo them. */
+  idleUntil(atMs: number): boolean {
+    if (atMs <= this.run.nowMs) return true;
+    this.run.runFor(atMs - this.run.nowMs);
+    this.readChanges();
+    return this.restore() || this.run.hasStopped;
+  }
+
+  /** From now on, the servers get other random values than on other boots. */
+  vary(): void {
+    for (const random of this.randoms) random.uint32();
+  }
+
+  command(command: Command): void {
+    this.send(CLIENT, command);
+  }
+
+  /** Adds the databases' changes to the outcome. */
+  readChanges(): void {
+    this.require({ changes: 'read' });
+  }
+
+  /** Returns false if only a new boot can restore the data, for example because the schema has changed. */
+  restore(): boolean {
+    return this.ask({ changes: 'undo' }) === undefined && !this.run.hasStopped;
+  }
+
+  failure(): string | undefined {
+    return this.run.hasStopped ? this.run.stop().violations[0]?.message : undefined;
+  }
+
+  /** Makes the run fail, unless it has failed by itself. */
+  fail(verdict: Verdict): RunResult {
+    this.command({ observe: verdict });
+    this.run.runFor(REPORT_MS_MAX);
+    return this.run.stop();
+  }
+
+  private require(request: ChangeRequest): void {
+    const error = this.ask(request);
+    if (error !== undefined && !this.run.hasStopped) throw new InvalidRun(`cannot follow the changes of ${error}`);
+  }
+
+  private ask(request: ChangeRequest): string | undefined {
+    const { databases, collector } = this;
+    for (const node of databases) this.send(node, request);
+    this.run.runUntil(() => collector.reports.length === databases.length, REPORT_MS_MAX);
+    const reports = collector.reports.splice(0);
+    for (const node of databases) {
+      const { error } = reports.find((report) => report.node === node) ?? { error: 'it does not reply' };
+      if (error !== undefined) return `${node}: ${error}`;
+    }
+    return undefined;
+  }
+
+  private send(node: string, value: Command | ChangeRequest): void {
+    this.run.send(addressOf(node, PROCESS_ACTOR), { type: 'message', value });
+  }
+
+  private note(activity: LoggedActivity): void {
+    if (!isMessage(activity)) return;
+    const ends = [activity.at.node, activity.peer];
+    // An operation may also use a database directly.
+    if (!ends.includes(CLIENT) || ends.some((node) => this.databases.includes(node))) this.onMessage?.(activity);
+  }
+}

@@ -1,0 +1,123 @@
+// Derives the places at which to interrupt an operation from its serial runs.
+import type { Access } from '../../access/access.js';
+import { isWrite, readsWriteOf } from '../../access/conflicts.js';
+import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
+import { groupBy, timelineOf } from '../../search/timeline.js';
+import { ConflictIndex } from './conflict-index.js';
+import type { Interruption, Place, TrialRun } from './trial.js';
+
+/** A message of an operation, with the statements in it. A request to another server has none. */
+export interface Step {
+  readonly place: Place;
+  readonly peer: string;
+  readonly accesses: readonly Access[];
+}
+
+/** A loop over many rows is interrupted only in its first and last rounds. */
+const ROUNDS_AT_EACH_END = 4;
+/** On a fresh boot, the rival may have to connect and load modules first. */
+const COLD_START_MS = 100;
+/** A longer hold would mostly test the drivers' timeouts. */
+const BACKGROUND_WAIT_MS_MAX = 4_000;
+
+/** @param polls The shapes of the statements that idle servers send. */
+export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
+  const { messages, endMs } = spans[slot]!;
+  const endUs = (spans[slot + 1]?.startMs ?? Infinity) * 1000;
+  const own = accesses.filter(
+    ({ shape, reply, sent }) => sent.atUs < endUs && (!polls.has(shape) || reply?.isEmpty === false),
+  );
+  const log = { accesses: own, works: [], sessions: [] };
+  const { statements } = timelineOf({ log, activities: messages, routing: {}, hasFailed: false }, new Set());
+  const carried = groupBy(statements, ({ message }) => message);
+  const steps = messages.flatMap((message) => {
+    const { place, peer, call } = message;
+    const sent = carried.get(message)?.flatMap((statement) => statement.accesses) ?? [];
+    return call || sent.length > 0 ? [{ place, peer, accesses: sent }] : [];
+  });
+  // Polls that lead to no write or request are not the operation's background work.
+  const lastEffect = steps.findLastIndex((step) => step.accesses.length === 0 || step.accesses.some(isWrite));
+  const isLatePoll = ({ shape, sent }: Access): boolean => polls.has(shape) && sent.atUs > endMs * 1000;
+  return steps.filter((step, index) => index <= lastEffect || !step.accesses.every(isLatePoll));
+}
+
+/** What is known about the operation that runs while another is held. */
+export interface Rival {
+  /** When it runs first, and when it runs second. */
+  readonly steps: readonly [readonly Step[], readonly Step[]];
+  readonly durationMs: number;
+  readonly settleMs: number;
+}
+
+/** Holds an operation between each two of its conflicts with a rival. Before the first, the order would be serial. */
+export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): readonly Interruption[] {
+  const rivalSteps = rival.steps.flat();
+  const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
+  const rivalPeers = new Set(rivalSteps.map(({ peer }) => peer));
+  const contested = steps.filter((step) =>
+    step.accesses.length === 0 ? rivalPeers.has(step.peer) : rivalData.conflictsWith(footprintOf(step)),
+  );
+  const rivalCommits = rival.steps[0].filter(commitsItself);
+  // A lock in Redis must not expire during the hold.
+  const limitMs = steps
+    .flatMap(({ accesses }) => accesses)
+    .reduce(
+      (least, { expiry }) => Math.min(least, Math.ceil((expiry?.afterMs || Infinity) / 2)),
+      COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX),
+    );
+  return withoutMiddleRounds(contested).flatMap((step, index): Interruption[] => {
+    const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
+    // One statement can race with another that starts before it has committed.
+    const partner = commitsItself(step) && rivalCommits.find((other) => mayOverlap(step, other));
+    const meetings = partner ? [{ ...hold, meeting: partner.place }] : [];
+    if (index === 0) return meetings;
+    if (isAcross || !usesRedis(step)) return [hold, ...meetings];
+    // The rival's commands would queue behind a held one, because a replica has one connection to Redis.
+    return [{ ...hold, place: { ...steps[steps.indexOf(step) - 1]!.place, isReply: true } }];
+  });
+}
+
+/** Loses each write, and each reply to a write that has taken effect. */
+export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
+  const writes = steps.filter(
+    ({ accesses, place }) => accesses.some(isWrite) || /\((POST|PUT|PATCH|DELETE) \//.test(place.subject),
+  );
+  // Clients of Redis send a command again after a lost connection, so only a crash stops the operation there.
+  const crashes = alwaysCrashes || writes.some(usesRedis);
+  return withoutMiddleRounds(writes).flatMap(({ place, accesses }): Interruption[] => {
+    const lost = { kind: 'reset', place } as const;
+    const last = accesses.at(-1);
+    if (last?.transaction !== undefined && last.transaction.last !== last.id) return [lost];
+    const isFromServer = last?.work.node !== CLIENT;
+    return [
+      lost,
+      { ...lost, place: { ...place, isReply: true } },
+      ...(crashes && isFromServer ? [{ kind: 'crash', place } as const] : []),
+    ];
+  });
+}
+
+function footprintOf({ peer, accesses }: Step): Pick<Access, 'database' | 'touches'> {
+  return { database: peer, touches: accesses.flatMap(({ touches }) => touches) };
+}
+
+function mayOverlap(a: Step, b: Step): boolean {
+  const [one, other] = [footprintOf(a), footprintOf(b)];
+  return readsWriteOf(one, other) || readsWriteOf(other, one);
+}
+
+function usesRedis({ accesses }: Step): boolean {
+  return accesses.some(({ touches }) => touches.some(({ kind }) => kind === 'key'));
+}
+
+function commitsItself(step: Step): boolean {
+  const isWhole = ({ transaction }: Access): boolean =>
+    !transaction || step.accesses.some(({ id }) => id === transaction.first);
+  return !usesRedis(step) && step.accesses.some((access) => isWrite(access) && isWhole(access));
+}
+
+function withoutMiddleRounds(steps: readonly Step[]): readonly Step[] {
+  const rounds = groupBy(steps, ({ accesses, place }) => accesses[0]?.shape ?? place.subject);
+  const skipped = new Set([...rounds.values()].flatMap((all) => all.slice(ROUNDS_AT_EACH_END, -ROUNDS_AT_EACH_END)));
+  return steps.filter((step) => !skipped.has(step));
+}

@@ -1,0 +1,149 @@
+import type { Row } from '../../changes/change-log.js';
+import { fromEventLoop } from '../../../process/microtasks.js';
+import type { RunResult } from '../../../run.js';
+import type { Scenario } from '../../../scenario.js';
+import type { Verdict } from '../scenario.js';
+import { Boot } from './boot.js';
+import { TrialRunner } from './trial-runner.js';
+import type { Trial, TrialRun } from './trial.js';
+
+/** `used` takes any boot. A `recorded` boot is fresh, and can become an artifact. */
+export type BootKind = 'used' | 'fresh' | 'recorded';
+
+/** A boot is replaced before the tokens from `setup` are likely to expire, and before its memory has grown much. */
+const BOOT_MAX = { ms: 600_000, trials: 1_000 };
+/** Work that nobody awaited gets at least this long. */
+const SETTLE_MS_MIN = 20;
+/** A poller may have been just about to fire when the work was timed. */
+const SETTLE_FACTOR = 3;
+/** The time that a trial on a fresh boot allows for its operations at first, besides their background work. */
+const OPERATIONS_MS = 4_000;
+const GROWTH_FACTOR = 1.5;
+
+/** Trials on fresh boots have become longer, so they cannot be compared with the earlier ones. */
+export class TrialsLengthened extends Error {}
+
+/** Runs trials, and boots the servers whenever that is needed. */
+export class Lab {
+  boots = 0;
+  trials = 0;
+  /** How many trials the current boot has run. */
+  trialsOfBoot = 0;
+  /** All trials on fresh boots start at the same time and last equally long, so that they meet the same timers. */
+  readonly period: { startMs: number; lengthMs: number };
+  /** Changes before this time count as part of `setup`. */
+  private setupUntilMs = 0;
+  private boot: Boot | undefined;
+  private usableUntilMs = 0;
+  /** The longest time from each operation's return to its last write. */
+  private readonly lagsMs = new Map<string, number>();
+
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly healMs: number,
+  ) {
+    this.period = { startMs: 0, lengthMs: 2 * healMs + OPERATIONS_MS };
+  }
+
+  /** @throws TrialsLengthened */
+  async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
+    const run = await this.runOnce(trial, kind);
+    const lengthMs = run.endMs - run.startMs;
+    if (kind === 'used' || run.failure !== undefined || lengthMs <= (trial.leastMs ?? this.period.lengthMs)) return run;
+    this.period.lengthMs = Math.ceil(GROWTH_FACTOR * lengthMs);
+    throw new TrialsLengthened();
+  }
+
+  private runOnce(trial: Trial, kind: BootKind): Promise<TrialRun> {
+    return fromEventLoop(() => {
+      const failure = kind === 'used' && this.restore() ? undefined : this.start(trial.isVaried ?? false, kind);
+      if (failure !== undefined)
+        return {
+          trial,
+          failure,
+          startMs: 0,
+          endMs: 0,
+          rows: [],
+          results: [],
+          spans: [],
+          accesses: [],
+          interrupted: undefined,
+        };
+      const { healMs } = this;
+      const waits = {
+        // A long pause would outlast a guard against double clicks, and so excuse its race.
+        betweenMs:
+          trial.interruption && (trial.waitsFully || kind !== 'used')
+            ? healMs
+            : this.settleMs(...trial.operations.slice(0, 1)),
+        afterMs: trial.waitsFully || kind !== 'used' ? healMs : this.settleMs(...trial.operations),
+        leastMs: trial.leastMs ?? (kind === 'used' ? 0 : this.period.lengthMs),
+      };
+      this.trials++;
+      this.trialsOfBoot++;
+      const run = new TrialRunner(this.boot!, trial, waits).run();
+      if (run.failure !== undefined) this.retire();
+      return run;
+    });
+  }
+
+  settleMs(...operations: string[]): number {
+    const lagMs = operations.reduce((sum, name) => sum + (this.lagsMs.get(name) ?? 0), 0);
+    return Math.min(this.healMs, Math.ceil(SETTLE_MS_MIN + SETTLE_FACTOR * lagMs));
+  }
+
+  /** Learns how long to wait for the last operation of a serial trial that wrote these rows. */
+  noteWrites({ trial, spans }: TrialRun, rows: readonly Row[]): void {
+    const name = trial.operations.at(-1)!;
+    const endMs = this.boot!.setup.epochMs! + spans.at(-1)!.endMs;
+    const lagMs = rows.reduce((most, { writtenMs = 0 }) => Math.max(most, writtenMs - endMs), 0);
+    this.lagsMs.set(name, Math.max(lagMs, this.lagsMs.get(name) ?? 0));
+  }
+
+  forgetWrites(name: string): void {
+    this.lagsMs.delete(name);
+  }
+
+  /** Says why connections have failed on the current boot. */
+  advice(): readonly string[] {
+    return this.boot!.run.advice();
+  }
+
+  /** Ends the recorded boot with a violation. */
+  fail(verdict: Verdict): Promise<RunResult> {
+    return fromEventLoop(() => this.boot!.fail(verdict));
+  }
+
+  /** The next trial gets a new boot. */
+  retire(): void {
+    this.usableUntilMs = 0;
+  }
+
+  close(): void {
+    this.boot?.run.dispose();
+    this.boot = undefined;
+  }
+
+  private restore(): boolean {
+    const { boot } = this;
+    return (
+      boot !== undefined && boot.run.nowMs < this.usableUntilMs && this.trialsOfBoot < BOOT_MAX.trials && boot.restore()
+    );
+  }
+
+  private start(isVaried: boolean, kind: BootKind): string | undefined {
+    this.close();
+    this.boots++;
+    this.trialsOfBoot = 0;
+    this.boot = new Boot(this.scenario, kind === 'recorded');
+    const failure = this.boot.prepare(this.healMs, this.setupUntilMs, isVaried);
+    if (failure === undefined && !this.boot.idleUntil(this.period.startMs)) {
+      this.setupUntilMs = this.period.startMs;
+      return this.start(isVaried, kind);
+    }
+    if (isVaried) this.boot.vary();
+    const lifeMs = Math.max(BOOT_MAX.ms, 10 * this.healMs);
+    this.usableUntilMs = kind !== 'recorded' && failure === undefined ? this.boot.run.nowMs + lifeMs : 0;
+    return failure;
+  }
+}

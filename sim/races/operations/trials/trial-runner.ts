@@ -1,0 +1,136 @@
+import { holdFault, resetFault, type Message } from '../../ordering/messages.js';
+import type { PlannedFault } from '../../../faults/plan.js';
+import type { Boot } from './boot.js';
+import { isSerial, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
+
+const RESPONSE_MS_MAX = 120_000;
+/** Times with a resolution of one second must differ from those of the previous trial. */
+const VARIED = { laterMs: 1_100, extraMs: 3 };
+/** Long enough for a held message to reach its receiver. */
+const ARRIVAL_MS = 3;
+const DOWN_MS = 100;
+
+/** Runs one trial on a boot. */
+export class TrialRunner {
+  private readonly spans: Span[] = [];
+  private readonly counts = new Map<string, number>();
+  private awaited: { readonly place: Place; readonly faultFor: (message: Message) => PlannedFault } | undefined;
+  /** The connection on which the awaited reply will come. */
+  private replyConnection: string | undefined;
+  private readonly interrupted: Message[] = [];
+  /** Once an operation has timed out, the trial waits for no other. */
+  private isStuck = false;
+
+  /** @param waits How long to wait for background work after the first operation, after the last, and in total. */
+  constructor(
+    private readonly boot: Boot,
+    private readonly trial: Trial,
+    private readonly waits: Readonly<Record<'betweenMs' | 'afterMs' | 'leastMs', number>>,
+  ) {}
+
+  run(): TrialRun {
+    const { boot, trial, spans } = this;
+    const { run, collector } = boot;
+    const startMs = run.nowMs;
+    const earliestEndMs = startMs + this.waits.leastMs;
+    if (trial.timing?.delayMs) run.runFor(trial.timing.delayMs);
+    if (trial.isVaried) {
+      if (!trial.isOnTime) run.runFor(VARIED.laterMs);
+      const params = { extraMs: VARIED.extraMs };
+      run.inject({ name: 'slow', fault: 'slow-link', at: { ms: run.nowMs }, target: { kind: 'all' }, params });
+    }
+    boot.command({ observe: { type: 'trial-started' } });
+    collector.results = [];
+    const startUs = run.nowMs * 1000;
+    boot.onMessage = (message) => this.note(message);
+    this.runOperations();
+    run.runFor(Math.max(this.waits.afterMs, earliestEndMs - run.nowMs));
+    const endMs = run.nowMs;
+    boot.onMessage = undefined;
+    run.endFaults();
+    boot.readChanges();
+    const stuck = trial.operations.find((_, slot) => !this.hasEnded(slot));
+    const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
+    // A run that is reported keeps its accesses for its result.
+    const isReported = boot.isRecorded && trial.timing === undefined;
+    const accesses = isReported || failure !== undefined ? [] : run.takeAccesses(isSerial(trial) ? startUs : Infinity);
+    return { ...collector.outcome, trial, startMs, endMs, spans, accesses, interrupted: this.interrupted[0], failure };
+  }
+
+  private runOperations(): void {
+    const { operations, interruption } = this.trial;
+    const { run } = this.boot;
+    if (interruption !== undefined) this.aim(interruption.kind, interruption.place);
+    if (interruption?.kind === 'hold') this.interleave(interruption);
+    else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
+    else {
+      for (const slot of operations.keys()) {
+        if (slot > 0) run.runFor(this.trial.timing?.pauseMs ?? this.waits.betweenMs);
+        if (slot > 0) this.awaited = undefined;
+        this.start(slot);
+        this.finish(slot);
+      }
+    }
+    for (const slot of operations.keys()) this.finish(slot);
+  }
+
+  private interleave({ limitMs, settleMs, meeting }: Interruption & { readonly kind: 'hold' }): void {
+    const { interrupted } = this;
+    const { run } = this.boot;
+    this.start(0);
+    run.runUntil(() => interrupted.length > 0 || this.hasEnded(0), RESPONSE_MS_MAX);
+    run.runUntil(() => interrupted.length > 0, this.waits.betweenMs);
+    this.awaited = undefined;
+    if (meeting !== undefined && interrupted.length > 0) this.aim('hold', meeting);
+    this.start(1);
+    const [untilMs, haveMet] = [run.nowMs + limitMs, (): boolean => interrupted.length > 1];
+    run.runUntil(() => haveMet() || this.hasEnded(1), limitMs);
+    if (run.runUntil(haveMet, Math.min(untilMs - run.nowMs, settleMs))) run.runFor(ARRIVAL_MS);
+    this.awaited = undefined;
+    run.endFaults();
+  }
+
+  private aim(kind: Interruption['kind'], place: Place): void {
+    const faultFor = (message: Message): PlannedFault => {
+      if (kind === 'hold') return holdFault(kind, message, Infinity);
+      if (kind === 'reset') return resetFault(kind, message);
+      const { at } = message;
+      const target = { kind: 'node', node: at.node } as const;
+      return { name: kind, fault: kind, at, target, forMs: DOWN_MS, params: { loss: 'process' } };
+    };
+    this.awaited = { place, faultFor };
+    this.replyConnection = undefined;
+  }
+
+  private start(slot: number): void {
+    const { boot, trial } = this;
+    this.counts.clear();
+    this.spans.push({ startMs: boot.run.nowMs, endMs: Infinity, messages: [] });
+    boot.command({ operation: trial.operations[slot]!, slot, replica: trial.isAcross ? slot + 1 : 1 });
+  }
+
+  private finish(slot: number): void {
+    const { run } = this.boot;
+    this.isStuck ||= !run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
+    this.spans[slot]!.endMs = Math.min(this.spans[slot]!.endMs, run.nowMs);
+  }
+
+  private hasEnded(slot: number): boolean {
+    return this.boot.collector.results.some((result) => result.slot === slot);
+  }
+
+  private note(message: Message): void {
+    const { awaited, counts } = this;
+    const { type, subject, connection } = message;
+    if (type === 'socket:request') {
+      const occurrence = (counts.get(subject) ?? 0) + 1;
+      counts.set(subject, occurrence);
+      this.spans.at(-1)?.messages.push({ ...message, place: { subject, occurrence } });
+      if (subject !== awaited?.place.subject || occurrence !== awaited.place.occurrence) return;
+      if (awaited.place.isReply) return void (this.replyConnection = connection);
+    } else if (awaited === undefined || connection !== this.replyConnection) return;
+    this.awaited = undefined;
+    this.interrupted.push(message);
+    this.boot.run.inject(awaited.faultFor(message), message);
+  }
+}

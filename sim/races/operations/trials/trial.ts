@@ -1,0 +1,70 @@
+import type { Access } from '../../access/access.js';
+import type { Message, Write } from '../../ordering/messages.js';
+import type { Outcome } from '../outcome/collector.js';
+
+/** A message from a server, named so that it can be found again on any replica and in any trial. */
+export interface Place {
+  /** As in `db (UPDATE carts)`. */
+  readonly subject: string;
+  /** Counted from the start of the operation. */
+  readonly occurrence: number;
+  /** Stands for the reply to the message. */
+  readonly isReply?: boolean;
+}
+
+/** What happens to the first operation of a trial. */
+export type Interruption =
+  | { readonly kind: 'reset' | 'crash'; readonly place: Place }
+  /** It waits until the second one has reached `meeting`, has ended `settleMs` ago, or has taken `limitMs`. */
+  | {
+      readonly kind: 'hold';
+      readonly place: Place;
+      readonly limitMs: number;
+      readonly settleMs: number;
+      readonly meeting?: Place;
+    };
+
+/** One run of some operations, from the data that `setup` left. They run one after the other, unless stated otherwise. */
+export interface Trial {
+  readonly operations: readonly string[];
+  /** Whether the second operation goes to another replica. */
+  readonly isAcross?: boolean;
+  readonly startsTogether?: boolean;
+  /** How long to wait before the first operation and between the two, to avoid a periodic job. */
+  readonly timing?: { readonly delayMs: number; readonly pauseMs: number };
+  readonly interruption?: Interruption;
+  /** Runs later, more slowly and with other random values, which shows the noise. */
+  readonly isVaried?: boolean;
+  /** Starts a varied trial without the usual delay, so that periodic jobs run at the same points as in the original. */
+  readonly isOnTime?: boolean;
+  /** Waits for `healMs`, however long the operations' background work has taken before. */
+  readonly waitsFully?: boolean;
+  /** The trial lasts at least this long. */
+  readonly leastMs?: number;
+}
+
+/** What the servers sent from the start of one operation to the start of the next. */
+export interface Span {
+  readonly startMs: number;
+  /** When the operation returned. */
+  endMs: number;
+  readonly messages: (Message & { readonly place: Place })[];
+}
+
+export interface TrialRun extends Outcome {
+  readonly trial: Trial;
+  /** On the clock of its boot. */
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly spans: readonly Span[];
+  /** Only for a serial trial. */
+  readonly accesses: readonly Access[];
+  /** The message that was interrupted, if the trial reached it. */
+  readonly interrupted: Write | undefined;
+  /** Set if a process failed, or an operation never returned. */
+  readonly failure: string | undefined;
+}
+
+export function isSerial({ interruption, startsTogether }: Trial): boolean {
+  return interruption === undefined && startsTogether !== true;
+}

@@ -1,0 +1,77 @@
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { Scenario } from '../../scenario.js';
+import type { Setup } from '../../setup.js';
+import type { PlacedActivity } from '../../faults/aiming/activity.js';
+import type { PlannedFault } from '../../faults/plan.js';
+
+/** Names one activity of a run. It names the same one in every run that is identical up to that moment. */
+export type Trigger = {
+  readonly on: string;
+  readonly subject: string;
+  readonly occurrence: number;
+  readonly node: NodeId;
+};
+
+/** One write to a socket: a request, a statement or a reply. */
+export interface Write extends PlacedActivity {
+  readonly peer: NodeId;
+  readonly connection: string;
+  readonly offset: number;
+}
+
+export interface LoggedActivity extends PlacedActivity {
+  readonly at: Trigger;
+}
+
+export type Message = Write & LoggedActivity;
+
+/** The parameters of a `hold-message` fault. */
+export type HoldParams = {
+  readonly until?: Trigger;
+  readonly lingerMs?: number;
+  readonly requests?: number;
+  readonly quietMs?: number;
+  readonly aloneMs?: number;
+};
+
+export function isMessage<T extends PlacedActivity>(activity: T): activity is T & Write {
+  return activity.offset !== undefined;
+}
+
+/** Activities with the same key are counted together. */
+export function countKey({ on, node, subject }: Omit<Trigger, 'occurrence'>): string {
+  return `${node} ${on} ${subject}`;
+}
+
+/** Sorts the activities from `RunHooks.onActivity` by time, and gives each its trigger. `counts` holds earlier ones. */
+export function logActivities(
+  activities: readonly PlacedActivity[],
+  { nodes }: Setup,
+  counts = new Map<string, number>(),
+): readonly LoggedActivity[] {
+  return activities
+    .toSorted((a, b) => a.atUs - b.atUs || a.nodeIndex - b.nodeIndex)
+    .map((activity) => {
+      const kind = { on: activity.type, subject: activity.subject, node: nodes[activity.nodeIndex]!.id };
+      const occurrence = (counts.get(countKey(kind)) ?? 0) + 1;
+      counts.set(countKey(kind), occurrence);
+      return { ...activity, at: { ...kind, occurrence } };
+    });
+}
+
+export function holdFault(name: string, { at, peer }: Message, forMs: number, params: HoldParams = {}): PlannedFault {
+  return { name, fault: 'hold-message', at, target: { kind: 'node', node: peer }, forMs, params };
+}
+
+export function resetFault(name: string, { at, peer }: Message): PlannedFault {
+  return { name, fault: 'reset-connection', at, target: { kind: 'node', node: peer }, forMs: 1, params: {} };
+}
+
+/** Work that only waits for the network is never silent for this long: a handshake, a late read and a disk sync. */
+export function settleMsOf({ latency, latencyMs, minLatencyMs = 1 }: Scenario, { nodes }: Setup): number {
+  const models =
+    typeof latency === 'function'
+      ? nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => latency(from, to)))
+      : [latency];
+  return Math.ceil(2 * Math.max(minLatencyMs, ...models.map((model) => model?.maxMs ?? latencyMs?.max ?? 5)) + 15);
+}

@@ -1,0 +1,202 @@
+import type { Setup } from '../../setup.js';
+import type { PlacedActivity } from '../../faults/aiming/activity.js';
+import type { FaultLedger } from '../../faults/fault-ledger.js';
+import type { DueFault } from '../../faults/fault-schedule.js';
+import { isForMessage, resetConnection } from '../../faults/kinds/database.js';
+import { countKey, isMessage, type HoldParams, type Write } from './messages.js';
+import { RequestQueue, WAIT_MAX_US } from './request-queue.js';
+
+/** Busy pollers are never silent, so work also counts as settled after this many times the usual silence. */
+const SETTLE_FACTOR_MAX = 8;
+
+interface Hold {
+  readonly message: Write;
+  readonly params: HoldParams;
+  /** Until then, no other request gets a turn. */
+  readonly aloneUntilUs: number;
+  /** The requests that go on when the hold ends. */
+  readonly suspended: Set<string>;
+  /** How many requests have ended or blocked since the hold began. */
+  turns: number;
+  releaseUs: number;
+  /** Whether more data waits behind the message. */
+  hasFollower: boolean;
+  /** The connections that have started to wait for a lock since the hold began. */
+  readonly lockWaits: Set<string>;
+}
+
+/** Carries out `hold-message` and `reset-connection`, and lets the clients' requests take turns. See decision 0098. */
+export class TrafficControl {
+  /** When `advance` has work. It acts at no other time, because the windows in between depend on the placement. */
+  dueUs = Infinity;
+  /** For how long requests have waited for their turn. */
+  waitedUs = 0;
+  private readonly queue = new RequestQueue();
+  private readonly holds = new Map<DueFault, Hold>();
+  /** The faults that have begun, each with its message once there is one. */
+  private readonly armed = new Map<DueFault, Write | undefined>();
+  /** By connection. A message is listed once for each reason to withhold it. */
+  private readonly withheld = new Map<string, Write[]>();
+  private readonly counts = new Map<string, { readonly count: number; readonly atUs: number }>();
+  private activeUs = 0;
+  /** When a turn last began or ended. */
+  private turnUs = 0;
+  private admittedUs = 0;
+  private aloneUntilUs = 0;
+
+  /** @param order See `FaultPlan`. While it is undefined, new requests do not wait. */
+  constructor(
+    private readonly setup: Setup,
+    private readonly ledger: FaultLedger,
+    private readonly settleUs: number,
+    public order: number | undefined,
+  ) {}
+
+  begin(fault: DueFault): void {
+    const { entry, activity } = fault;
+    if (!isForMessage(entry.name)) return;
+    this.armed.set(fault, activity && this.messageFor(fault, activity));
+    this.dueUs = 0;
+  }
+
+  /** @param nextUs The start of the window after the activity. */
+  note(activity: PlacedActivity, nextUs: number): void {
+    const { type, subject, connection, nodeIndex, atUs } = activity;
+    const { id, role } = this.setup.nodes[nodeIndex]!;
+    const key = countKey({ on: type, subject, node: id });
+    this.counts.set(key, { count: (this.counts.get(key)?.count ?? 0) + 1, atUs });
+    if (connection !== undefined) {
+      this.activeUs = Math.max(this.activeUs, atUs);
+      for (const hold of this.holds.values()) {
+        if (type === 'lock:wait') hold.lockWaits.add(connection);
+        else if (type === 'socket:response') hold.lockWaits.delete(connection);
+        hold.hasFollower ||= type === 'socket:request' && connection === hold.message.connection;
+      }
+      if (role === 'client' && activity.peer !== id) this.noteClient(activity, connection);
+    }
+    for (const [fault, message] of this.armed) this.armed.set(fault, message ?? this.messageFor(fault, activity));
+    if (this.isBusy || this.armed.size > 0) this.dueUs = Math.min(this.dueUs, nextUs);
+  }
+
+  advance(nowUs: number): void {
+    const { queue, holds, ledger } = this;
+    for (const fault of this.armed.keys()) if (!ledger.active.includes(fault)) this.armed.delete(fault);
+    for (const fault of holds.keys()) if (!ledger.active.includes(fault)) this.dueUs = nowUs;
+    if (nowUs < this.dueUs) return;
+    for (const [fault, message] of this.armed) if (message !== undefined) this.inject(fault, message, nowUs);
+    for (const [fault, hold] of [...holds].filter(([fault, hold]) => this.isOver(fault, hold, nowUs))) {
+      holds.delete(fault);
+      ledger.endEarly(fault, nowUs);
+      queue.resume([...hold.suspended]);
+      this.release(hold.message, nowUs);
+      this.aloneUntilUs = Math.min(this.aloneUntilUs, nowUs);
+    }
+    while (nowUs >= this.nextTurnUs) this.admit(nowUs);
+    const timesUs = [...holds.values()].flatMap(({ params: { quietMs = Infinity }, releaseUs, aloneUntilUs }) => [
+      ...[releaseUs, aloneUntilUs, this.settledUs],
+      ...[this.activeUs + this.settleUs, this.activeUs + quietMs * 1000],
+    ]);
+    this.dueUs = timesUs.reduce((first, us) => (us > nowUs ? Math.min(first, us) : first), this.nextTurnUs);
+  }
+
+  private get isBusy(): boolean {
+    return this.holds.size > 0 || this.queue.waitingSinceUs < Infinity;
+  }
+
+  /** When the work that the last turn started in the background counts as done. */
+  private get settledUs(): number {
+    return Math.min(this.activeUs + this.settleUs, this.turnUs + SETTLE_FACTOR_MAX * this.settleUs);
+  }
+
+  private get nextTurnUs(): number {
+    const fromUs = Math.max(this.queue.waitingSinceUs, this.aloneUntilUs);
+    return Math.min(fromUs + WAIT_MAX_US, this.queue.isRunning ? Infinity : Math.max(fromUs, this.settledUs));
+  }
+
+  private noteClient(activity: PlacedActivity, connection: string): void {
+    const { queue } = this;
+    if (activity.isLast === true && queue.end(connection)) {
+      this.turnUs = activity.atUs;
+      // A request that does not await the held message can end too. That is no other request's turn.
+      for (const hold of this.holds.values())
+        if (!hold.suspended.delete(connection) || this.order === undefined) hold.turns++;
+    } else if (activity.call !== undefined && isMessage(activity)) {
+      if (queue.waitingSinceUs === Infinity) this.turnUs = activity.atUs;
+      if (queue.add(activity, this.order !== undefined)) this.withhold(activity);
+    }
+  }
+
+  private admit(nowUs: number): void {
+    const request = this.queue.admit(this.order ?? 0);
+    this.waitedUs += Math.max(0, nowUs - Math.max(request.atUs, this.admittedUs, this.aloneUntilUs));
+    this.admittedUs = nowUs;
+    this.release(request, nowUs);
+  }
+
+  private messageFor({ target }: DueFault, activity: PlacedActivity): Write | undefined {
+    return isMessage(activity) && target.nodes.includes(this.receiverOf(activity)) ? activity : undefined;
+  }
+
+  private inject(fault: DueFault, message: Write, nowUs: number): void {
+    this.armed.delete(fault);
+    if (fault.entry === resetConnection) {
+      for (const node of [message.nodeIndex, this.receiverOf(message)])
+        this.ledger.controlConnection(node, { kind: 'reset', connection: message.connection });
+      return;
+    }
+    const params: HoldParams = fault.planned.params;
+    const aloneUntilUs = nowUs + (params.aloneMs ?? 0) * 1000;
+    if (aloneUntilUs > nowUs) this.aloneUntilUs = aloneUntilUs;
+    const start = { turns: 0, releaseUs: Infinity, hasFollower: false, lockWaits: new Set<string>() };
+    this.holds.set(fault, { message, params, aloneUntilUs, suspended: new Set(this.queue.suspend()), ...start });
+    this.turnUs = nowUs;
+    this.withhold(message);
+  }
+
+  private isOver(fault: DueFault, hold: Hold, nowUs: number): boolean {
+    const { until, lingerMs = 0, requests = Infinity } = hold.params;
+    const awaited = until && this.counts.get(countKey(until));
+    if (awaited !== undefined && awaited.count >= until!.occurrence)
+      hold.releaseUs = Math.min(hold.releaseUs, awaited.atUs + lingerMs * 1000);
+    if (nowUs >= hold.releaseUs || !this.ledger.active.includes(fault)) return true;
+    if (nowUs < hold.aloneUntilUs) return hold.lockWaits.size > 0 && this.areOthersBlocked(hold, nowUs);
+    if (this.areOthersBlocked(hold, nowUs)) {
+      if (this.queue.waitingSinceUs === Infinity) return true;
+      const blocked = this.queue.suspend();
+      for (const connection of blocked) hold.suspended.add(connection);
+      hold.turns += blocked.length;
+    }
+    return hold.turns >= requests && nowUs >= this.settledUs;
+  }
+
+  /** A wait for a pool or a mutex does not show on the wire, so a long silence counts too. */
+  private areOthersBlocked({ params: { quietMs }, hasFollower, lockWaits }: Hold, nowUs: number): boolean {
+    if (quietMs === undefined) return false;
+    const silentUs = nowUs - this.activeUs;
+    if ((hasFollower || lockWaits.size > 0) && silentUs >= this.settleUs) return true;
+    return (this.queue.isRunning || this.order === undefined) && silentUs >= quietMs * 1000;
+  }
+
+  private withhold(message: Write): void {
+    this.limitReads(message, [...(this.withheld.get(message.connection) ?? []), message]);
+  }
+
+  private release(message: Write, nowUs: number): void {
+    const messages = this.withheld.get(message.connection)!;
+    this.limitReads(message, messages.toSpliced(messages.indexOf(message), 1));
+    this.activeUs = Math.max(this.activeUs, nowUs);
+    this.turnUs = nowUs;
+  }
+
+  private limitReads(message: Write, withheld: Write[]): void {
+    const { connection, peer } = message;
+    if (withheld.length === 0) this.withheld.delete(connection);
+    else this.withheld.set(connection, withheld);
+    const offset = Math.min(...withheld.filter((other) => other.peer === peer).map((other) => other.offset));
+    this.ledger.controlConnection(this.receiverOf(message), { kind: 'limit', connection, offset });
+  }
+
+  private receiverOf({ peer }: Write): number {
+    return this.setup.nodes.findIndex(({ id }) => id === peer);
+  }
+}

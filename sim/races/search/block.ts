@@ -1,0 +1,203 @@
+// Gives each seed of a block its trial. See decision 0098.
+import type { Plain } from '../../../runtime/schema/data.js';
+import { omitsDuration } from '../../define-scenario.js';
+import { drawSetup } from '../../draw-setup.js';
+import type { PlacedActivity } from '../../faults/aiming/activity.js';
+import { logActivities, settleMsOf } from '../ordering/messages.js';
+import { paletteOf } from '../../faults/palette.js';
+import type { FaultPlan } from '../../faults/plan.js';
+import type { Scenario } from '../../scenario.js';
+import type { Setup } from '../../setup.js';
+import { lastNames, trialName, type SearchFacts } from '../../usage/coverage.js';
+import { databaseOf } from '../../process-nodes.js';
+import type { Observe, SearchedSeed } from '../../world/inputs/searched-run.js';
+import type { RunHooks } from '../../world/run-hooks.js';
+import { TIER } from './candidate.js';
+import { groupBy, requestsOf, type ObservedRun, type Routing } from './timeline.js';
+import { trialsOf, type Trial } from './trials.js';
+import { Workload, type SearchOptions } from './workload.js';
+
+/** Seeds 1 to 40 are block 0. The best trials have the same places in every block, so any 40 consecutive seeds run them. */
+const BLOCK_SEEDS = 40;
+/** All orders of three requests. */
+const ORDERS_MAX = 6;
+const WORKLOADS_MAX = 3;
+/** A longer wait would make the clients of correct programs time out. With failures, a pause can last 40 s anyway. */
+const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
+/** Which of every five seeds stay random. The search injects one failure at a time, and none of a script's. */
+const RANDOM_PLACES = Object.freeze({ delays: [0], failures: [0, 2], scripted: [0, 1, 2, 4] });
+const NO_ACCESSES = Object.freeze({ accesses: [], works: [], sessions: [] });
+
+interface SeededTrial extends Trial {
+  readonly seed: number;
+  /** Absent for a spare trial, which the coverage does not count. */
+  readonly name: string | undefined;
+}
+
+/** Plain data, so that threads can share it. */
+export interface BlockPlans {
+  /** One for each seed that the search may plan. Without a plan, the seed stays random. */
+  readonly trials: readonly { readonly plan?: FaultPlan; readonly name?: string | undefined }[];
+  readonly facts: SearchFacts;
+}
+
+export function blockOf(seed: number): number {
+  return Math.floor((seed - 1) / BLOCK_SEEDS);
+}
+
+export class Block {
+  private readonly firstSeed: number;
+  /** The seeds that the search may plan. */
+  private readonly seeds: readonly number[];
+  private found: BlockPlans | undefined;
+
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly params: Plain | undefined,
+    private readonly index: number,
+  ) {
+    this.firstSeed = index * BLOCK_SEEDS + 1;
+    const { losesConnections } = this.optionsFor(this.setupOf(this.firstSeed));
+    const random = RANDOM_PLACES[isScripted(scenario) ? 'scripted' : losesConnections ? 'failures' : 'delays'];
+    const all = Array.from({ length: BLOCK_SEEDS }, (_, place) => this.firstSeed + place);
+    this.seeds = all.filter((_, place) => !random.includes(place % 5));
+  }
+
+  /** @param load Gets the result of `derive`, from any thread. It is called at most once. */
+  search(seed: number, load: () => BlockPlans): SearchedSeed {
+    if (!this.seeds.includes(seed)) return {};
+    const { trials, facts } = (this.found ??= load());
+    const { plan, name } = trials[this.seeds.indexOf(seed)] ?? {};
+    return plan === undefined ? { facts } : { plan, facts: { ...facts, trial: name } };
+  }
+
+  /** If seeds draw different workloads, the block observes further ones while it has seeds left. */
+  derive(observe: Observe): BlockPlans {
+    const { scenario, firstSeed, seeds } = this;
+    const trials: SeededTrial[] = [];
+    const requests: string[] = [];
+    const unreadSchemas: string[] = [];
+    let hasStatements = false;
+    for (let seed = firstSeed; seed < firstSeed + WORKLOADS_MAX; seed++) {
+      const { workload, runs, isRandom } = this.observeWorkload(seed, observe);
+      unreadSchemas.push(...runs.flatMap(({ log }) => log.unreadSchemas ?? []));
+      requests.push(...workload.concurrentRequests);
+      hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
+      for (const trial of named(trialsOf(workload), seed, isRandom)) trials.push(trial);
+      if (!isRandom || trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2) break;
+    }
+    const { maxFaults } = paletteOf(scenario, this.setupOf(firstSeed))!;
+    const untilUs = omitsDuration(scenario, 'faultMs') ? Infinity : scenario.faultMs * 1000;
+    const isPossible = ({ faults, atUs }: Trial): boolean => !!faults && faults.length <= maxFaults && atUs < untilUs;
+    const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
+    const assigned = this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank));
+    return {
+      trials: assigned.map((trial, place) =>
+        trial ? { plan: planOf(trial.faults!, trial.routing, trial.seed - seeds[place]!), name: trial.name } : {},
+      ),
+      facts: {
+        unreadSchemas,
+        hasStatements,
+        requests,
+        trials: lastNames(namesOf(trials)),
+        impossible: namesOf(trials.filter((one) => !isPossible(one))),
+      },
+    };
+  }
+
+  /** Trials that do not fit take turns from block to block. Seeds that are left over alternate between spare and random. */
+  private assign(trials: readonly SeededTrial[]): readonly (SeededTrial | undefined)[] {
+    const { length } = this.seeds;
+    const counted = trials.filter(({ name }) => name !== undefined);
+    const portion = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
+      list.slice(0, size).map((_, n) => list[(Math.abs(this.index) * size + n) % list.length]!);
+    if (counted.length <= length) {
+      const spares = portion(
+        trials.filter(({ isSpare }) => isSpare),
+        Math.floor((length - counted.length) / 2),
+      );
+      return [...counted, ...spares.flatMap((spare) => [undefined, spare])];
+    }
+    const kept = Math.min(0.75 * length, counted.filter(({ rank }) => rank < TIER.third + 1).length);
+    return [...counted.slice(0, kept), ...portion(counted.slice(kept), length - kept)];
+  }
+
+  private observeWorkload(
+    seed: number,
+    observe: Observe,
+  ): { workload: Workload; runs: ObservedRun[]; isRandom: boolean } {
+    const setup = this.setupOf(seed);
+    const options = this.optionsFor(setup);
+    const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
+    const text = textOf(setup);
+    let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
+    const machineRandom: RunHooks['machineRandom'] = (name, own) => {
+      if (![...options.clients].some((id) => name === `${id}/machine/Math.random`)) return own;
+      const uint32 = (): number => {
+        isRandom = true;
+        return own.uint32();
+      };
+      return Object.assign(Object.create(own) as typeof own, { uint32 });
+    };
+    const hasReplicas = setup.nodes.some(({ hostName }) => hostName !== undefined);
+    const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun => {
+      const routing = { order, ...(hasReplicas && { replicas }) };
+      const activities: PlacedActivity[] = [];
+      const hooks = { machineRandom, onActivity: (activity: PlacedActivity) => void activities.push(activity) };
+      const { accessLog: log = NO_ACCESSES, verdict } = observe(planOf([], routing, seed), hooks);
+      return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
+    };
+    const runs = [run(0)];
+    const batches = groupBy(requestsOf(runs[0]!.activities, options.clients), ({ batch }) => batch);
+    const size = [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1);
+    // With more than three requests, each block starts with other ones.
+    const skipped = size > 3 ? (Math.abs(this.index) % size) * (ORDERS_MAX - 2) : 0;
+    while (runs.length < (size > 2 ? ORDERS_MAX : size)) runs.push(run(runs.length + (runs.length > 1 ? skipped : 0)));
+    // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
+    if (hasReplicas && size > 1) runs.push(run(0, 'first'), run(1, 'first'));
+    return { workload: new Workload(runs, options), runs, isRandom };
+  }
+
+  private setupOf(seed: number): Setup {
+    return drawSetup(this.scenario, seed, this.params);
+  }
+
+  private optionsFor(setup: Setup): SearchOptions {
+    const { scenario } = this;
+    const { nodes } = setup;
+    const { entries, maxDown } = paletteOf(scenario, setup)!;
+    const losesConnections = entries.some(({ name }) => name === 'reset');
+    const hasCrashes = maxDown > 0 && entries.some(({ name }) => name === 'crash');
+    // A script's fault phase spans the whole workload, and says nothing about the length of a delay.
+    const holdMaxMs = Math.min(scenario.faultMs, isScripted(scenario) ? EXPIRY_MAX_MS.delays : Infinity);
+    const usualMs = omitsDuration(scenario, 'faultMs') ? EXPIRY_MAX_MS[losesConnections ? 'failures' : 'delays'] : 0;
+    return {
+      clients: new Set(nodes.filter(({ role }) => role === 'client').map(({ id }) => id)),
+      pipelined: new Set(nodes.filter((node) => databaseOf(scenario, node) === 'redis').map(({ id }) => id)),
+      settleMs: settleMsOf(scenario, setup),
+      holdMaxMs,
+      expiryMaxMs: Math.max(holdMaxMs, usualMs),
+      losesConnections,
+      crashable: new Set(nodes.filter(({ role }) => hasCrashes && role === 'server').map(({ id }) => id)),
+    };
+  }
+}
+
+function isScripted({ faults }: Scenario): boolean {
+  return faults !== 'none' && faults.scripted !== undefined;
+}
+
+function planOf(faults: FaultPlan['faults'], routing: Routing, seedOffset: number): FaultPlan {
+  return { faults, processes: { version: 2, ...routing, seedOffset } };
+}
+
+/** The same description means another trial in another workload. */
+function named(trials: readonly Trial[], seed: number, isRandom: boolean): readonly SeededTrial[] {
+  const counts = new Map<string, number>();
+  return trials.map((trial) => {
+    if (trial.isSpare === true) return { ...trial, seed, name: undefined };
+    const number = (counts.get(trial.description) ?? 0) + 1;
+    counts.set(trial.description, number);
+    return { ...trial, seed, name: trialName(trial, isRandom ? seed : 0, number) };
+  });
+}

@@ -1,0 +1,23 @@
+import type { PlannedFault } from '../../faults/plan.js';
+import type { Statement } from './timeline.js';
+
+/** The order in which candidates are tried. A `spare` has no known conflict, and only fills seeds that are left over. */
+export const TIER = Object.freeze({ first: 0, second: 1, third: 2, spare: 100 });
+
+/** A way to change an observed run. */
+export interface Candidate {
+  readonly kind: 'order' | 'loss';
+  /** For example `POST /a held at UPDATE items while POST /b runs`. */
+  readonly description: string;
+  /** Candidates with the same group probably have the same effect, so each further one is tried later. */
+  readonly group: string;
+  readonly tier: number;
+  readonly statement: Statement;
+  /** Absent if it needs a longer wait than the scenario allows. */
+  readonly faults: readonly PlannedFault[] | undefined;
+}
+
+/** For example `UPDATE items`. */
+export function shortName({ message }: Statement): string {
+  return message.statement ?? 'a statement';
+}

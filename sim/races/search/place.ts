@@ -1,0 +1,114 @@
+import { conflicts, isWrite } from '../access/conflicts.js';
+import { countKey, holdFault, type HoldParams, type Message } from '../ordering/messages.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import { shortName, TIER, type Candidate } from './candidate.js';
+import type { Statement, Timeline } from './timeline.js';
+import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from './workload.js';
+
+/** A statement at which its work can be held, and the work that would run meanwhile. */
+export class Place {
+  readonly isConflict: boolean;
+  /** Whether the longest hold gives the rivals time to send their conflicting statements. */
+  private readonly isReachable: boolean;
+  /** The earlier statements of the same work, without the earlier rounds of a poll. */
+  readonly earlier: readonly Statement[];
+
+  constructor(
+    readonly workload: Workload,
+    readonly timeline: Timeline,
+    readonly statement: Statement,
+    readonly rivals: Rivals,
+  ) {
+    const { chain, index, work, shape } = statement;
+    this.isConflict = this.conflictsWithRivals(statement);
+    const limitUs = rivals.fromUs + workload.options.holdMaxMs * 1000;
+    const needed = rivals.last.filter((one) => one.work.id === rivals.last[0]!.work.id && !workload.isRoutine(one));
+    this.isReachable = !needed.some((one) => one.message.atUs > limitUs && conflicts(statement, one));
+    const earlier = chain.slice(Math.max(0, index - NEARBY_STATEMENTS), index);
+    const isPoll = (one: Statement): boolean => work.kind === 'background' && one.shape === shape && !isWrite(one);
+    this.earlier = earlier.slice(earlier.findLastIndex(isPoll) + 1);
+  }
+
+  conflictsWithRivals(statement: Statement): boolean {
+    return this.rivals.statements.some((other) => conflicts(statement, other));
+  }
+
+  /** Whether a rival's statement conflicts with what the held work still has to do. */
+  conflictsWithRest(other: Statement): boolean {
+    return roundOf(this.statement).some((own) => conflicts(own, other));
+  }
+
+  /** Whether holding this statement would also hold the rivals. */
+  isShared({ database, message }: Statement): boolean {
+    const isOnIt = (other: Statement): boolean => other.message.connection === message.connection;
+    if (!this.workload.options.pipelined.has(database)) return false;
+    const { requests, last, statements } = this.rivals;
+    const here = [...last, ...requests.flatMap((request) => request.statements)];
+    // In another observed run, a rival may have been on another replica.
+    return here.some((other) => other.message.at.node === message.at.node) && [...here, ...statements].some(isOnIt);
+  }
+
+  /** The message to hold so that the rivals run after the earlier conflicts, and before the statement. */
+  get gap(): Message {
+    const { statement, earlier } = this;
+    if (!this.isShared(statement)) return statement.message;
+    const stop = earlier.findLast((one) => !this.isShared(one) || this.conflictsWithRivals(one));
+    return stop?.reply ?? statement.message;
+  }
+
+  /** @param how Describes it, with `%` for the statement and `&` for the rivals. */
+  candidate(how: string, tier: number, faults: Candidate['faults'], detail = ''): Candidate {
+    const { statement, rivals, workload } = this;
+    const isEmpty = statement.work.kind !== 'request' && [this.earlier.at(-1), statement].map(foundNothing);
+    const isRoutine = workload.isRoutine(statement);
+    const { concurrentRequests } = workload;
+    // Where a test sends some requests together, the others usually set them up or check their result.
+    const isAside =
+      concurrentRequests.size > 0 &&
+      ![statement.request, ...rivals.requests].some((one) => concurrentRequests.has(one?.id ?? ''));
+    return {
+      kind: 'order',
+      description: `${nameOf(statement)} ${how.replace(/[%&]/g, (sign) => (sign === '%' ? shortName(statement) : rivals.names))}`,
+      group: JSON.stringify([how, statement.shape, detail, isEmpty, nameOf(statement), rivals.names]),
+      tier: tier + (isRoutine ? TIER.second : 0) + (Number(isAside) + rivals.requests.slice(1, 4).length) / 2,
+      statement,
+      faults: this.isReachable ? faults : undefined,
+    };
+  }
+
+  hold(message: Message, params: HoldParams = {}): readonly PlannedFault[] {
+    const forMs = Math.ceil(Math.min(this.rivals.forMs, this.workload.options.holdMaxMs) + (params.aloneMs ?? 0));
+    return [holdFault('hold', message, forMs, { ...this.rivals.params, ...params })];
+  }
+
+  /** Holds `held` until a rival sends `later`, and then holds `later` while the first work finishes. */
+  handOver(held: Statement, later: Statement, params: HoldParams = {}): readonly PlannedFault[] {
+    const { statement, rivals, workload } = this;
+    const message = messageWithout([held], later);
+    const restMs = (roundOf(statement).at(-1)!.endUs - held.message.atUs) / 1000;
+    // This leaves time for a third request of the same length.
+    const forMs = Math.ceil(Math.min(workload.options.holdMaxMs, 1.5 * restMs + rivals.forMs));
+    return [
+      ...this.hold(held === statement ? held.message : (held.reply ?? held.message), { ...params, until: message.at }),
+      holdFault('hold-2', message, forMs, { quietMs: rivals.params.quietMs }),
+    ];
+  }
+}
+
+export function foundNothing(statement: Statement | undefined): boolean {
+  return statement?.accesses.every(({ reply }) => reply?.isEmpty !== false) ?? true;
+}
+
+/** Whether its effect is complete when it replies, because it is not in the middle of a transaction. */
+export function isVisible({ accesses }: Statement): boolean {
+  const { id, transaction } = accesses.at(-1)!;
+  return transaction === undefined || transaction.last === id;
+}
+
+/** A later statement's message in a run where these statements are held, so that their successors are not sent before it. */
+export function messageWithout(held: readonly Statement[], { message }: Statement): Message {
+  const unsent = held
+    .flatMap(({ chain, index }) => chain.slice(index + 1))
+    .filter((one) => one.message.atUs < message.atUs && countKey(one.message.at) === countKey(message.at));
+  return { ...message, at: { ...message.at, occurrence: message.at.occurrence - unsent.length } };
+}

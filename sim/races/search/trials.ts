@@ -1,0 +1,94 @@
+import type { PlannedFault } from '../../faults/plan.js';
+import { TIER, type Candidate } from './candidate.js';
+import { expiriesAt, expiriesOf } from './expiries.js';
+import { interruptionsAt } from './interruptions.js';
+import { lossesOf } from './losses.js';
+import { meetingsAt } from './meetings.js';
+import { Place } from './place.js';
+import { groupBy, type Routing, type Timeline } from './timeline.js';
+import type { Workload } from './workload.js';
+
+/** One run of the search. It repeats an observed run up to its first fault. */
+export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'> {
+  readonly routing: Routing;
+  /** Lower ranks are tried first. See `TIER`. */
+  readonly rank: number;
+  readonly isSpare?: boolean;
+  /** When its first fault starts, at the latest. */
+  readonly atUs: number;
+}
+
+/** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
+const POLLS_MAX = 2;
+/** After this many trials of one family, the next ones drop by a tier, so that a start-up or a queue cannot crowd out the requests. */
+const FAMILY_SHARE = 12;
+
+/** Derives the trials of a workload, most promising first. */
+export function trialsOf(workload: Workload): readonly Trial[] {
+  const seen = new Set<string>();
+  const all = workload.timelines.flatMap((timeline) =>
+    candidatesOf(timeline, workload, seen).map((candidate) => ({ ...candidate, timeline })),
+  );
+  const distinct = groupBy(
+    all.sort((a, b) => a.tier - b.tier),
+    ({ timeline, faults, statement, description }) => keyOf(timeline, statement.endUs, faults ?? description),
+  );
+  const groups = groupBy(
+    [...distinct.values()].map(([first]) => first!),
+    ({ group }) => group,
+  );
+  const ranked = [...groups.values()].flatMap((group) =>
+    withoutRepeatedPolls(group).map((candidate, repeat) => ({ ...candidate, rank: candidate.tier + 0.75 * repeat })),
+  );
+  const families = groupBy(ranked.sort(byRank), ({ kind, statement: { work, database, endUs }, timeline }) =>
+    endUs < (timeline.requests[0]?.startUs ?? 0) ? 'start-up' : `${kind} ${work.kind} ${database}`,
+  );
+  const trials = [...families.values()].flatMap((family) =>
+    family.map(({ kind, description, faults, rank, tier, timeline, statement }, index) => ({
+      ...{ kind, description, faults, routing: timeline.routing, atUs: statement.endUs },
+      rank: rank + index / FAMILY_SHARE,
+      isSpare: tier >= TIER.spare,
+    })),
+  );
+  const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
+  const serial = { kind: 'order', description: 'one request at a time', faults: [], rank: -1, atUs: 0 } as const;
+  return [...failed.map(({ routing }) => ({ ...serial, routing })), ...trials.sort(byRank)];
+}
+
+function withoutRepeatedPolls<T extends Candidate>(group: readonly T[]): readonly T[] {
+  if (group[0]!.statement.work.kind !== 'background') return group;
+  const rounds = groupBy(group, ({ statement: { chain, index } }) =>
+    [chain[index - 1], chain[index]].map((one) => one?.accesses[0]!.reply?.text).join(),
+  );
+  return [...rounds.values()].flatMap((alike) => alike.slice(0, POLLS_MAX));
+}
+
+function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
+  return a.rank - b.rank;
+}
+
+/** Observed runs are identical until their orders first differ, so they suggest the same faults for that part. */
+function keyOf({ routing, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
+  const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
+  return JSON.stringify([
+    atUs >= (firstChoice?.startUs ?? Infinity) && routing.order,
+    atUs >= (requests[0]?.startUs ?? Infinity) && routing.replicas,
+    faults,
+  ]);
+}
+
+/** @param seen The groups of the candidates that need no rival. Only the first run that has a group supplies it. */
+function candidatesOf(timeline: Timeline, workload: Workload, seen: Set<string>): readonly Candidate[] {
+  const orders = timeline.statements
+    .filter((statement) => !workload.isIdleWait(statement))
+    .flatMap((statement) =>
+      workload.rivalsOf(statement, timeline).flatMap((rivals) => {
+        const place = new Place(workload, timeline, statement, rivals);
+        return [...interruptionsAt(place), ...meetingsAt(place), ...expiriesAt(place)];
+      }),
+    );
+  const losses = workload.options.losesConnections ? lossesOf(timeline, workload) : [];
+  const fresh = [...expiriesOf(timeline, workload), ...losses].filter(({ group }) => !seen.has(group));
+  for (const { group } of fresh) seen.add(group);
+  return [...orders, ...fresh];
+}

@@ -1,0 +1,235 @@
+import type { NodeId } from '../../../runtime/actor/address.js';
+import { conflicts, isWrite } from '../access/conflicts.js';
+import { withoutIds } from '../../faults/aiming/activity.js';
+import {
+  countUpTo,
+  groupBy,
+  timelineOf,
+  type ClientRequest,
+  type ObservedRun,
+  type Statement,
+  type Timeline,
+} from './timeline.js';
+
+export interface SearchOptions {
+  readonly clients: ReadonlySet<NodeId>;
+  /** The Redis nodes. An application usually sends the commands of all its requests on one connection. */
+  readonly pipelined: ReadonlySet<NodeId>;
+  /** See `settleMsOf`. */
+  readonly settleMs: number;
+  /** The longest that a message is held for other work, and for a key to expire. */
+  readonly holdMaxMs: number;
+  readonly expiryMaxMs: number;
+  readonly losesConnections: boolean;
+  /** The nodes that may crash. */
+  readonly crashable: ReadonlySet<NodeId>;
+}
+
+/** Other work that can run while a statement is held. */
+export interface Rivals {
+  readonly names: string;
+  /** The requests among them, in the order of their turns. */
+  readonly requests: readonly ClientRequest[];
+  /** What they did in any observed run. */
+  readonly statements: readonly Statement[];
+  /** The same, for the last rival alone. */
+  readonly added: readonly Statement[];
+  /** The last rival's statements in this run. */
+  readonly last: readonly Statement[];
+  /** The times of `last` minus this give their times since the start of the hold. */
+  readonly fromUs: number;
+  /** A hold with these values lasts until they have ended or blocked. */
+  readonly forMs: number;
+  readonly params: { readonly quietMs: number; readonly requests?: number; readonly aloneMs?: number };
+}
+
+/** Up to this many requests run during one interruption. More run only to reach the first one that conflicts. */
+const REQUESTS_MAX = 4;
+/** How far the search looks from a statement, so that its cost stays linear. */
+export const NEARBY_STATEMENTS = 100;
+/** A client that sleeps for longer after a response is waiting for the background work to finish. */
+const SLEEP_MAX_US = 1_000_000;
+
+export function nameOf({ work, request }: Statement): string {
+  return work.kind === 'request' ? (request?.route ?? 'a request') : withoutIds(work.label);
+}
+
+/** What the observed runs of one workload show together. A request often takes another path when it runs second. */
+export class Workload {
+  readonly timelines: readonly Timeline[];
+  /** The ids of the requests that can run at the same time as another. */
+  readonly concurrentRequests: ReadonlySet<string>;
+  /** Pairs of request ids. Neither request needs the other's response. */
+  private readonly overlaps = new Set<string>();
+  private readonly footprints = new Map<string, readonly Statement[]>();
+  private readonly paces = new Map<string, { readonly durationMs: number; readonly silenceMs: number }>();
+  private readonly routineShapes = new Set<string>();
+
+  constructor(
+    runs: readonly ObservedRun[],
+    readonly options: SearchOptions,
+  ) {
+    this.timelines = runs.map((run) => timelineOf(run, options.clients));
+    const requests = this.timelines.flatMap((timeline) => timeline.requests);
+    for (const [id, copies] of groupBy(requests, (request) => request.id)) {
+      const alike = groupBy(
+        copies.flatMap(({ statements }) => statements),
+        ({ shape, touches }) => JSON.stringify([shape, touches]),
+      );
+      this.footprints.set(id, [...alike.values()].map(([first]) => first!).slice(0, 4 * NEARBY_STATEMENTS));
+    }
+    for (const request of requests) this.notePace(request);
+    const byShape = groupBy(
+      requests.flatMap(({ statements }) => statements.filter(({ work }) => work.kind === 'request')),
+      ({ shape }) => shape,
+    );
+    const routeCounts = [...byShape].map(([shape, all]) => [shape, new Set(all.map(nameOf)).size] as const);
+    const most = routeCounts.reduce((max, [, count]) => Math.max(max, count), 0);
+    for (const [shape, count] of routeCounts)
+      if (count >= Math.max(2, 0.6 * this.paces.size, 0.8 * most)) this.routineShapes.add(shape);
+    for (const timeline of this.timelines) this.noteOverlaps(timeline.requests);
+    this.concurrentRequests = new Set([...this.overlaps].flatMap((pair) => pair.split('\n')));
+  }
+
+  /** Whether most routes send it, as they do for sessions and audit logs. Such conflicts are tried later. */
+  isRoutine({ shape, work, accesses }: Statement): boolean {
+    const { id, transaction } = accesses[0]!;
+    return work.kind === 'request' && transaction?.last !== id && this.routineShapes.has(shape);
+  }
+
+  /** Whether it waits for data, as a blocking pop does. It then takes effect at its reply. */
+  isIdleWait({ database, reply, message }: Statement): boolean {
+    const { pipelined, settleMs } = this.options;
+    return pipelined.has(database) && (reply?.atUs ?? Infinity) - message.atUs > settleMs * 1000;
+  }
+
+  rivalsOf(statement: Statement, timeline: Timeline): readonly Rivals[] {
+    const requests = this.requestRivals(statement, timeline);
+    const longest = requests.filter((rivals) => rivals.requests.every((one) => this.overlap(statement.request, one)));
+    return [
+      ...requests,
+      ...this.backgroundRivals(statement, timeline, undefined),
+      // A poller may have to see the other requests' work while the held one is unfinished.
+      ...longest.slice(-1).flatMap((rivals) => this.backgroundRivals(statement, timeline, rivals)),
+    ];
+  }
+
+  /** The next request, the next two, and so on, as far as they can start while the statement is held. */
+  private requestRivals(statement: Statement, { requests }: Timeline): readonly Rivals[] {
+    const { work, request, message } = statement;
+    const started = countUpTo(requests, ({ startUs }) => startUs, message.atUs);
+    const next = requests.slice(started, started + REQUESTS_MAX);
+    const prefixes = (list: readonly ClientRequest[]): Rivals[] =>
+      list.map((_, index) => this.turnsOf(statement, list.slice(0, index + 1)));
+    const isInRequest = work.kind === 'request' && request !== undefined;
+    const concurrent = isInRequest ? next.filter((other) => this.overlap(request, other)) : [];
+    if (isInRequest && !isUnawaited(statement)) {
+      const batch = requests.slice(started, started + NEARBY_STATEMENTS).filter((one) => one.batch === request.batch);
+      const first = batch.findIndex(({ id }) => this.footprints.get(id)!.some((one) => conflicts(statement, one)));
+      const distant = first < REQUESTS_MAX ? [] : [this.turnsOf(statement, batch.slice(0, first + 1))];
+      return [...prefixes(concurrent), ...distant];
+    }
+    const end = next.findIndex((other) => this.waitsForBackground(other));
+    return prefixes(next.slice(0, Math.max(concurrent.length, end < 0 ? next.length : end)));
+  }
+
+  private waitsForBackground({ message, statements }: ClientRequest): boolean {
+    const { sleptUs } = message.call!;
+    return sleptUs > SLEEP_MAX_US || (sleptUs > 0 && statements.every((one) => !isWrite(one) || this.isRoutine(one)));
+  }
+
+  private turnsOf({ message }: Statement, requests: readonly ClientRequest[]): Rivals {
+    const { settleMs } = this.options;
+    const paces = requests.map(({ route }) => this.paces.get(route)!);
+    const untilSentMs = Math.max(0, requests.at(-1)!.message.atUs - message.atUs) / 1000;
+    return {
+      names:
+        requests.length > 2
+          ? `${requests.length - 1} requests and ${requests.at(-1)!.route}`
+          : requests.map(({ route }) => route).join(' and '),
+      fromUs: requests.at(-1)!.startUs - Math.max(untilSentMs * 1000, requests.at(-1)!.startUs - requests[0]!.startUs),
+      requests,
+      statements: requests.flatMap(({ id }) => this.footprints.get(id)!),
+      added: this.footprints.get(requests.at(-1)!.id)!,
+      last: requests.at(-1)!.statements,
+      forMs: paces.reduce((sum, { durationMs }) => sum + 1.5 * durationMs + 6 * settleMs, untilSentMs),
+      params: {
+        requests: requests.length,
+        quietMs: Math.ceil(Math.max(...paces.map(({ silenceMs }) => silenceMs)) + 2 * settleMs),
+      },
+    };
+  }
+
+  /** The next round of each job, poller or other work that needs no turn, and that conflicts with the statement. */
+  private backgroundRivals(statement: Statement, { statements }: Timeline, after: Rivals | undefined): Rivals[] {
+    const { settleMs, holdMaxMs } = this.options;
+    const { atUs } = statement.message;
+    const fromUs = atUs + (after?.forMs ?? 0) * 1000;
+    // A poll that a request cannot wait for is still listed, so that a pass reports it.
+    const untilUs = statement.work.kind === 'request' ? Infinity : atUs + holdMaxMs * 1000;
+    const first = countUpTo(statements, ({ message }) => message.atUs, fromUs - 1);
+    const needsNoTurn = ({ work, request, index }: Statement): boolean => {
+      if (work.id === statement.work.id) return isUnawaited(statement);
+      // The poll that found a job would also have come without it.
+      if (request === undefined || (work.kind === 'job' && index === 0)) return true;
+      return after === undefined && request.startUs <= atUs;
+    };
+    const others = statements
+      .slice(first, first + 4 * NEARBY_STATEMENTS)
+      .filter((other) => other !== statement && other.message.atUs < untilUs)
+      .filter((other) => needsNoTurn(other) && !this.isIdleWait(other) && conflicts(statement, other));
+    const firstOfWorks = [...groupBy(others, ({ work }) => work.id).values()].map(([other]) => other!);
+    return [...groupBy(firstOfWorks, ({ work, shape }) => `${work.node} ${shape}`).values()].map(([other]) => {
+      const round = roundOf(other!);
+      const forMs = Math.ceil((round.at(-1)!.endUs - atUs) / 1000 + 4 * settleMs);
+      return {
+        names: after === undefined ? nameOf(other!) : `${after.names} and ${nameOf(other!)}`,
+        requests: after?.requests ?? [],
+        statements: round,
+        added: round,
+        last: round,
+        fromUs: atUs,
+        forMs,
+        params: after === undefined ? { quietMs: forMs, aloneMs: forMs } : { quietMs: after.params.quietMs },
+      };
+    });
+  }
+
+  private overlap(a: ClientRequest | undefined, b: ClientRequest): boolean {
+    return a !== undefined && (this.overlaps.has(`${a.id}\n${b.id}`) || this.overlaps.has(`${b.id}\n${a.id}`));
+  }
+
+  private noteOverlaps(requests: readonly ClientRequest[]): void {
+    for (const [index, { id, endUs, message }] of requests.entries())
+      for (const later of requests.slice(index + 1, index + 1 + REQUESTS_MAX)) {
+        const { atUs, sleptUs } = later.message.call!;
+        const isIndependent = atUs - sleptUs < endUs || later.message.nodeIndex !== message.nodeIndex;
+        if (isIndependent && atUs < endUs + this.options.holdMaxMs * 1000) this.overlaps.add(`${id}\n${later.id}`);
+      }
+  }
+
+  private notePace({ route, startUs, endUs, statements }: ClientRequest): void {
+    const { durationMs = 0, silenceMs = 0 } = this.paces.get(route) ?? {};
+    const timesUs = [...statements.map(({ message }) => message.atUs).filter((atUs) => atUs < endUs), endUs];
+    this.paces.set(route, {
+      durationMs: Math.max(durationMs, (endUs - startUs) / 1000),
+      silenceMs: timesUs.reduce((ms, atUs, n) => Math.max(ms, (atUs - (timesUs[n - 1] ?? startUs)) / 1000), silenceMs),
+    });
+  }
+}
+
+/** Whether its work did something else before the reply came. */
+function isUnawaited({ work, chain, index, endUs, message }: Statement): boolean {
+  const nextUs = Math.min(work.ended?.atUs ?? Infinity, chain[index + 1]?.message.atUs ?? Infinity);
+  return nextUs < endUs || (chain[index - 1]?.endUs ?? 0) > message.atUs;
+}
+
+/** A statement and those after it, until its work pauses or its background loop repeats it. */
+export function roundOf({ chain, index, shape, work }: Statement): readonly Statement[] {
+  const rest = chain.slice(index, index + NEARBY_STATEMENTS);
+  const end = rest.findIndex(
+    (one, n) =>
+      n > 0 && ((work.kind === 'background' && one.shape === shape) || one.endUs > rest[n - 1]!.endUs + SLEEP_MAX_US),
+  );
+  return end < 0 ? rest : rest.slice(0, end);
+}
