@@ -31,7 +31,7 @@ const ORDER = {
     discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index exports service`,
   service: `packaging parsing log process values journal config tracing client lifecycle certificates membership status backup
     autoscaling self-healing definitions etcd metrics run-logs executors control archive recording http grpc node`,
-  sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties define-scenario faults races/ordering
+  sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties checkers define-scenario faults races/ordering
     races/access trace usage guard world minimise exploration artifact races/search explanation races/cause recording index loading process
     races/footprints database|races/changes placement user-index races/operations hunt exports`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks
@@ -86,7 +86,7 @@ const layers = [
     comment: 'The product and the simulator do not import the test harnesses or terminal output.',
     severity: 'error',
     from: { path: '^(service|tasks|web)/', pathNot: test },
-    to: { path: '^(testing|terminal|cli)/' },
+    to: { path: '^(testing|terminal|cli)/|^props/(coordination|mutation|product|trials)/' },
   },
   {
     name: 'below-checks',
@@ -181,8 +181,14 @@ const layers = [
   only(
     'sim-core',
     'The simulator imports the runtime core and its own core; threads, files and the inspector live in its edge folders.',
-    { path: coreOf('sim'), pathNot: test },
+    { path: coreOf('sim'), pathNot: [test, fixture] },
     [coreOf('runtime'), coreOf('sim'), ...coreLibraries],
+  ),
+  only(
+    'sim-fixtures',
+    "The fixtures of the simulator's core may also import fast-check.",
+    { path: `${coreOf('sim')}.*${fixture}` },
+    [coreOf('runtime'), coreOf('sim'), ...propsLibraries],
   ),
   only(
     'sim-edge',
@@ -204,22 +210,27 @@ const layers = [
     { path: coreOf('props'), pathNot: test },
     [coreOf('runtime'), coreOf('protocols'), coreOf('scheduler'), '^sim/', coreOf('props'), ...propsLibraries],
   ),
-  only(
-    'props-vitest',
-    'Only props/vitest.ts imports vitest.',
-    { path: '^props/vitest\\.ts$' },
-    [
-      coreOf('runtime'),
-      '^protocols/',
-      coreOf('scheduler'),
-      '^sim/',
-      '^props/',
-      '^terminal/orrery-command\\.ts$',
-      ...propsLibraries,
-      '(^|/)node_modules/vitest/',
-    ],
-    { builtins: true },
-  ),
+  {
+    name: 'props-edge',
+    comment: "The tests of Orrery itself do not import the users' test tools.",
+    severity: 'error',
+    from: { path: '^props/', pathNot: test },
+    to: { path: '^testing/' },
+  },
+  {
+    name: 'testing-without-self-tests',
+    comment: "The users' test tools import the properties, but not the code that only tests Orrery.",
+    severity: 'error',
+    from: { path: '^testing/', pathNot: [test, fixture] },
+    to: { path: '^props/(coordination|mutation|product|trials)/' },
+  },
+  {
+    name: 'vitest-in-one-module',
+    comment: 'Of the shipped code, only testing/vitest.ts imports vitest.',
+    severity: 'error',
+    from: { path: '^(props|testing)/', pathNot: [test, fixture, '^testing/vitest\\.ts$'] },
+    to: { path: '(^|/)node_modules/vitest/' },
+  },
 ];
 
 const hygiene = [
@@ -255,7 +266,7 @@ const hygiene = [
     from: {
       path: '^(runtime|protocols|scheduler|service|tasks|sim|props|test-support|testing|terminal|cli)/',
       // Fixtures are not shipped. The two modules import optional peers.
-      pathNot: [test, '\\.fixture\\.[jt]s$', '^props/vitest\\.ts$', '^service/tracing/spans\\.ts$'],
+      pathNot: [test, '\\.fixture\\.[jt]s$', '^testing/vitest\\.ts$', '^service/tracing/spans\\.ts$'],
     },
     to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
   },

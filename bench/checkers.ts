@@ -1,4 +1,4 @@
-import { casRegister, checkLinearizable, type Algorithm } from '../props/checkers/linearizability/index.js';
+import { casRegister, checkLinearizable, type Algorithm } from '../sim/checkers/linearizability/index.js';
 import { generatedHistory } from './generated-history.js';
 import { hasPublishedCases, publishedCases, type PublishedCase } from './published-histories.js';
 import type { Figure } from './simulation.js';

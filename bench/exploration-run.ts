@@ -1,7 +1,7 @@
 // Runs one search strategy on one scenario. This is a separate process, because it runs from a build that may contain
 // an injected bug.
 import { parseArgs } from 'node:util';
-import { builtInReference } from '../testing/built-in-scenarios.js';
+import { builtInReference } from '../props/built-in-scenarios.js';
 import { createCalendar } from '../runtime/node/calendar.js';
 import { exploreInline, findStrategy } from '../sim/exploration/index.js';
 import { loadScenario } from '../sim/loading/load-scenario.js';

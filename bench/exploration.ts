@@ -11,9 +11,9 @@ import {
   type ExplorationComparison,
   type Outcome,
 } from './exploration-results.js';
-import { corpusFilesUnder, readCorpus, type PlantedBug } from '../testing/mutation/corpus.js';
-import { findProjectRoot } from '../testing/mutation/project-root.js';
-import { ScratchBuild } from '../testing/mutation/scratch-build.js';
+import { corpusFilesUnder, readCorpus, type PlantedBug } from '../props/mutation/corpus.js';
+import { findProjectRoot } from '../props/mutation/project-root.js';
+import { ScratchBuild } from '../props/mutation/scratch-build.js';
 import { findStrategy, isSeedStrategy } from '../sim/exploration/index.js';
 import type { StrategyOutcome } from './exploration-run.js';
 

@@ -1,5 +1,5 @@
-import type { HistoryEvent, Operation } from '../props/checkers/histories/index.js';
-import { pairEvents } from '../props/checkers/histories/index.js';
+import type { HistoryEvent, Operation } from '../sim/checkers/histories/index.js';
+import { pairEvents } from '../sim/checkers/histories/index.js';
 
 /**
  * Returns a deterministic generator of integers below `bound`. A linear congruential generator is good enough for a

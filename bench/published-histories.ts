@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Plain } from '../runtime/schema/data.js';
-import { readHistory, type History } from '../props/checkers/histories/index.js';
-import { casRegister, keyValue, multiRegister, type AnyModel } from '../props/checkers/linearizability/index.js';
+import { readHistory, type History } from '../sim/checkers/histories/index.js';
+import { casRegister, keyValue, multiRegister, type AnyModel } from '../sim/checkers/linearizability/index.js';
 
 // The data is outside the repository. One path is relative to this source file, and the other to its compiled copy.
 const FOLDERS = ['../../shared/data/', '../../../shared/data/'].map((path) =>

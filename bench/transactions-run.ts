@@ -1,7 +1,7 @@
 // Checks one generated transaction history in a separate process, to measure its peak memory. Arguments: WORKLOAD
 // COUNT.
-import { checkTransactions, WORKLOADS } from '../props/checkers/transactions/index.js';
-import { simulateTransactions } from '../props/checkers/transactions/simulated-store.fixture.js';
+import { checkTransactions, WORKLOADS } from '../sim/checkers/transactions/index.js';
+import { simulateTransactions } from '../sim/checkers/transactions/simulated-store.fixture.js';
 import { wholeNumbers } from './generated-history.js';
 
 /** What the process writes to its standard output. */

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { WORKLOADS } from '../props/checkers/transactions/index.js';
+import { WORKLOADS } from '../sim/checkers/transactions/index.js';
 import type { Figure } from './simulation.js';
 import type { TransactionRun } from './transactions-run.js';
 

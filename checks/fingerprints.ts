@@ -1,6 +1,6 @@
 // Regenerates props/frozen-fingerprints.json.
 import { writeFileSync } from 'node:fs';
-import { loadBuiltInScenarios } from '../testing/built-in-scenarios.js';
+import { loadBuiltInScenarios } from '../props/built-in-scenarios.js';
 import { createCalendar } from '../runtime/node/calendar.js';
 import { frozenFingerprints } from '../props/frozen-fingerprints.js';
 

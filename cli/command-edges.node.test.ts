@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runHere } from '../dist/cli/command-line.fixture.js';
-import { BUILT_IN_NAMES } from '../testing/built-in-scenarios.js';
-import { corpusFilesUnder, readCorpus } from '../testing/mutation/corpus.js';
+import { BUILT_IN_NAMES } from '../props/built-in-scenarios.js';
+import { corpusFilesUnder, readCorpus } from '../props/mutation/corpus.js';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const MAIN = join(ROOT, 'dist/cli/main.js');

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { sized } from '../test-support/long-run.fixture.js';
-import { loadBuiltInScenarios } from '../testing/built-in-scenarios.js';
+import { loadBuiltInScenarios } from './built-in-scenarios.js';
 import { createCalendar } from '../runtime/node/calendar.js';
 import { runInline } from '../sim/index.js';
 import { FROZEN_SEEDS, frozenFingerprints, type Fingerprints } from './frozen-fingerprints.js';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { explore } from '../sim/hunt/index.js';
 import { processScenario, simulate, writeProject } from '../sim/process/simulate.fixture.js';
 import type { Scenario } from '../sim/scenario.js';
-import { simulateSeeds } from './vitest.js';
+import { simulateSeeds } from '../testing/vitest.js';
 import { clientsFinish } from './index.js';
 
 /** The node n1 is a server that never responds, and c1 is a client. */

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startEtcd, type EtcdCluster } from '../../test-support/etcd-cluster.js';
-import { ProcessGroup } from '../../testing/cluster/process-group.js';
+import { ProcessGroup } from '../../props/trials/cluster/process-group.js';
 import { readJournal } from '../../runtime/node/index.js';
 import type { Observation } from '../../runtime/actor/observation.js';
 import { Member } from './member.js';

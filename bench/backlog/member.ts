@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { ProcessGroup } from '../../testing/cluster/process-group.js';
+import type { ProcessGroup } from '../../props/trials/cluster/process-group.js';
 import type { OrderResult, Order } from './orders.js';
 
 const PROGRAM = fileURLToPath(new URL('./member-process.js', import.meta.url));

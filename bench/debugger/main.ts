@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { BUILT_IN_NAMES } from '../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES } from '../../props/built-in-scenarios.js';
 import { formatNumber, processOutput, renderTable } from '../../terminal/output.js';
 import { launchChromium, newPage, openFile, settled } from '../../web/debugger/chromium.fixture.js';
 import { OPENED, panning, steppingBack } from './in-page.js';

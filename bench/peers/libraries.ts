@@ -37,11 +37,7 @@ export async function importLibrary(role: Role): Promise<Open> {
   return role.library === 'bullmq' ? bullMq(role.port, role.slots) : graphileWorker(role.port, role.slots);
 }
 
-async function orrery(
-  settings: SchedulerSettings,
-  slots: number,
-  module = '../../tasks/index.js',
-): Promise<Open> {
+async function orrery(settings: SchedulerSettings, slots: number, module = '../../tasks/index.js'): Promise<Open> {
   const { Scheduler } = (await import(module)) as typeof tasks;
   return async (handle) => {
     const scheduler = new Scheduler(slots > 0 ? { ...settings, slots } : settings);

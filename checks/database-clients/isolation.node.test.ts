@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkTransactions } from '../../props/checkers/transactions/index.js';
+import { checkTransactions } from '../../sim/checkers/transactions/index.js';
 import { databaseScenario, hasDatabases } from '../../sim/database/database.fixture.js';
 import { simulate } from '../../sim/process/simulate.fixture.js';
 import { postgres } from '../../sim/user-index.js';

@@ -8,8 +8,8 @@ import { createCalendar } from '../../runtime/node/index.js';
 import { isTerminal, type TaskDefinition } from '../../scheduler/index.js';
 import { coordinatorOf } from '../../service/config/coordinators.js';
 import { readDefinitionsFile } from '../../service/definitions/definitions-file.js';
-import type { Cluster } from '../../testing/cluster/cluster.js';
-import { nowMs, TrialFailure, until, WAIT_TIMEOUT_MS } from '../../testing/cluster/waiting.js';
+import type { Cluster } from '../../props/trials/cluster/cluster.js';
+import { nowMs, TrialFailure, until, WAIT_TIMEOUT_MS } from '../../props/trials/cluster/waiting.js';
 import { listAll } from './listing.js';
 
 export const NODES = ['n1', 'n2', 'n3'];

@@ -7,8 +7,8 @@ import { wholeNumber } from '../../terminal/option-values.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { factOf } from '../../props/scheduler/index.js';
 import { DEFAULT_LEASE_MS, isTerminal, type TaskDefinition } from '../../scheduler/index.js';
-import type { Cluster } from '../../testing/cluster/cluster.js';
-import { nowMs, until, WAIT_TIMEOUT_MS } from '../../testing/cluster/waiting.js';
+import type { Cluster } from '../../props/trials/cluster/cluster.js';
+import { nowMs, until, WAIT_TIMEOUT_MS } from '../../props/trials/cluster/waiting.js';
 import { EXAMPLE_TASKS, ExampleWorkload, NODES, SLOTS } from './example-workload.js';
 import { drillCommand, runDrill } from './run-drill.js';
 

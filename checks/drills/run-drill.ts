@@ -4,8 +4,8 @@ import { Command, InvalidArgumentError } from 'commander';
 import { EXIT } from '../../terminal/exit-code.js';
 import { interruptible } from '../../terminal/interruptible.js';
 import { processOutput } from '../../terminal/output.js';
-import { reportVerdicts } from '../../testing/cluster/report.js';
-import { Trial } from '../../testing/cluster/trial.js';
+import { reportVerdicts } from '../../props/trials/cluster/report.js';
+import { Trial } from '../../props/trials/cluster/trial.js';
 
 export function drillCommand(name: string): Command {
   return new Command(`npm run demo -- ${name}`)

@@ -5,7 +5,7 @@ import { Session } from 'node:inspector/promises';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
-import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../../props/built-in-scenarios.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { parseSeedRange, type SeedRange } from '../../sim/hunt/seed-range.js';
 import { runInlineAsync } from '../../sim/user-index.js';

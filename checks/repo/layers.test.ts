@@ -34,7 +34,7 @@ const forbidden: readonly (readonly [from: string, line: string, rule: string])[
   ['props/to-service.ts', `import '../service/node/index.js';`, 'props-core'],
   ['props/to-vitest.ts', `import 'vitest';`, 'props-core'],
   ['props/to-cli.ts', `import '../cli/main.js';`, 'props-core'],
-  ['props/vitest.ts', `import '../runtime/node/index.js';`, 'props-vitest'],
+  ['testing/vitest.ts', `import '../runtime/node/index.js';`, 'props-vitest'],
   ['scheduler/model/to-store.ts', `import '../store/keys.js';`, 'scheduler-order'],
   ['scheduler/unlisted/to-store.ts', `import '../store/keys.js';`, 'scheduler-order'],
   ['service/config/to-node.ts', `import '../node/index.js';`, 'service-order'],

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { builtInReference } from '../../testing/built-in-scenarios.js';
+import { builtInReference } from '../../props/built-in-scenarios.js';
 import { featuresOn } from '../../props/scenarios/scheduler/features.js';
 import type { Scenario } from '../../sim/index.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
@@ -35,7 +35,7 @@ const versions = await importFromOther<{ readonly NEWEST_VERSION: number }>(
 const otherVersion = versions?.NEWEST_VERSION ?? 1;
 
 const otherScenarios = await importFromOther<{ readonly builtInReference: typeof builtInReference }>(
-  'testing/built-in-scenarios',
+  'props/built-in-scenarios',
   'cli/built-in-scenarios',
 );
 

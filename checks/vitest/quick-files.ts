@@ -5,7 +5,7 @@
 export const QUICK_FILES = {
   sim: [
     'props/frozen-fingerprints.sim.test.ts',
-    'props/checkers/linearizability/linearizability.sim.test.ts',
+    'sim/checkers/linearizability/linearizability.sim.test.ts',
     'props/raft/raft.sim.test.ts',
     'scheduler/features-together.sim.test.ts',
     'sim/minimise/minimiser.sim.test.ts',

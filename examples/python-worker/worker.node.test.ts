@@ -4,10 +4,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { Result } from '../../service/control/control-protocol.js';
-import { linesOf, openLines, postLines, taskOf } from '../../service/http/remote/line-client.fixture.js';
+import { linesOf, openLines, postLines, taskOf } from '../../tasks/remote/line-client.fixture.js';
 import { grantRoles, tokenOf } from '../../service/http/served-node.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 const PRODUCER = tokenOf('producer');

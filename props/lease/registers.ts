@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Monitor } from '../../sim/properties/property.js';
-import { casRegister, linearizableHistory, type ToldEvent } from '../checkers/linearizability/index.js';
+import { casRegister, linearizableHistory, type ToldEvent } from '../../sim/checkers/linearizability/index.js';
 import { REGISTER_PREFIX } from './workloads/register-client.js';
 
 /**

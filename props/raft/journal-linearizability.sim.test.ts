@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { pairEvents, type HistoryEvent } from '../checkers/histories/index.js';
-import { checkLinearizable, type Model } from '../checkers/linearizability/index.js';
+import { pairEvents, type HistoryEvent } from '../../sim/checkers/histories/index.js';
+import { checkLinearizable, type Model } from '../../sim/checkers/linearizability/index.js';
 import { linearizable } from './clients.js';
 
 /** The journal's specification: `append` returns the entry's position and `count` returns the length. */

@@ -3,7 +3,7 @@ import { sized } from '../../test-support/long-run.fixture.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { runInline, type PlannedFault, type RunResult, type Scenario } from '../../sim/index.js';
 import { raftReadsScenario } from '../scenarios/raft-reads.js';
-import { simulate } from '../vitest.js';
+import { simulate } from '../../testing/vitest.js';
 
 simulate('lease reads and ReadIndex reads are linearizable under faults', raftReadsScenario, { seeds: sized(4, 25) });
 

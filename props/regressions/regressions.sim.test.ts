@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { readRegressions, runSpecOf } from '../../sim/artifact/regressions.js';
 import { PlacedRun } from '../../dist/sim/placement/placed-run.js';
-import { builtInReference } from '../../dist/testing/built-in-scenarios.js';
+import { builtInReference } from '../../dist/props/built-in-scenarios.js';
 
 // `orrery mutants --regressions` checks the opposite: that each run fails when its bug is back.
 describe('fixed bugs stay fixed', () => {

@@ -3,7 +3,7 @@ import { actor, type Program } from '../../runtime/actor/actor.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
 import { messages, t } from '../../runtime/schema/schema.js';
 import type { Lookout, Scenario } from '../../sim/index.js';
-import { simulate } from '../vitest.js';
+import { simulate } from '../../testing/vitest.js';
 import { raftScenario } from './raft.js';
 import { schedulerRaftScenario } from './scheduler/basic.js';
 

@@ -1,4 +1,4 @@
-import { simulate } from '../vitest.js';
+import { simulate } from '../../testing/vitest.js';
 import {
   recipesGossipScenario,
   recipesLeaseReplicatedScenario,

@@ -8,7 +8,7 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/upgrader.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
 import { scenario, type Scenario } from '../../sim/index.js';
-import { simulate } from '../vitest.js';
+import { simulate } from '../../testing/vitest.js';
 import { beaconOf } from './beacon.js';
 import { goesBack, goesUp, reaches, stepsTogether, waits } from './versions.fixture.js';
 

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { embeddedNode } from '../status/embedded-node.fixture.js';
+import { embeddedNode } from '../../tasks/embedded/embedded-node.fixture.js';
 import { StoreFeed } from './store-feed.js';
 
 it('the archive does not promise to recover when the whole data folder was deleted', async () => {

@@ -4,7 +4,7 @@ import { afterAll, expect, it } from 'vitest';
 import { runHere } from '../../cli/command-line.fixture.js';
 import { createCalendar } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 import { ControlClient } from '../control/control-client.js';
 import { readDefinitionsFile } from '../definitions/definitions-file.js';
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 const WAIT = { timeout: 120_000, interval: 200 };
 

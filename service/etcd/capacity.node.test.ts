@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { embeddedNode, fillStore } from '../status/embedded-node.fixture.js';
+import { embeddedNode, fillStore } from '../../tasks/embedded/embedded-node.fixture.js';
 import { hasPrograms, startEtcd } from './etcd-cluster.fixture.js';
 
 const WAIT = { timeout: 90_000, interval: 300 };

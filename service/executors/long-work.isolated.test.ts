@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
 import type { Execution } from '../../scheduler/index.js';
-import { WAIT, WorkingNode } from './working-node.fixture.js';
+import { WAIT, WorkingNode } from '../../tasks/working-node.fixture.js';
 
 const MODULE = `
   import { threadId } from 'node:worker_threads';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { WAIT, WorkingNode } from './working-node.fixture.js';
+import { WAIT, WorkingNode } from '../../tasks/working-node.fixture.js';
 
 const node = new WorkingNode();
 const received: { path: string; method: string; key: unknown; body: string }[] = [];

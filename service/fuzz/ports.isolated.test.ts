@@ -12,7 +12,7 @@ import { FRAME, FrameReader } from '../../runtime/node/transport/frame.js';
 import { refusalIn, type Frame } from '../../runtime/node/transport/raw-peer.fixture.js';
 import { grantRoles, tokenOf } from '../http/served-node.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 import type { NodeStatus } from '../status/node-status.js';
 import { damagedBytes, oddText } from './damage.fixture.js';
 import { exchange, grpcExchange, grpcFrame, hasGoAway, httpRequest } from './exchanges.fixture.js';

@@ -9,7 +9,7 @@ import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
 import { makeCertificates } from '../certificates/make-certificates.js';
 import type { NodeConfig } from '../config/config.js';
 import { freePort } from '../../test-support/free-port.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 import { CertificateFiles } from '../certificates/certificate-files.js';
 import { Gate } from './access/gate.js';
 import { healthRoutes } from './health-routes.js';

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { runHere } from '../../cli/command-line.fixture.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 const POLLING = { timeout: 60_000 };
 let nodes: NodeProcesses;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 const WAIT = { timeout: 60_000 };
 

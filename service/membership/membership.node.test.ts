@@ -7,7 +7,7 @@ import type { TaskDefinition } from '../../scheduler/index.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
 import { parseSource } from '../parsing/source-text.js';
 import { readDefinitions } from '../../scheduler/index.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 let nodes: NodeProcesses;
 beforeEach(() => void (nodes = new NodeProcesses()));

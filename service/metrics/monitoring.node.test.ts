@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { makeCertificates } from '../certificates/make-certificates.js';
 import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 const RULES = 'examples/operating/alerts.yaml';
 const NODES = ['n1', 'n2'];

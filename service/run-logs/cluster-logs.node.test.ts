@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Result } from '../control/control-protocol.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 const WAIT = { timeout: 90_000, interval: 200 };
 

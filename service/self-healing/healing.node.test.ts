@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { runHere } from '../../cli/command-line.fixture.js';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 import { SIGNALS } from '../config/healing-config.js';
 import { Signals } from './signals.js';
 

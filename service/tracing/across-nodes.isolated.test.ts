@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
 import { freePort } from '../../test-support/free-port.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 
 const WAIT = { timeout: 120_000, interval: 200 };
 const traceparentOf = (digit: string): string => `00-${digit.repeat(32)}-00000000000000aa-01`;

@@ -9,7 +9,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { NodeProcesses } from '../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
 import { attemptOfRequest, RedisGuard, SQL_GUARD_TABLES, SqlGuard, type SqlQuery } from './index.js';
 import { hasServer, startPostgresql, startRedis, type OwnServer } from './servers.fixture.js';
 

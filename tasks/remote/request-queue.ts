@@ -1,5 +1,11 @@
 import { failOver, newFailover, skipBusyAddresses, type Failover } from '../../scheduler/remote-client/index.js';
-import { encodeOpaqueLine, OPAQUE_VALUES, KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH } from '../../service/control/wire.js';
+import {
+  encodeOpaqueLine,
+  OPAQUE_VALUES,
+  KEEP_ALIVE_MS,
+  LINES_TYPE,
+  REQUESTS_PATH,
+} from '../../service/control/wire.js';
 import type { RequestKind } from '../../service/client/request-table.js';
 import type { Clock } from '../clock.js';
 import { UNKNOWN_OUTCOME_TIMEOUTS } from '../requests.js';

@@ -1,5 +1,11 @@
 import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import { canRunAgain, isFailure, type Earlier, type JournalRecord, type Retried } from '../../service/journal/records.js';
+import {
+  canRunAgain,
+  isFailure,
+  type Earlier,
+  type JournalRecord,
+  type Retried,
+} from '../../service/journal/records.js';
 import type { Operation } from './operation.js';
 import { RetryGuard } from './retry/guard.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { embeddedNode } from '../../service/status/embedded-node.fixture.js';
+import { embeddedNode } from '../embedded/embedded-node.fixture.js';
 
 const SMALL = { coordinator: 'raft', coordinatorOptions: { maxStateBytes: 2_000_000 }, archive: { enabled: false } };
 const large = (): string => 'x'.repeat(100_000);

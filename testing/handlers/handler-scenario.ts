@@ -1,5 +1,5 @@
 import { schedulerRaftScenario } from '../../props/scenarios/scheduler/basic.js';
-import { historyReaderOf } from '../../props/tasks/history-reader.js';
+import { historyReaderOf } from '../task-scenario/history-reader.js';
 import type { Program } from '../../runtime/actor/actor.js';
 import type { Random } from '../../runtime/ports.js';
 import { LIMITS, NEWEST_VERSION } from '../../scheduler/model/index.js';

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest';
 import { newExecution } from '../../scheduler/model/execution/execution.js';
 import { runHere } from '../../cli/command-line.fixture.js';
 import type { WhatIf } from './what-if.js';
-import { declaredTasks, nextTicks, whatIf, type StatedWork, type WhatIfOptions } from './index.js';
+import { declaredTasks, nextTicks, whatIf, type StatedWork, type WhatIfOptions } from '../index.js';
 
 const MINUTE_MS = 60_000;
 const FUNCTION = { kind: 'function', name: 'shops', input: null } as const;

@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import type { ScenarioOrigin } from '../../sim/artifact/artifact.js';
 import type { HuntedScenario } from '../../sim/hunt/hunt.js';
 import { openScenarioFile } from '../../sim/loading/scenario-file.js';
-import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../built-in-scenarios.js';
+import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../../props/built-in-scenarios.js';
 import { UsageError } from '../../terminal/usage-error.js';
 
 /** A scenario that the user named, with the place that it was loaded from. */

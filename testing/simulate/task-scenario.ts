@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { scenarioOfTasks, type TaskSimulation } from '../../props/tasks/scenario.js';
-import { validateOutcome } from '../../props/tasks/work.js';
+import { scenarioOfTasks, type TaskSimulation } from '../task-scenario/scenario.js';
+import { validateOutcome } from '../task-scenario/work.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { namedWorkOf } from '../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';

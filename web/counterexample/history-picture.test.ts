@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
-import type { Operation } from '../../props/checkers/histories/index.js';
-import { casRegister, checkLinearizable } from '../../props/checkers/linearizability/index.js';
+import type { Operation } from '../../sim/checkers/histories/index.js';
+import { casRegister, checkLinearizable } from '../../sim/checkers/linearizability/index.js';
 import { historyPicture } from './history-picture.js';
 
 /**

@@ -1,5 +1,5 @@
-import type { Operation, ProcessName } from '../../props/checkers/histories/index.js';
-import { describeOperation, type Counterexample } from '../../props/checkers/linearizability/index.js';
+import type { Operation, ProcessName } from '../../sim/checkers/histories/index.js';
+import { describeOperation, type Counterexample } from '../../sim/checkers/linearizability/index.js';
 import { element, escapeText, textElement } from '../report/markup.js';
 import { shownOperations, type ShownOperation } from './shown-operations.js';
 

@@ -1,4 +1,4 @@
-import { describeOperation, type Counterexample } from '../../props/checkers/linearizability/index.js';
+import { describeOperation, type Counterexample } from '../../sim/checkers/linearizability/index.js';
 import { historiesPage } from '../histories-page.js';
 import { escapeText } from '../report/markup.js';
 import { historyPicture } from './history-picture.js';

@@ -1,5 +1,5 @@
-import type { Operation } from '../../props/checkers/histories/index.js';
-import type { Counterexample } from '../../props/checkers/linearizability/index.js';
+import type { Operation } from '../../sim/checkers/histories/index.js';
+import type { Counterexample } from '../../sim/checkers/linearizability/index.js';
 
 /** The role of an operation in a counterexample. */
 export type Role = 'ordered' | 'culprit' | 'refused' | 'later';

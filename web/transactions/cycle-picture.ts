@@ -1,8 +1,4 @@
-import type {
-  AnomalyInstance,
-  ExplainedDependency,
-  NamedTransaction,
-} from '../../props/checkers/transactions/index.js';
+import type { AnomalyInstance, ExplainedDependency, NamedTransaction } from '../../sim/checkers/transactions/index.js';
 import { element, escapeText, textElement } from '../report/markup.js';
 
 const LEFT = 46;

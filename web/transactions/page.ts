@@ -1,4 +1,4 @@
-import type { Anomaly, AnomalyInstance, TransactionCheckResult } from '../../props/checkers/transactions/index.js';
+import type { Anomaly, AnomalyInstance, TransactionCheckResult } from '../../sim/checkers/transactions/index.js';
 import { historiesPage } from '../histories-page.js';
 import { escapeText } from '../report/markup.js';
 import { cyclePicture } from './cycle-picture.js';

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { BUILT_IN_NAMES } from '../../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES } from '../../../props/built-in-scenarios.js';
 
 const [table = '', scenarios = ''] = readFileSync('docs/reference/scheduler-tests.md', 'utf8').split('\n## ');
 const rows = table.split('\n').filter((line) => line.startsWith('|'));

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { simulateSeeds } from '../../../props/vitest.js';
+import { simulateSeeds } from '../../../testing/vitest.js';
 import { writeProject } from '../../../sim/process/simulate.fixture.js';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { openScenarioFile } from '../../../sim/loading/scenario-file.js';

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { join } from 'node:path';
 import { startEtcd, type EtcdCluster, type EtcdMember } from '../../../test-support/etcd-cluster.js';
 import { startSlowRelay } from '../../../test-support/slow-relay.fixture.js';
-import { nowMs, TrialFailure, until, WAIT_TIMEOUT_MS } from '../../../testing/cluster/waiting.js';
+import { nowMs, TrialFailure, until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
 import { NODES, TASKS_FILE, type ExampleWorkload } from '../example-workload.js';
 import type { NodeStatus } from '../../../service/status/node-status.js';
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { Option } from 'commander';
 import { factOf } from '../../../props/scheduler/index.js';
 import { durationMs } from '../../../terminal/option-values.js';
-import { TrialFailure, until, WAIT_TIMEOUT_MS } from '../../../testing/cluster/waiting.js';
+import { TrialFailure, until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
 import { EXAMPLE_TASKS, ExampleWorkload, NODES, TASKS_FILE } from '../example-workload.js';
 import { drillCommand, runDrill } from '../run-drill.js';
 import { EtcdFaults, type EtcdFlags } from './etcd-faults.js';

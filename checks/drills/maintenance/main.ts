@@ -4,11 +4,11 @@
  */
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import { processOutput } from '../../../terminal/output.js';
-import type { Cluster } from '../../../testing/cluster/cluster.js';
-import { LiveChecker } from '../../../testing/cluster/live-checker.js';
-import { trialTask } from '../../../testing/cluster/tasks.js';
-import type { Trial } from '../../../testing/cluster/trial.js';
-import { nowMs, WAIT_TIMEOUT_MS, until } from '../../../testing/cluster/waiting.js';
+import type { Cluster } from '../../../props/trials/cluster/cluster.js';
+import { LiveChecker } from '../../../props/trials/cluster/live-checker.js';
+import { trialTask } from '../../../props/trials/cluster/tasks.js';
+import type { Trial } from '../../../props/trials/cluster/trial.js';
+import { nowMs, WAIT_TIMEOUT_MS, until } from '../../../props/trials/cluster/waiting.js';
 import { factOf } from '../../../props/scheduler/index.js';
 import { listAll } from '../listing.js';
 import { drillCommand, mainOf, runDrill } from '../run-drill.js';

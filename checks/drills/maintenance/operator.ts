@@ -1,5 +1,5 @@
-import type { Cluster } from '../../../testing/cluster/cluster.js';
-import { WAIT_TIMEOUT_MS, TrialFailure, until } from '../../../testing/cluster/waiting.js';
+import type { Cluster } from '../../../props/trials/cluster/cluster.js';
+import { WAIT_TIMEOUT_MS, TrialFailure, until } from '../../../props/trials/cluster/waiting.js';
 
 /** The actions available to a human operator: edit files, send signals, read logs and run `orrery`. */
 export class Operator {

@@ -1,8 +1,8 @@
 /** The procedures in docs/operating/, step by step. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MAIN } from '../../../testing/cluster/process-group.js';
-import { WAIT_TIMEOUT_MS, TrialFailure, until } from '../../../testing/cluster/waiting.js';
+import { MAIN } from '../../../props/trials/cluster/process-group.js';
+import { WAIT_TIMEOUT_MS, TrialFailure, until } from '../../../props/trials/cluster/waiting.js';
 import { NEWEST_VERSION } from '../../../scheduler/model/index.js';
 import type { Operator } from './operator.js';
 

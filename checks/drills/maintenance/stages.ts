@@ -1,6 +1,6 @@
 import { formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
-import type { Trial } from '../../../testing/cluster/trial.js';
-import { nowMs, sleep, TrialFailure } from '../../../testing/cluster/waiting.js';
+import type { Trial } from '../../../props/trials/cluster/trial.js';
+import { nowMs, sleep, TrialFailure } from '../../../props/trials/cluster/waiting.js';
 
 /** Runs the stages of a drill, and reports throughput and latency for each. */
 export class Stages {

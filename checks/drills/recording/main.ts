@@ -11,9 +11,9 @@ import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import { formatCount, formatDuration } from '../../../terminal/output.js';
-import { Cluster } from '../../../testing/cluster/cluster.js';
-import { Ledger } from '../../../testing/cluster/ledger.js';
-import { MAIN } from '../../../testing/cluster/process-group.js';
+import { Cluster } from '../../../props/trials/cluster/cluster.js';
+import { Ledger } from '../../../props/trials/cluster/ledger.js';
+import { MAIN } from '../../../props/trials/cluster/process-group.js';
 import { NODES } from '../example-workload.js';
 import { recordRun } from './recorded-run.js';
 

@@ -9,13 +9,13 @@ import { historyOf } from '../../../props/recorded/incarnation-history.js';
 import { readRecording } from '../../../runtime/node/recording/read-recording.js';
 import type { RecordedProgram } from '../../../service/recording/recorded-program.js';
 import type { FaultPlan } from '../../../sim/index.js';
-import { Ledger } from '../../../testing/cluster/ledger.js';
+import { Ledger } from '../../../props/trials/cluster/ledger.js';
 
 // These modules spawn programs by relative path, so they must be imported from the build.
 const built = (name: string): string => new URL(`../../../dist/${name}.js`, import.meta.url).href;
 const { Cluster } = (await import(
-  built('testing/cluster/cluster')
-)) as typeof import('../../../testing/cluster/cluster.js');
+  built('props/trials/cluster/cluster')
+)) as typeof import('../../../props/trials/cluster/cluster.js');
 const { NODES } = (await import(built('checks/drills/example-workload'))) as typeof import('../example-workload.js');
 const { recordRun } = (await import(
   built('checks/drills/recording/recorded-run')

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createCalendar } from '../../../runtime/node/index.js';
 import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
-import type { Cluster } from '../../../testing/cluster/cluster.js';
+import type { Cluster } from '../../../props/trials/cluster/cluster.js';
 import { ExampleWorkload, NODES, TASKS_FILE } from '../example-workload.js';
 
 const KILL_EVERY_MS = 150_000;

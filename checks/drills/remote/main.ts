@@ -2,7 +2,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { judgeEffect, newFencedSink } from '../../../scheduler/index.js';
-import { until, WAIT_TIMEOUT_MS } from '../../../testing/cluster/waiting.js';
+import { until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
 import { parseFlags, wholeNumbers } from '../../../bench/flags.js';
 import type { ClientEvent, ClientSettings } from './client.js';
 import { ServedCluster } from './served-cluster.js';

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NEWEST_VERSION } from '../../../scheduler/model/index.js';
 import { generateToken, hashOf, writeTokenList } from '../../../service/http/access/token-list.js';
-import { Cluster } from '../../../testing/cluster/cluster.js';
+import { Cluster } from '../../../props/trials/cluster/cluster.js';
 import { freePort } from '../../../test-support/free-port.js';
-import { Ledger } from '../../../testing/cluster/ledger.js';
+import { Ledger } from '../../../props/trials/cluster/ledger.js';
 
 /** Three members on loopback, each with an HTTP port, and a token each for producers and workers. */
 export class ServedCluster {

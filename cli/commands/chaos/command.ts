@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
-import { COMPARED_COORDINATORS } from '../../../testing/cluster/coordinators.js';
+import { COMPARED_COORDINATORS } from '../../../props/trials/cluster/coordinators.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import { FAULT_KINDS, type ChaosFlags } from '../../../testing/chaos/options.js';
+import { FAULT_KINDS, type ChaosFlags } from '../../../props/trials/chaos/options.js';
 
 const EXAMPLES = `
 Examples:

@@ -3,11 +3,11 @@ import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import { orreryCommand } from '../../../terminal/orrery-command.js';
 import { formatDuration, formatNumber, processOutput, renderTable, type Output } from '../../../terminal/output.js';
-import { reportVerdicts, trialDocument } from '../../../testing/cluster/report.js';
-import { Trial, type Verdict } from '../../../testing/cluster/trial.js';
+import { reportVerdicts, trialDocument } from '../../../props/trials/cluster/report.js';
+import { Trial, type Verdict } from '../../../props/trials/cluster/trial.js';
 import { UsageError } from '../../../terminal/usage-error.js';
-import type { ChaosFlags } from '../../../testing/chaos/options.js';
-import { runRound, type RoundFigures } from '../../../testing/chaos/round.js';
+import type { ChaosFlags } from '../../../props/trials/chaos/options.js';
+import { runRound, type RoundFigures } from '../../../props/trials/chaos/round.js';
 
 /**
  * The maximum number of tasks in one round of a chaos test. The property checks keep every task in memory. They also

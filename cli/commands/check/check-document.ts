@@ -1,5 +1,5 @@
-import type { Operation } from '../../../props/checkers/histories/index.js';
-import { describeOperation } from '../../../props/checkers/linearizability/index.js';
+import type { Operation } from '../../../sim/checkers/histories/index.js';
+import { describeOperation } from '../../../sim/checkers/linearizability/index.js';
 import type { CheckedHistory } from './checked-history.js';
 import { transactionsDocument, type TransactionsDocument } from './transactions-document.js';
 

@@ -1,10 +1,10 @@
-import { HistoryError, type History } from '../../../props/checkers/histories/index.js';
+import { HistoryError, type History } from '../../../sim/checkers/histories/index.js';
 import {
   checkLinearizable,
   type AnyModel,
   type CheckProgress,
   type CheckResult,
-} from '../../../props/checkers/linearizability/index.js';
+} from '../../../sim/checkers/linearizability/index.js';
 import { BadInputError } from '../../../sim/artifact/bad-input.js';
 import type { CheckFlags } from './flags.js';
 import { SearchProgress } from './check-progress.js';

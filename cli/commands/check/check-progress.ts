@@ -1,4 +1,4 @@
-import type { CheckProgress } from '../../../props/checkers/linearizability/index.js';
+import type { CheckProgress } from '../../../sim/checkers/linearizability/index.js';
 import { formatCount, formatDuration, formatNumber } from '../../../terminal/output.js';
 import { printable } from '../../../terminal/terminal-text.js';
 

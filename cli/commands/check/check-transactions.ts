@@ -1,6 +1,6 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { History } from '../../../props/checkers/histories/index.js';
-import { checkTransactions, WORKLOADS, type Workload } from '../../../props/checkers/transactions/index.js';
+import type { History } from '../../../sim/checkers/histories/index.js';
+import { checkTransactions, WORKLOADS, type Workload } from '../../../sim/checkers/transactions/index.js';
 import type { CheckFlags } from './flags.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { CheckBudget } from './check-budget.js';

@@ -4,9 +4,9 @@ import {
   findSessionViolation,
   SESSION_GUARANTEES,
   type SessionGuarantee,
-} from '../../../props/guarantees/index.js';
-import { isOpen, type Operation } from '../../../props/checkers/histories/index.js';
-import type { AnyModel, CheckProgress, CheckResult, Verdict } from '../../../props/checkers/linearizability/index.js';
+} from '../../../sim/checkers/guarantees/index.js';
+import { isOpen, type Operation } from '../../../sim/checkers/histories/index.js';
+import type { AnyModel, CheckProgress, CheckResult, Verdict } from '../../../sim/checkers/linearizability/index.js';
 
 /** Checks a guarantee weaker than linearizability: `sequential`, `sessions`, or one of the four session guarantees. */
 export function checkWeaker(

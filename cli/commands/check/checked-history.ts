@@ -1,6 +1,6 @@
-import type { Algorithm, CheckResult } from '../../../props/checkers/linearizability/index.js';
-import type { HistoryFormat } from '../../../props/checkers/histories/index.js';
-import type { TransactionCheckResult } from '../../../props/checkers/transactions/index.js';
+import type { Algorithm, CheckResult } from '../../../sim/checkers/linearizability/index.js';
+import type { HistoryFormat } from '../../../sim/checkers/histories/index.js';
+import type { TransactionCheckResult } from '../../../sim/checkers/transactions/index.js';
 
 /** A history and the result of checking it. */
 export interface CheckedHistory {

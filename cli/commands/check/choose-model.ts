@@ -1,10 +1,10 @@
 import { isPlain, type Plain } from '../../../runtime/schema/data.js';
-import { DistinctStrings } from '../../../props/checkers/histories/distinct-strings.js';
-import { EdnValues } from '../../../props/checkers/histories/edn-values.js';
-import { parseExactJson } from '../../../props/checkers/histories/exact-json.js';
-import { EdnReader } from '../../../props/checkers/histories/index.js';
-import { MODELS, type AnyModel, type Model } from '../../../props/checkers/linearizability/index.js';
-import { WORKLOADS } from '../../../props/checkers/transactions/index.js';
+import { DistinctStrings } from '../../../sim/checkers/histories/distinct-strings.js';
+import { EdnValues } from '../../../sim/checkers/histories/edn-values.js';
+import { parseExactJson } from '../../../sim/checkers/histories/exact-json.js';
+import { EdnReader } from '../../../sim/checkers/histories/index.js';
+import { MODELS, type AnyModel, type Model } from '../../../sim/checkers/linearizability/index.js';
+import { WORKLOADS } from '../../../sim/checkers/transactions/index.js';
 import { BadInputError } from '../../../sim/artifact/bad-input.js';
 import { loadUserModule } from '../../../sim/loading/user-module.js';
 import { UsageError } from '../../../terminal/usage-error.js';

@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
-import { SESSION_GUARANTEES } from '../../../props/guarantees/index.js';
-import { MODELS } from '../../../props/checkers/linearizability/index.js';
-import { CONSISTENCIES, KEY_ORDERS } from '../../../props/checkers/transactions/index.js';
+import { SESSION_GUARANTEES } from '../../../sim/checkers/guarantees/index.js';
+import { MODELS } from '../../../sim/checkers/linearizability/index.js';
+import { CONSISTENCIES, KEY_ORDERS } from '../../../sim/checkers/transactions/index.js';
 import type { CheckFlags } from './flags.js';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';

@@ -1,5 +1,5 @@
 import { TextDecoder } from 'node:util';
-import { HistoryError } from '../../../props/checkers/histories/index.js';
+import { HistoryError } from '../../../sim/checkers/histories/index.js';
 
 const NAMES = { 'utf-8': 'UTF-8', 'utf-16le': 'UTF-16', 'utf-16be': 'UTF-16' } as const;
 type Encoding = keyof typeof NAMES;

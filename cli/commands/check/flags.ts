@@ -1,4 +1,4 @@
-import type { Consistency, KeyOrder } from '../../../props/checkers/transactions/index.js';
+import type { Consistency, KeyOrder } from '../../../sim/checkers/transactions/index.js';
 
 /** The parsed options of `orrery check`. */
 export interface CheckFlags {

@@ -1,4 +1,4 @@
-import type { History } from '../../../props/checkers/histories/index.js';
+import type { History } from '../../../sim/checkers/histories/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 
 /** Returns a warning if the verdict on this history could be misleading. */

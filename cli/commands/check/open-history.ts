@@ -6,8 +6,8 @@ import {
   recogniseFormat,
   type History,
   type HistoryFormat,
-} from '../../../props/checkers/histories/index.js';
-import type { AnyModel } from '../../../props/checkers/linearizability/index.js';
+} from '../../../sim/checkers/histories/index.js';
+import type { AnyModel } from '../../../sim/checkers/linearizability/index.js';
 import { BadInputError } from '../../../sim/artifact/bad-input.js';
 import type { CheckFlags } from './flags.js';
 import { UsageError } from '../../../terminal/usage-error.js';

@@ -1,4 +1,4 @@
-import { describeOperation } from '../../../props/checkers/linearizability/index.js';
+import { describeOperation } from '../../../sim/checkers/linearizability/index.js';
 import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
 import type { CheckedHistory } from './checked-history.js';
 import { anomaliesInShort, printAnomalies } from './print-transactions.js';

@@ -1,4 +1,4 @@
-import type { Anomaly, AnomalyInstance, TransactionCheckResult } from '../../../props/checkers/transactions/index.js';
+import type { Anomaly, AnomalyInstance, TransactionCheckResult } from '../../../sim/checkers/transactions/index.js';
 import { formatNumber, type Output } from '../../../terminal/output.js';
 
 /** The maximum printed length of a transaction, in characters. The `--json` output is not truncated. */

@@ -1,4 +1,4 @@
-import type { TransactionCheckResult } from '../../../props/checkers/transactions/index.js';
+import type { TransactionCheckResult } from '../../../sim/checkers/transactions/index.js';
 
 /** The extra `--json` fields for a history of transactions, described in docs/reference/histories.md. */
 export interface TransactionsDocument {

@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
-import { COMPARED_COORDINATORS } from '../../../testing/cluster/coordinators.js';
+import { COMPARED_COORDINATORS } from '../../../props/trials/cluster/coordinators.js';
 import type { CompareFlags } from './flags.js';
 import { parseSeedRange } from '../../../sim/hunt/seed-range.js';
 import { UsageError } from '../../../terminal/usage-error.js';

@@ -1,4 +1,4 @@
-import type { ComparedCoordinator } from '../../../testing/cluster/coordinators.js';
+import type { ComparedCoordinator } from '../../../props/trials/cluster/coordinators.js';
 
 /** The parsed options of `orrery compare`. */
 export interface CompareFlags {

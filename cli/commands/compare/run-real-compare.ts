@@ -5,14 +5,14 @@ import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import { formatDuration, processOutput, renderTable } from '../../../terminal/output.js';
 import { progressDisplay } from '../../../terminal/progress.js';
-import { reportVerdicts, trialDocument } from '../../../testing/cluster/report.js';
-import { Trial, type Verdict } from '../../../testing/cluster/trial.js';
-import type { ComparedCoordinator } from '../../../testing/cluster/coordinators.js';
+import { reportVerdicts, trialDocument } from '../../../props/trials/cluster/report.js';
+import { Trial, type Verdict } from '../../../props/trials/cluster/trial.js';
+import type { ComparedCoordinator } from '../../../props/trials/cluster/coordinators.js';
 import type { CompareFlags } from './flags.js';
-import { EXPERIMENT, type Figures } from '../../../testing/compare/experiment.js';
-import { realRun } from '../../../testing/compare/real-run.js';
-import { pairsOf, rowOf } from '../../../testing/compare/side-by-side.js';
-import { simulatedRun } from '../../../testing/compare/simulated-run.js';
+import { EXPERIMENT, type Figures } from '../../../props/trials/compare/experiment.js';
+import { realRun } from '../../../props/trials/compare/real-run.js';
+import { pairsOf, rowOf } from '../../../props/trials/compare/side-by-side.js';
+import { simulatedRun } from '../../../props/trials/compare/simulated-run.js';
 
 /** Runs `orrery compare --real` and returns the exit code. */
 export async function runRealCompare(flags: CompareFlags & { readonly runs: number }): Promise<number> {

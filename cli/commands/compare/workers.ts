@@ -1,6 +1,6 @@
 import { HuntPool } from '../../../sim/hunt/pool.js';
 import { countSeeds, parseSeedRange } from '../../../sim/hunt/seed-range.js';
-import { builtInReference } from '../../../testing/built-in-scenarios.js';
+import { builtInReference } from '../../../props/built-in-scenarios.js';
 import { defaultWorkers } from '../hunt/flags.js';
 import type { CompareFlags } from './flags.js';
 

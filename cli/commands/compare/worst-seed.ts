@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { factOf } from '../../../props/scheduler/index.js';
-import type { Rerun } from '../../../testing/compare/rerun.js';
+import type { Rerun } from '../../../props/trials/compare/rerun.js';
 import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
 import type { RunResult, TraceRecord } from '../../../sim/run.js';
 import type { WorstSeed } from '../../../web/report/comparison.js';

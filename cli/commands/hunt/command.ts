@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { BUILT_IN_NAMES, PRODUCT_NAMES } from '../../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES, PRODUCT_NAMES } from '../../../props/built-in-scenarios.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
 import type { HuntFlags } from './flags.js';

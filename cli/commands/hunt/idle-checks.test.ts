@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Reduction } from '../../../sim/hunt/outcomes/reduction.js';
-import { builtInReference, isBuiltInScenario } from '../../../testing/built-in-scenarios.js';
+import { builtInReference, isBuiltInScenario } from '../../../props/built-in-scenarios.js';
 import { isVacuous } from './vacuous.js';
 
 test.each([

@@ -12,7 +12,7 @@ import type { RunSummary, SeedOutcome } from '../../../sim/hunt/outcomes/seed-ou
 import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import { writeFailure } from '../../../testing/simulate/failure-artifact.js';
-import { isBuiltInScenario } from '../../../testing/built-in-scenarios.js';
+import { isBuiltInScenario } from '../../../props/built-in-scenarios.js';
 import { reportArtifact, reportFailure, reportScenario } from './report.js';
 import { isVacuous } from './vacuous.js';
 import type { HuntFlags } from './flags.js';

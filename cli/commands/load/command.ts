@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import { LOAD_MODES, type LoadFlags } from '../../../testing/load/options.js';
+import { LOAD_MODES, type LoadFlags } from '../../../props/trials/load/options.js';
 
 const EXAMPLES = `
 Examples:

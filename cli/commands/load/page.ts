@@ -5,7 +5,7 @@ import { durationLabel } from '../../../web/report/distribution-plot.js';
 import { htmlPage } from '../../../web/report/html-page.js';
 import { element, escapeText, textElement } from '../../../web/report/markup.js';
 import { formatCount, formatNumber } from '../../../terminal/output.js';
-import type { LoadFigures } from '../../../testing/load/figures.js';
+import type { LoadFigures } from '../../../props/trials/load/figures.js';
 import { summaryRows } from './summary.js';
 
 const STYLE = `

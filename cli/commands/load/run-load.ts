@@ -2,11 +2,11 @@ import { interruptible } from '../../../terminal/interruptible.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import { formatNumber, processOutput } from '../../../terminal/output.js';
-import { reportVerdicts, trialDocument } from '../../../testing/cluster/report.js';
-import { Trial } from '../../../testing/cluster/trial.js';
+import { reportVerdicts, trialDocument } from '../../../props/trials/cluster/report.js';
+import { Trial } from '../../../props/trials/cluster/trial.js';
 import { UsageError } from '../../../terminal/usage-error.js';
-import type { LoadFlags } from '../../../testing/load/options.js';
-import { measure } from '../../../testing/load/measure.js';
+import type { LoadFlags } from '../../../props/trials/load/options.js';
+import { measure } from '../../../props/trials/load/measure.js';
 import { loadPage } from './page.js';
 import { printSummary } from './summary.js';
 

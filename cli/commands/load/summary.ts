@@ -1,6 +1,6 @@
 import { percentile } from '../../../web/report/comparison.js';
 import { formatNumber, renderTable, type Output } from '../../../terminal/output.js';
-import type { Latency, LeaderChange, LoadFigures } from '../../../testing/load/figures.js';
+import type { Latency, LeaderChange, LoadFigures } from '../../../props/trials/load/figures.js';
 
 const BAR_LENGTH = 40;
 

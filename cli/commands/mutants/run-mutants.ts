@@ -6,13 +6,13 @@ import type { MutantsFlags } from './flags.js';
 import { formatDuration, formatNumber, processOutput, renderTable, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
-import { corpusFilesUnder, readCorpus, type PlantedBug } from '../../../testing/mutation/corpus.js';
-import { huntMutant, type MutantOutcome } from '../../../testing/mutation/mutant-hunt.js';
-import { isSmallEnough, minimiseMutant, type MinimisedMutant } from '../../../testing/mutation/minimised-mutant.js';
-import { findProjectRoot } from '../../../testing/mutation/project-root.js';
-import { ScratchBuild } from '../../../testing/mutation/scratch-build.js';
+import { corpusFilesUnder, readCorpus, type PlantedBug } from '../../../props/mutation/corpus.js';
+import { huntMutant, type MutantOutcome } from '../../../props/mutation/mutant-hunt.js';
+import { isSmallEnough, minimiseMutant, type MinimisedMutant } from '../../../props/mutation/minimised-mutant.js';
+import { findProjectRoot } from '../../../props/mutation/project-root.js';
+import { ScratchBuild } from '../../../props/mutation/scratch-build.js';
 import { selectBugs, writeDocument } from './selection.js';
-import { CleanSeeds, verifyMutant, type Verification } from '../../../testing/mutation/verification.js';
+import { CleanSeeds, verifyMutant, type Verification } from '../../../props/mutation/verification.js';
 
 /** The result for one deliberately injected bug. */
 interface MutantReport extends MutantOutcome, Verification {

@@ -9,12 +9,12 @@ import {
   regressionCorporaUnder,
   simulatorCorpusUnder,
   type TestedBug,
-} from '../../../testing/mutation/corpus.js';
-import { findProjectRoot } from '../../../testing/mutation/project-root.js';
+} from '../../../props/mutation/corpus.js';
+import { findProjectRoot } from '../../../props/mutation/project-root.js';
 import { selectBugs, writeDocument } from './selection.js';
-import { readReplayedBugs, tryReplay, type ReplayedBug } from '../../../testing/mutation/replay-trial.js';
-import { ScratchSources } from '../../../testing/mutation/scratch-sources.js';
-import { TestTrials, type TrialResult } from '../../../testing/mutation/test-trial.js';
+import { readReplayedBugs, tryReplay, type ReplayedBug } from '../../../props/mutation/replay-trial.js';
+import { ScratchSources } from '../../../props/mutation/scratch-sources.js';
+import { TestTrials, type TrialResult } from '../../../props/mutation/test-trial.js';
 
 type Bug = TestedBug | ReplayedBug;
 type Report = Bug & TrialResult & { readonly wallMs: number };

@@ -1,6 +1,6 @@
 import type { OutputFiles } from '../../files/output-files.js';
 import { UsageError } from '../../../terminal/usage-error.js';
-import type { Mutation } from '../../../testing/mutation/corpus.js';
+import type { Mutation } from '../../../props/mutation/corpus.js';
 import { parseShard } from '../../../sim/hunt/shard.js';
 import type { MutantsFlags } from './flags.js';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { freePort } from '../../../test-support/free-port.js';
 import type { Diagnosis } from '../../../service/status/diagnosis.js';
-import { embeddedNode, fillStore } from '../../../service/status/embedded-node.fixture.js';
+import { embeddedNode, fillStore } from '../../../tasks/embedded/embedded-node.fixture.js';
 import { runHere } from '../../command-line.fixture.js';
 
 const WAIT = { timeout: 60_000 };

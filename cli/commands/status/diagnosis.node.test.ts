@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { runHere } from '../../command-line.fixture.js';
 import { taskOf } from '../../../scheduler/single-node.fixture.js';
 import { NEWEST_VERSION } from '../../../scheduler/model/cluster-versions.js';
-import { NodeProcesses } from '../../../testing/cluster/node-processes.fixture.js';
+import { NodeProcesses } from '../../../props/trials/cluster/node-processes.fixture.js';
 import type { Result } from '../../client/with-node.js';
 
 const WAIT = { timeout: 120_000, interval: 200 };

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { readLimited } from '../../../sim/artifact/limited-file.js';
 import { countSeeds, parseSeedRange, type SeedRange } from '../../../sim/hunt/seed-range.js';
 import { parseShard, shardRange } from '../../../sim/hunt/shard.js';
-import { BUILT_IN_NAMES } from '../../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES } from '../../../props/built-in-scenarios.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { interruptible } from '../../../terminal/interruptible.js';
 import { madeByThis } from '../../../sim/artifact/made-by.js';

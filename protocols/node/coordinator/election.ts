@@ -1,8 +1,4 @@
-import {
-  COORDINATOR_ACTOR,
-  type CoordinatorAnswer,
-  type CoordinatorRequest,
-} from '../../coordinator/index.js';
+import { COORDINATOR_ACTOR, type CoordinatorAnswer, type CoordinatorRequest } from '../../coordinator/index.js';
 import type { DeadLetterAnswer, LocalClient } from '../../../runtime/node/local-clients.js';
 import { RequestError } from '../../../runtime/node/request-error.js';
 import type { Claim, Right } from './claim.js';

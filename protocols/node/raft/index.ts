@@ -7,12 +7,7 @@
 // oxlint-disable-next-line orrery/no-restricted-syntax -- every name in that index is public
 export * from '../../raft/index.js';
 export { raftCoordinator } from '../../raft/coordinator/coordinator.js';
-export type {
-  CommandContext,
-  Commands,
-  MachineDefinition,
-  Queries,
-} from '../../raft/state-machine/definition.js';
+export type { CommandContext, Commands, MachineDefinition, Queries } from '../../raft/state-machine/definition.js';
 export { stateMachine, type TypedMachine } from '../../raft/state-machine/state-machine.js';
 export {
   raftClient,

@@ -1,5 +1,5 @@
 import { raftSafety } from '../../../props/raft/index.js';
-import { simulate } from '../../../props/vitest.js';
+import { simulate } from '../../../testing/vitest.js';
 import { scenario, type Monitor } from '../../../sim/index.js';
 import { COORDINATOR_ACTOR } from '../../coordinator/index.js';
 import type { Store } from '../../store/index.js';

@@ -18,7 +18,7 @@ import { DEFAULT_SIMULATE } from '../../../scheduler/model/task.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/model/executors/work.js';
 import { makeCertificates } from '../../certificates/make-certificates.js';
 import { loadLibraries } from '../../packaging/grpc-libraries.js';
-import { WAIT, WorkingNode } from '../working-node.fixture.js';
+import { WAIT, WorkingNode } from '../../../tasks/working-node.fixture.js';
 import { GrpcExecutor } from './grpc-executor.js';
 import { encodeMessage } from './message-codec.js';
 import { loadMethods } from './methods.js';

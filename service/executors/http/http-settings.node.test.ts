@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { singleNodeConfig, type NodeConfig } from '../../config/config.js';
 import { warnOfIgnoredHttpSettings } from './http-settings.js';
-import { WorkingNode } from '../working-node.fixture.js';
+import { WorkingNode } from '../../../tasks/working-node.fixture.js';
 
 type Executors = NodeConfig['executors'];
 

@@ -1,7 +1,7 @@
 import { mkdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WorkingNode } from '../working-node.fixture.js';
+import { WorkingNode } from '../../../tasks/working-node.fixture.js';
 
 const node = new WorkingNode();
 const work = join(realpathSync(node.folder), 'work');

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { REQUESTS, rowOf, type Verb } from '../../client/request-table.js';
 import { ROLES, type Role } from '../../client/roles.js';
-import { postLines, postWorker, taskOf } from '../remote/line-client.fixture.js';
+import { postLines, postWorker, taskOf } from '../../../tasks/remote/line-client.fixture.js';
 import { ServedNode, tokenOf } from '../served-node.fixture.js';
 import { hashOf, readTokenList, writeTokenList } from './token-list.js';
 

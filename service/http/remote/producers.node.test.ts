@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { MAX_BATCH_LINES } from '../../control/wire.js';
 import { grantRoles, ServedNode, tokenOf } from '../served-node.fixture.js';
-import { linesOf, openLines, postLines, taskOf } from './line-client.fixture.js';
+import { linesOf, openLines, postLines, taskOf } from '../../../tasks/remote/line-client.fixture.js';
 
 const node = new ServedNode();
 const PRODUCER = tokenOf('producer');

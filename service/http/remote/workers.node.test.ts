@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { hashOf, readTokenList, writeTokenList } from '../access/token-list.js';
 import { grantRoles, ServedNode, tokenOf } from '../served-node.fixture.js';
-import { postLines, postWorker, taskOf } from './line-client.fixture.js';
+import { postLines, postWorker, taskOf } from '../../../tasks/remote/line-client.fixture.js';
 
 const node = new ServedNode();
 const TENANT = 'the-token-of-the-tenant';

@@ -20,7 +20,9 @@ export class DatabaseTraffic {
     if (this.byteCount > BYTES_MAX) return true;
     const { client, server } = this.bytes;
     return onHost(() => {
-      const { decoderFor } = createRequire(import.meta.url)('../../races/access/connection.js') as typeof ConnectionModule;
+      const { decoderFor } = createRequire(import.meta.url)(
+        '../../races/access/connection.js',
+      ) as typeof ConnectionModule;
       const exchanges = decoderFor(client)?.decode(client, server) ?? [];
       const last = exchanges.findLast(({ command }) => command !== undefined);
       return last !== undefined && last.reply === undefined;

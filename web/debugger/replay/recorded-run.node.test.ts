@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { triedSeeds } from '../../../sim/hunt/tried-seeds.fixture.js';
-import { BUILT_IN_NAMES, builtInReference } from '../../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES, builtInReference } from '../../../props/built-in-scenarios.js';
 import { actor, messages, t } from '../../../runtime/index.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { TurnCapture } from '../../../sim/explanation/index.js';

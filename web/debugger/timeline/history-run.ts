@@ -1,9 +1,9 @@
-import type { Operation } from '../../../props/checkers/histories/index.js';
+import type { Operation } from '../../../sim/checkers/histories/index.js';
 import {
   describeOperation,
   type CheckResult,
   type Counterexample,
-} from '../../../props/checkers/linearizability/index.js';
+} from '../../../sim/checkers/linearizability/index.js';
 import type { ShownRun, StoryEntry } from './shown-run.js';
 import { buildTimeline, type NewEvent } from './timeline-builder.js';
 import { findStep, type Timeline } from './timeline.js';

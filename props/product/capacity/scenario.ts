@@ -1,0 +1,101 @@
+import type { Program } from '../../../runtime/actor/actor.js';
+import type { Observation } from '../../../runtime/actor/observation.js';
+import { packageFile } from '../../../service/packaging/package-files.js';
+import { nodeProcess } from '../../../sim/process/node-process.js';
+import type { Monitor } from '../../../sim/properties/property.js';
+import type { NodePlan, Scenario, Setup } from '../../../sim/scenario.js';
+import { Dice } from '../application/dice.js';
+import { CAPACITY_BYTES, VALUE_BYTES, WRITERS, type Plan } from './plan.js';
+
+/** The size of the largest run, and the most results that one attempt has in flight. */
+const RUN_BYTES = 3 * VALUE_BYTES;
+const OUTCOMES: Readonly<Record<string, RegExp>> = {
+  oversized: /can never fit/,
+  compensations: /cancelled/i,
+  sagas: /steps were compensated/,
+};
+
+function programOf(name: string): Program {
+  const file = (): URL => packageFile(`dist/props/product/capacity/${name}.js`, 'this scenario');
+  return (_node, params) => [nodeProcess(file(), { env: { PLAN: params as string } })];
+}
+
+export function setupOf(plan: Plan): Setup {
+  const params = JSON.stringify(plan);
+  const hosts = (plan.isRemote ? ['n1', 'worker'] : ['n1']).map((id): NodePlan => ({
+    id,
+    role: 'server',
+    program: 'host',
+    params,
+  }));
+  return { nodes: [...hosts, { id: 'user', role: 'client', program: 'user', params }], workload: [], storage: {} };
+}
+
+function each(type: string, violation: (seen: Observation) => string | false): Monitor {
+  return { watches: [type], observe: ({ observation }) => violation(observation) || undefined };
+}
+
+/** The bound is the highest level of the gate, the reserve, a newest borrower for each writer, and the results in flight. */
+function storeIsBounded({ nodes }: Setup): Monitor {
+  const { writers, slots } = JSON.parse(nodes[0]!.params as string) as Plan;
+  const borrowedBytes = writers.reduce((sum, one) => sum + (one === 'oversized' ? CAPACITY_BYTES : RUN_BYTES), 0);
+  const maxBytes = (1 + 1 / 16 + 1 / 8) * CAPACITY_BYTES + borrowedBytes + slots * RUN_BYTES;
+  return each(
+    'store-measured',
+    ({ bytes }) =>
+      Number(bytes) > maxBytes && `${writers.join(' and ')} took ${Number(bytes)} bytes, and the bound is ${maxBytes}`,
+  );
+}
+
+/** Only a crash may repeat a step. Waiting for room must not. */
+function resultsAreStored(): Monitor {
+  const keys = new Set<unknown>();
+  const hosts = new Set<string>();
+  let hasCrashed = false;
+  return {
+    watches: ['effect', 'host-started'],
+    observe({ node, observation: { type, key } }) {
+      if (type === 'host-started') hasCrashed ||= hosts.size === hosts.add(node).size;
+      else if (!hasCrashed && keys.size === keys.add(key).size) return `the step ${key as string} ran twice`;
+      return undefined;
+    },
+  };
+}
+
+/** One to three kinds of writer try to overfill a tiny store. */
+export const productCapacityScenario: Scenario = {
+  name: 'product-capacity',
+  programs: { host: programOf('host'), user: programOf('user') },
+  setup(random) {
+    const dice = new Dice(random);
+    const writers = [...new Set(dice.list(1, 3, () => dice.pick(WRITERS)))];
+    return setupOf({ writers, slots: dice.between(1, 3), isRemote: dice.oneIn(3) });
+  },
+  faults: { faults: ['crash', 'slow-disk', 'unsynced-lost'], maxDown: 1, maxFaults: 2 },
+  faultMs: 30_000,
+  healMs: 3_600_000,
+  endsWhen: 'user-finished',
+  checksEarlyEnd: true,
+  properties: {
+    always: {
+      'store-is-bounded': storeIsBounded,
+      'results-are-stored': resultsAreStored,
+      'all-work-ends': () =>
+        each('user-finished', ({ unfinished }) => (unfinished as string[]).map((one) => `${one} is open`).join(', ')),
+      'only-oversized-runs-fail': () =>
+        each('run-ended', (seen) => {
+          const { writer, outcome } = seen as unknown as { writer: string; outcome: string };
+          return !(OUTCOMES[writer] ?? /^succeeded$/).test(outcome) && `a run of ${writer} ended with: ${outcome}`;
+        }),
+      'nothing-crashes': () => ({
+        isTripwire: true,
+        watches: ['error-logged', 'process-exited'],
+        observe: ({ observation }) => JSON.stringify(observation),
+      }),
+    },
+    sometimes: {
+      'user-finished': () => ({ observe: ({ observation }) => observation.type === 'user-finished' }),
+      'step-compensated': () => ({ observe: ({ observation }) => observation.type === 'compensated' }),
+    },
+  },
+};

@@ -1,0 +1,223 @@
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import type { EndOfRun, Monitor, Shared } from '../../../sim/properties/property.js';
+import type { Setup } from '../../../sim/setup.js';
+import {
+  FAULT_MS,
+  PROXY_DOWN_MS,
+  recoveryMsOf,
+  taskOf,
+  type Application,
+  type Job,
+  type Operation,
+  type TaskSpec,
+} from '../application/application.js';
+import type { Effect, ProductObservation } from '../application/observations.js';
+import type { CallName, ValueOf } from '../programs/user/hosts.js';
+import { withExemptions, type Excuses } from '../../exemptions.js';
+import { isWithin, parsePath, rootOf } from '../application/path.js';
+
+type Seen = ProductObservation | { type: 'node-started' } | { type: 'process-exited'; code: number };
+type Stamped<Type> = Seen & { type: Type; node: string; atMs: number };
+export type Call<Value = unknown> = Stamped<'called'> & { readonly startMs: number; readonly value: Value };
+/** One call of a handler, step or compensation. It has no outcome if its process died. */
+export type Attempt = Stamped<'work-started'> & {
+  readonly endMs: number;
+  readonly outcome: Stamped<'work-ended'>['outcome'] | undefined;
+};
+
+/** Yields a message for each violation. It passes every item that it may skip to `excuses`. */
+export type Check = (history: History, excuses: Excuses) => Iterable<string>;
+
+/** Everything that was reported in one simulated run. */
+export class History {
+  readonly application: Application;
+  readonly jobs: readonly Job[];
+  readonly attempts: readonly Attempt[];
+  /** The effects that got past their guard. */
+  readonly effects: readonly Effect[];
+  readonly #calls: readonly Call[];
+
+  constructor(
+    private readonly seen: ReadonlyMap<string, readonly object[]>,
+    private readonly end: EndOfRun,
+  ) {
+    const { nodes, workload } = end.setup;
+    this.application = JSON.parse(nodes[0]!.params as string) as Application;
+    this.jobs = workload
+      .map(({ message }) => JSON.parse(message['value'] as string) as Job | Operation)
+      .filter((item) => item.kind === 'job');
+    const ends = new Map(this.all('work-ended').map((ended) => [ended.id, ended]));
+    this.attempts = this.all('work-started').map((started) => ({
+      ...started,
+      endMs: ends.get(started.id)?.atMs ?? started.atMs,
+      outcome: ends.get(started.id)?.outcome,
+    }));
+    this.#calls = this.all('called').map((call) => ({ ...call, startMs: call.atMs - call.tookMs }));
+    this.effects =
+      this.succeeded('effects')[0]?.value ??
+      [...groupBy(this.all('effect'), ({ key }) => key).values()].map(([first]) => first!);
+  }
+
+  all<Type extends Seen['type']>(type: Type): readonly Stamped<Type>[] {
+    return (this.seen.get(type) ?? []) as Stamped<Type>[];
+  }
+
+  calls(name: CallName, path?: string): Call[] {
+    return this.#calls.filter((call) => call.call === name && (path === undefined || call.path === path));
+  }
+
+  /** The calls that succeeded. */
+  succeeded<Name extends CallName>(name: Name, path?: string): Call<ValueOf<Name>>[] {
+    return this.calls(name, path).filter(({ failure }) => failure === '') as Call<ValueOf<Name>>[];
+  }
+
+  jobOf(path: string): Job {
+    const id = parsePath(path).job;
+    return this.jobs.find((job) => job.id === id)!;
+  }
+
+  /** False for the calls of the operator and the auditor. */
+  isOfJob(path: string): boolean {
+    return this.jobs.some(({ id }) => id === parsePath(path).job);
+  }
+
+  isRetried(path: string): boolean {
+    return this.calls('retry', rootOf(path)).length > 0;
+  }
+
+  taskOf(path: string): TaskSpec {
+    return taskOf(this.application, this.jobOf(path).program);
+  }
+
+  /** The attempts of a run, its steps and its children. */
+  attemptsOf(path: string): Attempt[] {
+    return this.attempts.filter((attempt) => isWithin(attempt.path, path));
+  }
+
+  /** The earliest time at which the job can have reached the scheduler. */
+  submittedMs(path: string): number {
+    const { id } = this.jobOf(path);
+    return Math.min(...this.#calls.filter((call) => parsePath(call.path).job === id).map(({ startMs }) => startMs));
+  }
+
+  phaseMs(phase: Stamped<'phase'>['phase']): number {
+    return this.all('phase').find((one) => one.phase === phase)?.atMs ?? Infinity;
+  }
+
+  /** Converts a time that the scheduler has recorded to the time of the simulation. */
+  fromWallMs(wallMs: number): number {
+    const clock = this.all('clock-read')[0]!;
+    return wallMs - clock.wallMs + clock.atMs;
+  }
+
+  hasLogged(...messages: readonly string[]): boolean {
+    return this.all('logged').some(({ message }) => messages.includes(message));
+  }
+
+  /** Whether a restore may have taken the run back to an earlier state. */
+  isRewound(path: string): boolean {
+    const backupMs = this.phaseMs('backup');
+    if (backupMs === Infinity || this.submittedMs(path) > this.phaseMs('restored')) return false;
+    const last = this.succeeded('result', rootOf(path)).findLast(({ startMs }) => startMs < this.phaseMs('audit'));
+    return last === undefined || last.atMs > backupMs || parsePath(path).isDetached;
+  }
+
+  /** Whether one of the nodes may have crashed in this period. */
+  hasCrash(fromMs: number, toMs: number, nodes?: readonly string[]): boolean {
+    const starts = groupBy(this.all('node-started'), ({ node }) => node);
+    // A crash is only seen when the node starts again, and can have come at any time after its last report.
+    return [...starts].some(
+      ([node, [, ...restarts]]) =>
+        (nodes?.includes(node) ?? true) &&
+        restarts.some(({ atMs }) => atMs >= fromMs && this.#lastReportMs(node, atMs) <= toMs),
+    );
+  }
+
+  /** Whether a fault can have delayed or interrupted work in this period. */
+  hasFault(fromMs: number, toMs: number): boolean {
+    const { cluster } = this.application;
+    const kinds = Object.keys(this.end.faults);
+    const pointsEndMs = this.calls('setFaultPoints').at(-1)!.atMs + recoveryMsOf(this.application);
+    if (Object.keys(this.application.faultPoints).length > 0 && fromMs < pointsEndMs) return true;
+    if (cluster !== undefined) {
+      const [downMs, recoveryMs] = [this.phaseMs('proxy-down'), recoveryMsOf(this.application)];
+      if (downMs <= toMs && downMs < Infinity && fromMs < downMs + PROXY_DOWN_MS + recoveryMs) return true;
+      return (kinds.length > 0 || cluster.proxy.failurePercent > 0) && fromMs < this.phaseMs('hosts-up') + recoveryMs;
+    }
+    const hasDelays = kinds.some((kind) => ['pause', 'slow-disk', 'stalled-disk'].includes(kind));
+    return (hasDelays && fromMs < FAULT_MS + 1_000) || this.hasCrash(fromMs - 500, toMs);
+  }
+
+  /** Whether neither a fault nor the operator has disturbed a process in this period. */
+  isCalm(fromMs: number, toMs: number): boolean {
+    const recoveryMs = recoveryMsOf(this.application);
+    return (
+      !this.hasFault(fromMs, toMs) &&
+      ![...this.calls('configure'), ...this.calls('http', 'members')].some(
+        ({ startMs, atMs }) => startMs <= toMs && atMs + recoveryMs >= fromMs,
+      )
+    );
+  }
+
+  get hasArchiveOutage(): boolean {
+    return this.calls('setArchiveFull').length + this.calls('lockArchive').length > 0;
+  }
+
+  /** Whether the user was warned that finished runs may be missing. */
+  get hasGap(): boolean {
+    return (
+      this.succeeded('list').some(({ value }) => value.hasGap) ||
+      (this.application.archive !== 'absent' && this.hasLogged('archive-not-loaded'))
+    );
+  }
+
+  #lastReportMs(node: string, beforeMs: number): number {
+    return this.all('work-ended').findLast((one) => one.node === node && one.atMs < beforeMs)?.atMs ?? 0;
+  }
+}
+
+export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)!.push(item);
+  }
+  return groups;
+}
+
+export class Recorder {
+  readonly #seen = new Map<string, object[]>();
+  #history: History | undefined;
+  #isAudited = false;
+
+  observe({ observation, node, atUs }: ObservedRecord): void {
+    // What the operator does after the audit must not excuse anything.
+    this.#isAudited ||= observation['phase'] === 'audited';
+    if (this.#isAudited && observation.type !== 'user-finished') return;
+    if (!this.#seen.has(observation.type)) this.#seen.set(observation.type, []);
+    this.#seen.get(observation.type)!.push({ ...observation, node, atMs: atUs / 1000 });
+  }
+
+  /** Undefined unless the user has finished the audit, because most checks need the whole history. */
+  historyAt(end: EndOfRun): History | undefined {
+    this.#history ??= new History(this.#seen, end);
+    return this.#history.all('user-finished')[0]?.unfinished.length === 0 ? this.#history : undefined;
+  }
+}
+
+/** Makes a property from checks of the complete history. */
+export function checking(...checks: readonly Check[]): (setup: Setup, shared: Shared) => Monitor {
+  return (_setup, shared) => {
+    const recorder = shared.the(Recorder);
+    let checked = 0;
+    return withExemptions((excuses) => ({
+      end(end) {
+        const history = recorder.historyAt(end);
+        checked = history?.attempts.length ?? 0;
+        return history && checks.flatMap((check) => [...check(history, excuses)])[0];
+      },
+      checkedCount: () => checked,
+    }));
+  };
+}

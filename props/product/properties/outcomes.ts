@@ -1,0 +1,205 @@
+// What clients are told about their runs.
+import { hasFewAttempts, reusesKeys } from '../application/application.js';
+import { expectedOf } from '../application/expected.js';
+import { NOT_KEPT } from '../application/values.js';
+import type { ValueOf } from '../programs/user/hosts.js';
+import { groupBy, type Call, type History } from './history.js';
+import type { Excuses } from '../../exemptions.js';
+import { copyOf, parsePath, rootOf } from '../application/path.js';
+
+type Result = Call<ValueOf<'result'>>;
+
+export function* resultsAreRight(history: History, excuses: Excuses): Iterable<string> {
+  for (const result of history.succeeded('result')) {
+    const { runId, state, detail } = result.value;
+    const job = history.jobOf(result.path);
+    const isRepaired = history.succeeded('retry', job.id)[job.program.repairs - 1]?.value === runId;
+    // A duplicate gets the result of the submission that created or last replaced the run.
+    const paths =
+      job.story.kind === 'duplicates'
+        ? Array.from({ length: job.story.count }, (_, index) => copyOf(job.id, index))
+        : [result.path];
+    const expected = paths.map((path) => expectedOf(history.application, job, path, isRepaired).result);
+    const isRight =
+      state === 'SUCCEEDED' ? expected.includes(detail) : state === 'FAILED' && expected.includes(undefined);
+    if (!excuses('cancelled, lost or out of attempts', isExplained(history, result)) && !isRight)
+      yield `${result.path} (${runId}) is ${state} with ${detail}, but its program gives ${expected[0] ?? 'a failure'}`;
+  }
+}
+
+function isExplained(history: History, { path, atMs, value: { state, detail } }: Result): boolean {
+  const { story } = history.jobOf(path);
+  if (state === 'MISSING' || detail === NOT_KEPT) return history.hasGap;
+  if (state === 'CANCELLED')
+    return (
+      story.kind === 'cancel' ||
+      (story.kind === 'schedule' && ['replace', 'cancel-running'].includes(story.options.overlap!))
+    );
+  if (state !== 'FAILED' || !hasFewAttempts(history.taskOf(path))) return false;
+  const fromMs = history.submittedMs(path);
+  if (history.hasFault(fromMs, atMs) || history.isRewound(path)) return true;
+  // A shutdown may abort an attempt that has started, but must not fail one that has not.
+  const isAborted = history.attemptsOf(path).some(({ outcome }) => outcome !== 'returned');
+  return (
+    !history.isCalm(fromMs, atMs) &&
+    (isAborted || history.application.cluster !== undefined || history.application.prefetch > 0)
+  );
+}
+
+export function* resultsNeverChange(history: History, excuses: Excuses): Iterable<string> {
+  const known = history
+    .succeeded('result')
+    .filter(({ value }) => value.state !== 'MISSING' && value.detail !== NOT_KEPT);
+  for (const [runId, [first, ...later]] of groupBy(known, ({ value }) => value.runId)) {
+    const { state, detail } = first!.value;
+    for (const { value } of later)
+      if (value.state !== state || (!excuses('second result after a gap', history.hasGap) && value.detail !== detail))
+        yield `${runId} was ${state} with ${detail}, and later ${value.state} with ${value.detail}`;
+  }
+}
+
+export function* keysDeduplicate(history: History, excuses: Excuses): Iterable<string> {
+  for (const { id } of history.jobs.filter(({ story }) => story.kind === 'duplicates')) {
+    const isOwn = ({ path }: { path: string }): boolean => parsePath(path).job === id;
+    const accepted = history
+      .succeeded('submit')
+      .filter(isOwn)
+      .flatMap(({ value }) => value);
+    const isCertain = !excuses(
+      'unknown outcome',
+      history.calls('submit').some((call) => isOwn(call) && call.failure === 'unknown'),
+    );
+    const started = new Set(history.attempts.filter(isOwn).map(({ path }) => rootOf(path)));
+    const runs = new Set(accepted.map(({ runId }) => runId)).size;
+    const task = history.taskOf(id);
+    if (isCertain && started.size > runs) yield `${started.size} inputs of ${id} were handled in ${runs} runs`;
+    if (
+      !reusesKeys(task) &&
+      (runs > 1 || accepted.slice(1).some(({ path, isDuplicate }) => !isDuplicate || started.has(path)))
+    )
+      yield `a duplicate of ${id} was not recognised`;
+    const lastPath = accepted.at(-1)?.path ?? '';
+    if (
+      task.options.debounceMs !== undefined &&
+      isCertain &&
+      started.size > 0 &&
+      !hasFewAttempts(task) &&
+      !started.has(lastPath)
+    )
+      yield `${lastPath} was the last debounced input, but never ran`;
+  }
+}
+
+export function* replaysSeeTheSameValues(history: History, excuses: Excuses): Iterable<string> {
+  for (const [path, all] of groupBy(history.all('value-seen'), (seen) => seen.path)) {
+    // A retry may decide a race or a timeout again.
+    const retryMs =
+      all[0]!.isInput && parsePath(path).steps.length === 1
+        ? Infinity
+        : (history.calls('retry', rootOf(path))[0]?.startMs ?? Infinity);
+    const values = new Set(
+      all
+        .filter(({ atMs }) => !excuses('retry or restore', atMs >= retryMs || history.isRewound(path)))
+        .map(({ value }) => value),
+    );
+    if (values.size > 1) yield `${path} saw ${[...values].join(', and then ')}`;
+  }
+  for (const { path, atMs } of history.all('plain-handler-called'))
+    if (
+      !excuses('plain handler after a restore', history.isRewound(path)) &&
+      history.attempts.some((step) => step.run === path && step.atMs < atMs)
+    )
+      yield `a plain handler took the half-finished durable run ${path}`;
+}
+
+export function* signalsAreReadOrReported(history: History, excuses: Excuses): Iterable<string> {
+  const reads = groupBy(history.all('signal-read'), ({ signal }) => signal);
+  const warnings = history.all('logged').filter(({ message }) => message === 'signals-unread');
+  for (const [signal, all] of reads) {
+    const places = new Set(all.map(({ path }) => path));
+    if (!excuses('read before a restore', history.phaseMs('backup') < Infinity) && places.size > 1)
+      yield `the signal "${signal}" was read at ${[...places].join(' and ')}`;
+  }
+  for (const {
+    value: { id: item },
+  } of history.succeeded('addToCart'))
+    if (!reads.has(item)) yield `submitWithSignal accepted "${item}", but no run read it`;
+  for (const {
+    value: { id: signal },
+    path,
+  } of history.succeeded('signal')) {
+    const results = history.succeeded('result', path).map(({ value }) => value);
+    const isReported = warnings.some(({ runId }) => results.some((result) => result.runId === runId));
+    // A cancelled function is not resumed, even for a signal that is already in its journal.
+    if (!excuses('cancelled run', results[0]?.state === 'CANCELLED') && !reads.has(signal) && !isReported)
+      yield `the signal "${signal}" was accepted, but neither read nor reported`;
+  }
+}
+
+/** A wait that resumes late must still time out if its signal came after the deadline. */
+export function* lateSignalsAreNotRead(history: History, excuses: Excuses): Iterable<string> {
+  const sent = [...history.succeeded('signal'), ...history.succeeded('addToCart')];
+  for (const { path, signal } of history.all('signal-read')) {
+    const { atMs, ms } = history.all('wait-reached').find((reached) => reached.path === path)!;
+    const call = sent.find(({ value }) => value.id === signal);
+    const isRepeated = history.phaseMs('backup') < Infinity || history.isRetried(path);
+    if (call === undefined || excuses('deadline during a fault', isRepeated || !history.isCalm(atMs, call.atMs)))
+      continue;
+    if (call.startMs > atMs + ms + 100) yield `${path} read "${signal}", which was sent after its deadline`;
+  }
+}
+
+/** A wait must not time out while a signal that was accepted before its deadline stays unread. */
+export function* timelySignalsAreRead(history: History, excuses: Excuses): Iterable<string> {
+  for (const { path, ms, signal: name } of history.all('wait-elapsed')) {
+    const run = rootOf(path);
+    if (
+      name === undefined ||
+      excuses('timeout before a retry or restore', history.isRewound(path) || history.isRetried(run))
+    )
+      continue;
+    const deadlineMs = history.all('wait-reached').find((reached) => reached.path === path)!.atMs + ms;
+    for (const {
+      value: { id: signal, name: sent },
+      atMs,
+    } of history.succeeded('signal', run)) {
+      const isRead = history.all('signal-read').some((read) => read.signal === signal && read.path < path);
+      if (sent === name && atMs < deadlineMs && !isRead)
+        yield `${path} timed out, although "${signal}" had been accepted`;
+    }
+  }
+}
+
+export function* failuresAreNotified(history: History, excuses: Excuses): Iterable<string> {
+  for (const {
+    path,
+    value: { runId, state },
+  } of history.succeeded('result')) {
+    const count = new Set(history.all('alerted').flatMap((alert) => (alert.runId === runId ? alert.key : []))).size;
+    const expected = state === 'FAILED' && history.taskOf(path).options.onFailure !== undefined ? 1 : 0;
+    if (!excuses('notification of a lost run', state === 'MISSING' || history.isRewound(path)) && count !== expected)
+      yield `${runId} is ${state} and has ${count} failure notifications`;
+  }
+}
+
+export function* eventsAreTrue(history: History, excuses: Excuses): Iterable<string> {
+  for (const [runId, [first]] of groupBy(history.succeeded('result'), ({ value }) => value.runId)) {
+    const {
+      path,
+      atMs,
+      value: { state, detail },
+    } = first!;
+    const hasSteps = history.taskOf(path).kind === 'workflow' || history.jobOf(path).story.kind === 'shards';
+    if (hasSteps || excuses('event of a lost run', state === 'MISSING' || history.isRewound(path))) continue;
+    const events = history
+      .all('event-emitted')
+      .filter((one) => one.runId === runId && ['completed', 'failed'].includes(one.event));
+    const expected = { SUCCEEDED: 'completed', FAILED: 'failed' }[state] ?? '';
+    const emitted = events.map(({ event }) => event).join();
+    const mayBeMissed = excuses('event during a fault', !history.isCalm(history.submittedMs(path), atMs + 500));
+    if (emitted !== expected && (emitted !== '' || !mayBeMissed))
+      yield `${runId} is ${state}, but its events are [${emitted}]`;
+    if (emitted === 'completed' && ![events[0]!.result, NOT_KEPT].includes(detail))
+      yield `the event of ${runId} has the result ${events[0]!.result}, not ${detail}`;
+  }
+}

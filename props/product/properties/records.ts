@@ -1,0 +1,232 @@
+// Whether lists, searches, statistics and logs agree with what happened.
+import type { StepList } from '../../../service/http/api/durable-routes.js';
+import type { Series, TaskStatsList } from '../../../service/http/api/history-routes.js';
+import type { Search } from '../programs/host/calls.js';
+import type { ValueOf } from '../programs/user/hosts.js';
+import { groupBy, type Attempt, type History } from './history.js';
+import type { Execution } from '../../../scheduler/model/index.js';
+import type { Excuses } from '../../exemptions.js';
+
+type Listed = ValueOf<'list'>['runs'][number];
+
+/** An attempt keeps a log of this many characters in full. */
+const LOG_LENGTH = 900_000;
+/** The cluster time lags by the delay of the clock readings. */
+const CLOCK_ERROR_MS = 1_000;
+/** What an idle store keeps: dedupe keys, schedules and the cluster's own records. */
+const IDLE_STORE_BYTES = 60_000;
+
+function auditedLists(history: History): ValueOf<'list'>[] {
+  return history.succeeded('list').flatMap(({ atMs, value }) => (atMs > history.phaseMs('audit') ? value : []));
+}
+
+/** Returns undefined if the user cannot know. */
+function matches(history: History, search: Search, run: Listed): boolean | undefined {
+  const { namespace, task } = search;
+  const filters = namespace && task?.includes(':') === false ? { ...search, task: `${namespace}:${task}` } : search;
+  const verdicts = Object.entries(filters).map(([name, value]) => matchesFilter(history, { [name]: value }, run));
+  return verdicts.includes(false) ? false : verdicts.includes(undefined) ? undefined : true;
+}
+
+function matchesFilter(
+  history: History,
+  search: Search,
+  { runId, task, reason, endedMs }: Listed,
+): boolean | undefined {
+  if (search.namespace !== undefined) return runId.startsWith(`${search.namespace}:`);
+  if (search.name !== undefined) return task.includes(search.name.toLowerCase());
+  if (search.task !== undefined) return task === search.task;
+  if (search.sinceMs !== undefined) return endedMs >= search.sinceMs;
+  if (search.untilMs !== undefined) return endedMs < search.untilMs;
+  const state = history.succeeded('result').find(({ value }) => value.runId === runId && value.state !== 'MISSING')
+    ?.value.state;
+  if (search.state !== undefined) return state === undefined ? undefined : state === search.state;
+  if (search.error !== undefined)
+    return reason.includes(search.error.toLowerCase()) || (state === 'SUCCEEDED' ? false : undefined);
+  const submission = history.succeeded('submit').find(({ value }) => value.some((run) => run.runId === runId));
+  const options = submission && history.jobOf(submission.path).options;
+  return (
+    options &&
+    (search.key === undefined
+      ? options.attributes?.['plan'] === search.attributes!['plan']
+      : options.key === search.key)
+  );
+}
+
+export function* listsAreTrue(history: History, excuses: Excuses): Iterable<string> {
+  const [all, ...searches] = auditedLists(history);
+  const listed = groupBy(all!.runs, ({ runId }) => runId);
+  for (const [runId, rows] of listed) if (rows.length > 1) yield `${runId} is listed ${rows.length} times`;
+  for (const { value } of history.succeeded('result'))
+    if (!excuses('list with a gap', all!.hasGap || history.hasLogged('archive-not-loaded')) && !listed.has(value.runId))
+      yield `${value.runId} is not listed, and no gap is reported`;
+  for (const { search, runs, hasGap } of searches) {
+    if (runs.some(({ endedMs }, index) => endedMs > (runs[index - 1]?.endedMs || Infinity)))
+      yield `the search ${JSON.stringify(search)} is not sorted`;
+    for (const run of all!.runs.filter(({ endedMs }) => endedMs > 0)) {
+      const isFound = runs.some(({ runId, endedMs }) => runId === run.runId && endedMs === run.endedMs);
+      const isMatch = matches(history, search, run);
+      if (!excuses('unknown match', isMatch === undefined || (hasGap && !isFound)) && isMatch !== isFound)
+        yield `the search ${JSON.stringify(search)} ${isFound ? 'finds' : 'misses'} ${run.runId}`;
+    }
+  }
+  const isDisturbed = !history.isCalm(0, Infinity) || history.hasArchiveOutage;
+  // Only these remove runs from the store or the archive within a seed.
+  const mayLoseRuns =
+    history.application.capacityBytes !== undefined ||
+    history.application.outlivesHistory ||
+    history.phaseMs('archive-deleted') < Infinity ||
+    history.phaseMs('backup') < Infinity ||
+    history.hasArchiveOutage ||
+    history.hasLogged('archive-not-loaded');
+  if (!excuses('gap after a fault', isDisturbed && mayLoseRuns) && all!.hasGap)
+    yield 'the history has a gap, although no run can have been lost';
+}
+
+function bodiesOf<Body>(history: History, path: string, call: 'http' | 'record' | 'steps' = 'http'): Body[] {
+  return history.succeeded(call, path).flatMap(({ value }) => (value.status === 200 ? [value.body as Body] : []));
+}
+
+export function* statisticsAreTrue(history: History, excuses: Excuses): Iterable<string> {
+  const rows = [
+    ...bodiesOf<TaskStatsList>(history, 'history/tasks').map(({ tasks }) => tasks),
+    ...bodiesOf<Series>(history, 'history/series').map(({ buckets }) => buckets),
+  ];
+  for (const { search, runs } of excuses('statistics with a gap', history.hasGap) ? [] : auditedLists(history)) {
+    if (search.state === undefined || Object.keys(search).length > 1) continue;
+    const field = search.state.toLowerCase() as 'succeeded' | 'failed' | 'cancelled';
+    for (const count of rows.map((some) => some.reduce((sum, row) => sum + row[field], 0)))
+      if (count !== runs.length) yield `the statistics count ${count} ${field} runs, and the list has ${runs.length}`;
+  }
+}
+
+/** A run is created by a call that can have had an effect, and its delay counts from that call. */
+export function* creationsAreTrue(history: History): Iterable<string> {
+  for (const { id, options } of history.jobs) {
+    const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
+    for (const { executionId, createdMs, task } of bodiesOf<Execution>(history, id, 'record')) {
+      // A receipt has no creation time.
+      if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < calls[0]!.startMs)
+        yield `${id} was created by a call that promised to have had no effect`;
+      const reads = history.all('rows-read').filter(({ runIds }) => runIds.includes(executionId));
+      if (reads.length === 0 || task.schedule.kind !== 'delay') continue;
+      const waitedMs = Math.min(...reads.map(({ atMs, tookMs }) => atMs - tookMs)) - calls.at(-1)!.atMs;
+      if (task.schedule.delayMs > Math.ceil(options.delayMs! - waitedMs))
+        yield `${id} waited ${Math.round(waitedMs)} ms in the outbox, and then ${task.schedule.delayMs} ms of its ${options.delayMs} ms`;
+    }
+  }
+}
+
+export function* stepsAreListed(history: History, excuses: Excuses): Iterable<string> {
+  for (const { id, program, story } of history.jobs) {
+    if (
+      history.succeeded('result', id)[0]?.value.state !== 'SUCCEEDED' ||
+      excuses('steps with a gap or retry', history.hasGap || story.kind === 'repair')
+    )
+      continue;
+    const first = program.statements.findIndex(({ kind }) => kind === 'continue');
+    for (const { steps } of bodiesOf<StepList>(history, id, 'steps')) {
+      for (const [index, { kind }] of program.statements.entries()) {
+        const state = steps.find((step) => step.name === `${id}/${index}` && step.kind === kind)?.state;
+        if (index > first && ['step', 'call', 'sleep'].includes(kind) && state !== 'SUCCEEDED')
+          yield `the ${kind} ${id}/${index} succeeded, but is listed as ${state}`;
+      }
+    }
+  }
+}
+
+/** Lines wait in the worker's memory for a moment, and in a member's memory while it has no working archive. */
+function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean {
+  const { archive, cluster, members } = history.application;
+  if (
+    history.hasGap ||
+    history.hasLogged('run-logs-lost') ||
+    (atMs < history.phaseMs('restored') && history.phaseMs('backup') < Infinity)
+  )
+    return true;
+  if (cluster === undefined && history.phaseMs('archive-deleted') < Infinity) return true;
+  // The SQLite archive of a sole member has no copy.
+  if (members.length === 1 && archive === 'sqlite') {
+    const emptied = history.succeeded('configure').find((call) => call.atMs > history.phaseMs('archive-deleted'));
+    if (atMs < (emptied?.atMs ?? 0)) return true;
+  }
+
+  // Only the members that sent an attempt or stored its snooze can vouch for its late lines. The worker reports their loss.
+  if (
+    history.hasLogged('logs-refused') &&
+    (history.hasCrash(atMs, Infinity, members) || history.calls('configure').some(({ path }) => members.includes(path)))
+  )
+    return true;
+  const hasExited = history.all('process-exited').some((exit) => exit.node === node && exit.atMs >= atMs);
+  if (history.hasLogged('archive-not-loaded')) return hasExited || history.hasCrash(atMs, Infinity);
+  return history.hasFault(atMs, endMs + 3_000) && (hasExited || history.hasCrash(atMs, Infinity, [node, ...members]));
+}
+
+/** A run's record names the worker of each attempt, unless the attempt has snoozed or belongs to a durable function. */
+export function* recordedAttemptsMayLog(history: History, excuses: Excuses): Iterable<string> {
+  if (excuses('refusal after a restore', history.phaseMs('backup') < Infinity)) return;
+  const refusals = history.all('logged').filter(({ message }) => message === 'logs-refused');
+  // The idempotency key of a plain handler is the id of its run.
+  for (const [runId, attempts] of groupBy(history.attempts, ({ key }) => key))
+    if (
+      attempts.every(({ outcome }) => outcome !== 'postponed') &&
+      refusals.some(({ fields }) => fields.includes(runId))
+    )
+      yield `a member refused the log of ${attempts[0]!.path}`;
+}
+
+export function* logsAreTrue(history: History, excuses: Excuses): Iterable<string> {
+  for (const {
+    path,
+    value: { options, ranges, omitted, hasGap },
+  } of history.succeeded('logs')) {
+    if (!history.isOfJob(path) || history.jobOf(path).story.kind === 'duplicates') continue;
+    const own = history.attempts.filter(({ run }) => run === path);
+    const read = groupBy(ranges, ({ id }) => id);
+    for (const [id, parts] of read) {
+      const writer = own.find((attempt) => attempt.id === id);
+      if (writer === undefined) yield `the log of ${path} has lines of another run`;
+      if (parts.some(({ from, count }, index) => from + count > (parts[index + 1]?.from ?? Infinity)))
+        yield `the log of ${path} repeats or reorders lines`;
+      if (writer?.path === path && (options.attempt ?? writer.attempt) !== writer.attempt)
+        yield `the log of the first attempt of ${path} has lines of attempt ${writer.attempt}`;
+    }
+    if (ranges.reduce((sum, { count }) => sum + count, 0) > (options.tail ?? Infinity))
+      yield `the tail of the log of ${path} is too long`;
+    const isTooLong = own.reduce((sum, { lines, lineLength }) => sum + lines * (lineLength + 50), 0) > LOG_LENGTH;
+    if (
+      (options.tail ?? options.attempt) !== undefined ||
+      excuses('retried or too long', history.isRetried(path) || (isTooLong && omitted > 0))
+    )
+      continue;
+    for (const attempt of own) {
+      const parts = read.get(attempt.id) ?? [];
+      const count = parts.reduce((sum, part) => sum + part.count, 0);
+      const isWhole =
+        count === attempt.lines && parts.reduce((sum, part) => sum + part.length, 0) >= count * attempt.lineLength;
+      // A follower stops soon after the run has ended, and can miss lines that a fault has delayed.
+      const isLate = options.follow === true && (hasGap || !history.isCalm(attempt.atMs, attempt.endMs + 3_000));
+      // During an outage of the archive, a member keeps lines to itself. The reader is told if that member is gone.
+      const isReported = hasGap && history.hasArchiveOutage;
+      if (!excuses('lines may be lost', isLate || isReported || mayLoseLines(history, attempt)) && !isWhole)
+        yield `${attempt.path} logged ${attempt.lines} lines at ${Math.round(attempt.atMs)} ms, but logs(${JSON.stringify(options)}) has ${count}`;
+    }
+  }
+}
+
+export function* storeShrinks(history: History, excuses: Excuses): Iterable<string> {
+  for (const { capacity, archiveStall } of bodiesOf<{
+    capacity: { used: number; limit: number };
+    archiveStall?: { reason: string };
+  }>(history, 'status')) {
+    const maxBytes = history.application.outlivesHistory ? IDLE_STORE_BYTES : 0.7 * capacity.limit;
+    if (capacity.used > maxBytes)
+      yield `no run is open, but the store uses ${capacity.used} of ${capacity.limit} bytes`;
+    // Only a database that is not on the member's own disk can be in a long backoff.
+    const mayBackOff =
+      history.application.archive === 'postgres' &&
+      (history.hasArchiveOutage || !history.isCalm(history.phaseMs('audit') - 20_000, Infinity));
+    if (!excuses('archive in backoff', mayBackOff) && archiveStall !== undefined)
+      yield `the archive is still stalled: ${archiveStall.reason}`;
+  }
+}

@@ -1,0 +1,53 @@
+// A call that does not succeed needs a reason, like any other outcome.
+import type { History } from './history.js';
+import type { Excuses } from '../../exemptions.js';
+
+/** A node checks the size of its store every second. */
+const WARNING_MS = 2_000;
+
+export function* rejectionsAreJustified(history: History, excuses: Excuses): Iterable<string> {
+  const fullMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
+  for (const { call, path, failure, value, atMs } of history.all('called')) {
+    if (call === 'signal') continue;
+    const mayBeFull =
+      history.application.capacityBytes !== undefined &&
+      ['submit', 'schedule', 'retry', 'repeat', 'addToCart', 'probe'].includes(call) &&
+      fullMs !== undefined &&
+      (fullMs < atMs + WARNING_MS || !history.isCalm(atMs, atMs + WARNING_MS));
+    const mayBeGone = ['logs', 'retry', 'repeat'].includes(call) && history.hasGap;
+    if (!excuses('full store or gap', mayBeFull || mayBeGone) && failure === 'rejected')
+      yield `${call} of ${path} was refused: ${String(value)}`;
+  }
+}
+
+/** A saga stays open while it compensates, and cannot be cancelled in that time. */
+function mayBeCompensating(history: History, path: string): boolean {
+  const isSaga = history.taskOf(path).steps?.some(({ hasUndo }) => hasUndo) === true;
+  return isSaga && history.succeeded('result', path).every(({ value }) => value.state !== 'SUCCEEDED');
+}
+
+/** The user reads a run's state after each refusal of a signal or a cancellation. */
+export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterable<string> {
+  for (const { call, path, failure, value, atMs } of [...history.calls('signal'), ...history.succeeded('cancel')]) {
+    if (!history.isOfJob(path) || excuses('refusal before a restore', history.isRewound(path))) continue;
+    if (excuses('compensating saga', value === false && mayBeCompensating(history, path))) continue;
+    if (failure !== 'rejected' && value !== false) continue;
+    // The two times of a call come from different clocks.
+    const state = history.succeeded('state', path).find(({ startMs }) => startMs > atMs - 1)?.value;
+    if (state === 'PENDING' || state === 'RUNNING') yield `${call} of ${path} was refused, but the run is ${state}`;
+    const continues = history.attempts.some((one) => one.run === path && one.outcome === 'returned' && one.atMs > atMs);
+    if (call === 'signal' && continues && !history.isRetried(path))
+      yield `${call} of ${path} was refused: ${String(value)}`;
+  }
+}
+
+export function* calmSchedulersRespond(history: History, excuses: Excuses): Iterable<string> {
+  for (const { call, path, failure, value, atMs, tookMs } of history.all('called')) {
+    if (!history.isOfJob(path)) continue;
+    const startMs = atMs - tookMs;
+    const isDisturbed =
+      startMs < history.phaseMs('hosts-up') || history.hasArchiveOutage || !history.isCalm(startMs, atMs);
+    if (!excuses('call during a fault', isDisturbed) && (failure === 'unavailable' || failure === 'unknown'))
+      yield `${call} of ${path} failed in a calm period: ${String(value)}`;
+  }
+}

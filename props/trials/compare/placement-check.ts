@@ -1,0 +1,40 @@
+import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
+import { bundleBuiltIn } from '../../../sim/loading/bundle.js';
+import { runInThreads } from '../../../sim/placement/run-in-threads.js';
+import { ThreadPool } from '../../../sim/placement/thread-pool.js';
+import type { HuntedScenario } from '../../../sim/hunt/hunt.js';
+import type { PlacementCheck } from '../../../web/report/comparison.js';
+import type { Rerun } from './rerun.js';
+
+/** Reruns seeds of built-in scenarios with one worker thread per node. It reuses its threads until it is closed. */
+export class PlacementChecker {
+  private readonly pool = new ThreadPool();
+  /** The URL of each scenario module's bundle. */
+  private readonly bundles = new Map<string, string>();
+
+  /** @param cutAtMs Stops each rerun at this simulated time. The single-threaded run is then repeated up to it too. */
+  constructor(
+    private readonly rerun: Rerun,
+    private readonly cutAtMs: number | undefined,
+  ) {}
+
+  /** Returns the seed's fingerprints on one thread and with a thread per node. */
+  async check({ name, reference }: HuntedScenario, run: RunSummary): Promise<PlacementCheck> {
+    const { pool, bundles, cutAtMs } = this;
+    // The bundle only saves time, so the check also runs without a writable temporary folder.
+    const module =
+      bundles.get(reference.module) ?? (await bundleBuiltIn(reference.module).catch(() => reference.module));
+    bundles.set(reference.module, module);
+    const cut = cutAtMs === undefined ? {} : { cutAtMs };
+    const spec = { seed: run.seed, params: reference.params, ...cut };
+    const [inline, threads] = await Promise.all([
+      cutAtMs === undefined ? run : this.rerun(reference, spec, {}),
+      runInThreads({ ...reference, module }, spec, { threads: 'per-node', pool }),
+    ]);
+    return { scenario: name, seed: run.seed, inline: inline.fingerprint, threads: threads.fingerprint, ...cut };
+  }
+
+  close(): Promise<void> {
+    return this.pool.close();
+  }
+}

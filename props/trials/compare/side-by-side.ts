@@ -1,0 +1,51 @@
+import { percentile } from '../../../web/report/comparison.js';
+import { formatDuration, formatNumber } from '../../../terminal/output.js';
+import type { Figures } from './experiment.js';
+
+/** The simulated and real values of one measurement. Each experiment contributes at most one value. */
+export interface Pair {
+  readonly figure: string;
+  readonly simulated: readonly number[];
+  readonly real: readonly number[];
+}
+
+const NAMES: Readonly<Record<string, string>> = Object.freeze({
+  tasksAccepted: 'tasks accepted',
+  tasksLost: 'tasks lost',
+  executedTwice: 'tasks executed twice',
+  effectsRefused: 'duplicate effects blocked by fencing',
+  standstillMs: 'longest gap without a completed task',
+  takeOverMs: 'time until a new leader',
+  splitBrainMs: 'time with two would-be leaders',
+});
+const CLOSE_FACTOR = 2;
+
+export function pairsOf(simulated: readonly Figures[], real: readonly Figures[]): readonly Pair[] {
+  return Object.keys(NAMES).map((figure) => ({
+    figure,
+    simulated: simulated.flatMap((run) => run[figure] ?? []),
+    real: real.flatMap((run) => run[figure] ?? []),
+  }));
+}
+
+/** Returns a table row: the label, the simulated and real median and range, and the ratio between the medians. */
+export function rowOf(pair: Pair): readonly string[] {
+  const format = pair.figure.endsWith('Ms') ? formatDuration : formatNumber;
+  const cell = (values: readonly number[]): string => {
+    if (values.length === 0) return 'never occurred';
+    const [least, median, most] = [0, 50, 100].map((percent) => format(percentile(values, percent)!));
+    return least === most ? median! : `${median} (${least} to ${most})`;
+  };
+  return [NAMES[pair.figure]!, cell(pair.simulated), cell(pair.real), distanceOf(pair)];
+}
+
+function distanceOf({ simulated, real }: Pair): string {
+  const [expected, found] = [percentile(simulated, 50), percentile(real, 50)];
+  if (expected === undefined || found === undefined) return '-';
+  if (expected === found) return 'equal';
+  const factor = Math.max(expected / found, found / expected);
+  const apart = Number.isFinite(factor) ? `x ${factor.toFixed(1)}` : 'one is 0';
+  if (factor <= CLOSE_FACTOR) return apart;
+  const isMet = simulated.some((value) => value <= found) && simulated.some((value) => value >= found);
+  return `${apart}, ${isMet ? 'but within the simulated range' : 'outside the simulated range'}`;
+}

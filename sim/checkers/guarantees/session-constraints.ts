@@ -1,0 +1,113 @@
+import { isOpen, type Operation } from '../histories/index.js';
+
+/** The guarantees of Terry et al. (Session guarantees for weakly consistent replicated data, 1994). */
+export type SessionGuarantee = 'read-your-writes' | 'monotonic-reads' | 'monotonic-writes' | 'writes-follow-reads';
+
+/** A constraint from one session: the write `before` must precede the write `after`. */
+export interface Constraint {
+  readonly before: string;
+  readonly after: string;
+  readonly guarantee: SessionGuarantee;
+  readonly because: Operation;
+}
+
+/** The prefix of marker names. The name of a written value never starts with it. */
+const MARK = '#';
+
+/**
+ * Returns true if `name` is a marker and not a written value. Markers are helper nodes that keep the graph of ordering
+ * constraints small. Suppose that a write must follow 100 earlier writes of a session. The session's latest marker
+ * already follows all 100, so one constraint on that marker is enough.
+ */
+export function isMark(name: string): boolean {
+  return name.startsWith(MARK);
+}
+
+/**
+ * All constraints on the order of one key's writes. The number of constraints is proportional to the number of
+ * operations, whichever guarantees are checked.
+ */
+export class Constraints {
+  readonly all: Constraint[] = [];
+  private marks = 0;
+
+  constructor(private readonly guarantees: ReadonlySet<SessionGuarantee>) {}
+
+  add(guarantee: SessionGuarantee, before: string | undefined, after: string, because: Operation): void {
+    if (before === undefined || before === after || !this.guarantees.has(guarantee)) return;
+    this.all.push({ before, after, guarantee, because });
+  }
+
+  /**
+   * Creates a helper node (see `isMark`) that is ordered after the write of `value` and after the previous marker,
+   * `former`. Returns the new marker's name.
+   */
+  mark(guarantee: SessionGuarantee, value: string, former: string | undefined, because: Operation): string {
+    this.marks += 1;
+    const mark = `${MARK}${this.marks}`;
+    this.add(guarantee, value, mark, because);
+    this.add(guarantee, former, mark, because);
+    return mark;
+  }
+}
+
+/**
+ * Derives one session's constraints on the order of one key's writes. Each guarantee is handled independently and never
+ * assumes another.
+ */
+export class SessionConstraints {
+  private lastWrite: string | undefined;
+  private lastRead: string | undefined;
+  private readMark: string | undefined;
+  /**
+   * The values that this session has written, in order. `mark` names a helper node in the constraint graph that is
+   * ordered after this write and all of the session's earlier writes.
+   */
+  private readonly own: { readonly value: string; readonly mark: string }[] = [];
+  private readonly placeOf = new Map<string, number>();
+  /**
+   * The last time this session read one of its own values. `count` is the number of writes that the session had made by
+   * then.
+   */
+  private ownRead: { readonly value: string; readonly count: number } | undefined;
+
+  constructor(private readonly ordering: Constraints) {}
+
+  write(operation: Operation, value: string): void {
+    this.ordering.add('monotonic-writes', this.lastWrite, value, operation);
+    this.ordering.add('writes-follow-reads', this.readMark, value, operation);
+    // A write with an unknown outcome may take effect after all of the session's later operations, or never.
+    if (isOpen(operation)) return;
+    this.lastWrite = value;
+    const mark = this.ordering.mark('read-your-writes', value, this.own.at(-1)?.mark, operation);
+    this.placeOf.set(value, this.own.length);
+    this.own.push({ value, mark });
+  }
+
+  read(operation: Operation, value: string): void {
+    this.ordering.add('monotonic-reads', this.lastRead, value, operation);
+    this.seeOwnWrites(operation, value);
+    this.readMark = this.ordering.mark('writes-follow-reads', value, this.readMark, operation);
+    this.lastRead = value;
+  }
+
+  /**
+   * Applies read-your-writes to a read that returned `value`. The read must reflect every write that this session has
+   * made, so each of those writes must precede the write of `value`.
+   */
+  private seeOwnWrites(operation: Operation, value: string): void {
+    const requireBefore = (before: string | undefined): void =>
+      this.ordering.add('read-your-writes', before, value, operation);
+    const place = this.placeOf.get(value);
+    if (place === undefined) return requireBefore(this.own.at(-1)?.mark);
+    const { ownRead } = this;
+    const isRepeated = ownRead?.value === value;
+    // The session wrote `value` and later read `ownRead.value`, so `value` is the older of the two. Reading `value` now
+    // requires the opposite order. That is already a violation, so no further constraints are needed.
+    if (ownRead !== undefined && !isRepeated && place < ownRead.count) return requireBefore(ownRead.value);
+    requireBefore(this.own[place - 1]?.mark);
+    const from = isRepeated ? ownRead.count : place + 1;
+    for (const later of this.own.slice(from)) requireBefore(later.value);
+    this.ownRead = { value, count: this.own.length };
+  }
+}

@@ -1,0 +1,198 @@
+import type { Plain } from '../../../runtime/schema/data.js';
+import { HistoryError, type Operation, type ProcessName } from '../histories/index.js';
+import { describeOperation, plainKey } from '../linearizability/index.js';
+import {
+  Constraints,
+  isMark,
+  SessionConstraints,
+  type Constraint,
+  type SessionGuarantee,
+} from './session-constraints.js';
+
+export const SESSION_GUARANTEES: readonly SessionGuarantee[] = [
+  'read-your-writes',
+  'monotonic-reads',
+  'monotonic-writes',
+  'writes-follow-reads',
+];
+
+/** Explains why no order of a key's writes satisfies the session guarantees. */
+export interface SessionViolation {
+  readonly key: string | null;
+  /** The latest of the conflicting operations. */
+  readonly culprit: Operation;
+  readonly explanation: string;
+}
+
+const READS: ReadonlySet<string> = new Set(['read', 'get']);
+const WRITES: ReadonlySet<string> = new Set(['write', 'put']);
+const INITIAL = 'the initial value';
+const AFTER_FIRST = { before: INITIAL, guarantee: 'monotonic-writes' } as const;
+
+/**
+ * Checks session guarantees, treating each process as a session. The writes to each key must have one order that
+ * satisfies the requested guarantees for every session. There are no constraints between sessions.
+ *
+ * Each value must be written only once, so that a read identifies its write.
+ * @returns The first violation, or undefined if the guarantees hold.
+ * @throws HistoryError if a value is written twice, or an operation is neither a read nor a write.
+ */
+export function findSessionViolation(
+  operations: readonly Operation[],
+  guarantees: readonly SessionGuarantee[],
+  initial: Plain,
+  file = 'the history',
+): SessionViolation | undefined {
+  const keys = new Map<string | null, Operation[]>();
+  for (const operation of [...operations].sort((left, right) => left.calledAt - right.calledAt)) {
+    requireReadOrWrite(operation, file);
+    const own = keys.get(operation.key) ?? [];
+    keys.set(operation.key, own);
+    own.push(operation);
+  }
+  for (const [key, own] of keys) {
+    const found = checkKey(key, own, new Set(guarantees), initial, file);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+function requireReadOrWrite({ f, line }: Operation, file: string): void {
+  if (READS.has(f) || WRITES.has(f)) return;
+  throw new HistoryError(
+    file,
+    line,
+    `session guarantees cannot be checked for ${f}; only read, get, write and put are supported`,
+  );
+}
+
+function checkKey(
+  key: string | null,
+  operations: readonly Operation[],
+  guarantees: ReadonlySet<SessionGuarantee>,
+  initial: Plain,
+  file: string,
+): SessionViolation | undefined {
+  const writes = writesOf(operations, initial, file);
+  const ordering = new Constraints(guarantees);
+  const sessions = new Map<ProcessName, SessionConstraints>();
+  for (const operation of operations) {
+    const session = sessions.get(operation.process) ?? new SessionConstraints(ordering);
+    sessions.set(operation.process, session);
+    if (WRITES.has(operation.f)) {
+      session.write(operation, nameOf(operation.argument));
+    } else if (operation.result !== undefined) {
+      const value = nameOfRead(operation.result, initial);
+      if (value !== INITIAL && !writes.has(value)) {
+        return {
+          key,
+          culprit: operation,
+          explanation: `${describeOperation(operation)}: that value was never written`,
+        };
+      }
+      session.read(operation, value);
+    }
+  }
+  const fromFirst = [...writes].map(([after, because]) => ({ ...AFTER_FIRST, after, because }));
+  return contradiction(key, [...ordering.all, ...fromFirst]);
+}
+
+function writesOf(operations: readonly Operation[], initial: Plain, file: string): ReadonlyMap<string, Operation> {
+  const writes = new Map<string, Operation>();
+  for (const operation of operations) {
+    if (!WRITES.has(operation.f)) continue;
+    const value = nameOf(operation.argument);
+    const other = writes.get(value);
+    if (other !== undefined || value === nameOf(initial)) {
+      const where = other === undefined ? 'the initial value' : `also written at line ${other.line}`;
+      throw new HistoryError(
+        file,
+        operation.line,
+        `${value} is ${where}; checking session guarantees requires each value to be written only once`,
+      );
+    }
+    writes.set(value, operation);
+  }
+  return writes;
+}
+
+function nameOf(value: Plain): string {
+  return String(plainKey(value));
+}
+
+function nameOfRead(value: Plain, initial: Plain): string {
+  const name = nameOf(value);
+  return name === nameOf(initial) ? INITIAL : name;
+}
+
+/** Looks for a cycle in the ordering constraints. */
+function contradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
+  const from = new Map<string, Constraint[]>();
+  for (const constraint of ordering) {
+    const known = from.get(constraint.before);
+    if (known === undefined) from.set(constraint.before, [constraint]);
+    else known.push(constraint);
+  }
+  const done = new Set<string>();
+  for (const start of from.keys()) {
+    const cycle = findCycle(start, from, done);
+    if (cycle === undefined) continue;
+    const between = betweenWrites(cycle);
+    const constraints = between.filter(({ before }) => before !== INITIAL);
+    const last = constraints.reduce((latest, constraint) =>
+      constraint.because.calledAt > latest.because.calledAt ? constraint : latest,
+    );
+    const sentences = between.map(({ before, after, guarantee, because }) =>
+      before === INITIAL
+        ? `${after} was written after the initial value`
+        : `${before} must precede ${after} (${guarantee}: line ${because.line}, process ${because.process}, ${describeOperation(because)})`,
+    );
+    return { key, culprit: last.because, explanation: sentences.join('; but ') };
+  }
+  return undefined;
+}
+
+/**
+ * Rewrites a cycle of ordering constraints for the error message, so that it mentions only real writes and no helper
+ * nodes (see `isMark`). For example, `a → #1 → #2 → b` becomes `a → b`.
+ */
+function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
+  const start = cycle.findIndex(({ before }) => !isMark(before));
+  const constraints: Constraint[] = [];
+  let before = '';
+  for (const constraint of [...cycle.slice(start), ...cycle.slice(0, start)]) {
+    if (!isMark(constraint.before)) before = constraint.before;
+    if (!isMark(constraint.after)) constraints.push({ ...constraint, before });
+  }
+  return constraints;
+}
+
+function findCycle(
+  start: string,
+  from: ReadonlyMap<string, readonly Constraint[]>,
+  done: Set<string>,
+): readonly Constraint[] | undefined {
+  const path: Constraint[] = [];
+  const depthOf = new Map<string, number>([[start, 0]]);
+  const nextOf = new Map<string, number>();
+  let at = start;
+  for (;;) {
+    const index = nextOf.get(at) ?? 0;
+    nextOf.set(at, index + 1);
+    const constraint = from.get(at)?.[index];
+    if (constraint === undefined) {
+      done.add(at);
+      depthOf.delete(at);
+      const back = path.pop();
+      if (back === undefined) return undefined;
+      at = back.before;
+      continue;
+    }
+    const depth = depthOf.get(constraint.after);
+    if (depth !== undefined) return [...path.slice(depth), constraint];
+    if (done.has(constraint.after)) continue;
+    path.push(constraint);
+    depthOf.set(constraint.after, path.length);
+    at = constraint.after;
+  }
+}
