@@ -8,7 +8,7 @@ import { UsageError } from '../../terminal/usage-error.js';
 /** A text replacement in one source file. */
 const edit = z.strictObject({
   /** The source file, relative to the project root. */
-  file: z.string().regex(/^(runtime|protocols|scheduler|service|sim|props)\/[A-Za-z0-9_./-]+\.ts$/),
+  file: z.string().regex(/^(runtime|protocols|scheduler|service|tasks|sim|props|testing)\/[A-Za-z0-9_./-]+\.ts$/),
   /** A string that occurs exactly once in the file. */
   find: z.string().min(1),
   replace: z.string(),
@@ -50,7 +50,7 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
 const FORMS: Readonly<Record<string, string>> = {
   name: '3 to 80 lowercase letters, digits and "-"',
-  file: 'a .ts file under runtime, protocols, scheduler, service, sim or props, relative to the project root',
+  file: 'a .ts file under runtime, protocols, scheduler, service, tasks, sim, props or testing, relative to the project root',
   test: 'a .test.ts file, relative to the project root',
 };
 
