@@ -28,12 +28,12 @@ function only(name, comment, from, may, { builtins = false } = {}) {
 /** The subfolders and top-level files of these folders, lowest first. Each may import only earlier ones. `a|b` is one part. */
 const ORDER = {
   scheduler: `model options observations store definitions task-files upgrade capacity election clock effects requests rollouts retention durable
-    discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index exports service`,
+    discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index`,
   service: `packaging parsing log process values journal config tracing client lifecycle certificates membership status backup
     autoscaling self-healing definitions etcd metrics run-logs executors control archive recording http grpc node`,
   sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties checkers define-scenario faults races/ordering
     races/access trace usage guard world minimise exploration artifact races/search explanation races/cause recording index loading process
-    races/footprints database|races/changes placement user-index races/operations hunt exports`,
+    races/footprints database|races/changes placement user-index races/operations hunt`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks
     isolation fs timing tracing tracer builtins net http http2 crypto threads obstacles loader warm-code builtin-table simulated-process machine
     node-process inline-client`,
@@ -157,12 +157,6 @@ const layers = [
     'The scheduler core imports the runtime core, protocols and itself.',
     { path: coreOf('scheduler'), pathNot: test },
     [coreOf('runtime'), coreOf('protocols'), coreOf('scheduler'), ...coreLibraries],
-  ),
-  only(
-    'scheduler-old-names',
-    'scheduler/service only re-exports a released module from its new place.',
-    { path: '^scheduler/service/' },
-    ['^service/'],
   ),
   {
     name: 'service',

@@ -95,9 +95,8 @@ const forcedPlain = {
 };
 
 const everythingExported = {
-  selector: 'ExportAllDeclaration[exported=null]:not([source.value=/^\\.\\/(user-)?index\\.js$/])',
-  message:
-    "List the exports by name, so that internal ones do not become public. `export *` is allowed only for the folder's own index.",
+  selector: 'ExportAllDeclaration[exported=null]',
+  message: 'List the exports by name, so that internal ones do not become public.',
 };
 
 const ownProcess = 'This test needs a process of its own. Name the file *.isolated.test.ts.';

@@ -33,7 +33,7 @@ const LAYERS = [
     exclude: ['**/*.{sim,isolated,node}.test.ts', EXAMPLES],
     isolate: false,
     // The package's own name resolves to `dist/`, which this layer must not need.
-    alias: [{ find: /^orrery$/, replacement: `${import.meta.dirname}/runtime/exports.ts` }],
+    alias: [{ find: /^orrery$/, replacement: `${import.meta.dirname}/runtime/index.ts` }],
   },
 ];
 

@@ -20,7 +20,6 @@ const forbidden: readonly (readonly [from: string, line: string, rule: string])[
   ['scheduler/to-service.ts', `import '../service/node/index.js';`, 'scheduler-core'],
   ['scheduler/to-sim.ts', `import '../sim/index.js';`, 'scheduler-core'],
   ['scheduler/to-library.ts', `import 'yaml';`, 'scheduler-core'],
-  ['scheduler/service/to-core.ts', `import '../index.js';`, 'scheduler-old-names'],
   ['service/node/to-sim.ts', `import '../../sim/index.js';`, 'service'],
   ['service/node/to-props.ts', `import '../../props/index.js';`, 'service'],
   ['service/node/to-web.ts', `import '../../web/index.js';`, 'service'],
@@ -70,7 +69,6 @@ const allowed: readonly (readonly [from: string, line: string])[] = [
   ['protocols/lease/index.ts', `import './inner.js';`],
   ['protocols/raft/index.ts', `import '../lease/index.js';`],
   ['scheduler/index.ts', `import '../protocols/raft/index.js';`],
-  ['scheduler/service/old.ts', `import '../../service/node/index.js';`],
   [
     'service/node/index.ts',
     `import 'node:http';\nimport '../../scheduler/index.js';\nimport '../../runtime/node/index.js';`,

@@ -130,14 +130,13 @@ for (const path of ['sim/*.ts', 'checks/repo/*.ts']) {
   testSample(`a double cast to Plain is reported in ${path}`, path, doubleCast, ['no-restricted-syntax']);
 }
 
-for (const [file, source, rules] of [
-  ['protocols/raft/index.ts', './messages.js', ['no-restricted-syntax']],
-  ['runtime/node/index.ts', './disk.js', ['no-restricted-syntax']],
-  ['sim/index.ts', './exploration/index.js', ['no-restricted-syntax']],
-  ['sim/exports.ts', './index.js', []],
+for (const [file, source] of [
+  ['protocols/raft/index.ts', './messages.js'],
+  ['runtime/node/index.ts', './disk.js'],
+  ['sim/index.ts', './exploration/index.js'],
 ] as const) {
   const text = `export * from '${source}';`;
-  testSample(`${text} is ${rules.length > 0 ? 'reported' : 'allowed'} in ${file}`, file, text, rules);
+  testSample(`${text} is reported in ${file}`, file, text, ['no-restricted-syntax']);
 }
 
 const lines = Array.from({ length: 401 }, (_, index) => `  f(${index});`).join('\n');

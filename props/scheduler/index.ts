@@ -186,6 +186,3 @@ export function schedulerProperties({ consistency }: Guarantees): Properties {
 export function simulatedProperties(guarantees: Guarantees): Properties {
   return withRealWorkProperties(schedulerProperties(guarantees), schedulerPromise(guarantees).completions === 'once');
 }
-// Aliases for the names under which an earlier release exported these two functions.
-export { drawTaskBursts as drawRush } from './workloads/bursts.js';
-export { drawUnenforceableLimits as drawVainLimits } from './workloads/tasks/queued-tasks.js';

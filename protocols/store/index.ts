@@ -3,15 +3,8 @@ export { findCommandFault, findOperationsFault } from './operations/validation.j
 export { findDuplicateKey } from './operations/duplicate-keys.js';
 export { outcomeType, storeCommandType, type Outcome, type StoreCommand, type Transaction } from './command.js';
 export { repeatedOutcome } from './requests.js';
-export {
-  forgetDeadline,
-  leaseClockMs,
-  rearm,
-  setDeadline,
-  type LeaseClockContext,
-  type LeaseTimes,
-} from './leases/deadlines.js';
-export { changeIndexFrom, compactChanges, firstKeptRevision, recordChange } from './history/history.js';
+export { forgetDeadline, leaseClockMs, rearm, setDeadline, type LeaseTimes } from './leases/deadlines.js';
+export { compactChanges, firstKeptRevision, recordChange } from './history/history.js';
 export { freezeEntries, readFrozen, readFrozenPage, thawEntries } from './snapshots/frozen-entries.js';
 export { imageOfStore, imageWithoutEntries, stateHash, storeOfImage, type StoreImage } from './snapshots/image.js';
 export { fingerprintOf, plainEqual, plainSizeBytes } from '../../runtime/schema/plain-value.js';
@@ -27,7 +20,7 @@ export {
   timesToNote,
 } from './leases/lease-times.js';
 export { defaultStoreLimits, LISTED_MAX, type StoreLimits } from './limits.js';
-export { emptyStore, type Change, type ChangeHistory, type Lease, type Store } from './store.js';
+export { emptyStore, type Change, type ChangeHistory, type Store } from './store.js';
 export { DEFAULT_MAX_STATE_BYTES, isExhausted, revisionToCompact } from './size.js';
 export { readStore } from './operations/range.js';
 export {
