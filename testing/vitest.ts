@@ -327,7 +327,7 @@ async function findCause(
   const { seed, setup, plan, violations } = result;
   const target = shrunk?.violation ?? violations[0];
   if (target === undefined || target.property === 'run-ends' || escapes.length > 0) return undefined;
-  const { causeOfFailure } = await import('../sim/hunt/cause-of-failure.js');
+  const { causeOfFailure } = await import('../sim/races/cause-of-failure.js');
   return causeOfFailure(scenario, shrunk?.best ?? { seed, setup, plan }, target, { onRun });
 }
 

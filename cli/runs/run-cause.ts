@@ -1,6 +1,6 @@
 import { recordedCause, type Artifact } from '../../sim/artifact/artifact.js';
 import type { Cause } from '../../sim/races/access/cause.js';
-import { causeOfFailure } from '../../sim/hunt/cause-of-failure.js';
+import { causeOfFailure } from '../../sim/races/cause-of-failure.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
 import type { RunCase } from '../../sim/minimise/index.js';
 import type { Violation } from '../../sim/properties/property.js';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { hasDatabases } from '../../sim/database/database.fixture.js';
 import { postgres } from '../../sim/database/databases.js';
-import { searchedRuns } from '../../sim/database/races/search.fixture.js';
+import { searchedRuns } from '../../sim/races/search/search.fixture.js';
 import { simulate } from '../../sim/process/simulate.fixture.js';
 import type { HandlerSimulation } from './options.js';
 import { application, huntSeeds, scenarioOf } from './simulate.fixture.js';

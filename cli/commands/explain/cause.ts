@@ -1,5 +1,5 @@
 import type { Cause } from '../../../sim/races/access/cause.js';
-import { HANG_MS } from '../../../sim/hunt/cause-of-failure.js';
+import { HANG_MS } from '../../../sim/races/cause-of-failure.js';
 import type { MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { PlacedRun } from '../../../sim/placement/placed-run.js';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { databaseScenario, hasDatabases, serviceScenario } from '../../database/database.fixture.js';
 import { postgres } from '../../database/databases.js';
-import { HELPERS, SCHEMA } from '../../database/races/bugs.fixture.js';
-import { searchedRuns } from '../../database/races/search.fixture.js';
-import { causeOfFailure } from '../../hunt/cause-of-failure.js';
+import { HELPERS, SCHEMA } from '../search/bugs.fixture.js';
+import { searchedRuns } from '../search/search.fixture.js';
+import { causeOfFailure } from '../cause-of-failure.js';
 import { simulate } from '../../process/simulate.fixture.js';
 import { OPAQUE_QUEUES, TRACEABLE_QUEUES } from './queues.fixture.js';
 

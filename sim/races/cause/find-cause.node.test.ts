@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { databaseScenario, hasDatabases } from '../../database/database.fixture.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { causeOfFailure } from '../../hunt/cause-of-failure.js';
+import { causeOfFailure } from '../cause-of-failure.js';
 import { simulate } from '../../process/simulate.fixture.js';
 import { postgres, redis } from '../../user-index.js';
 import { causeLines } from '../../explanation/format/cause-text.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hasDatabases, serviceScenario } from '../database.fixture.js';
+import { hasDatabases, serviceScenario } from '../../database/database.fixture.js';
 import type { ScenarioDefinition } from '../../define-scenario.js';
 import { explore, exploreHere } from '../../hunt/explore.js';
 import { describeCoverage } from '../../usage/coverage.js';

@@ -1,5 +1,5 @@
 import { isMainThread } from 'node:worker_threads';
-import type { Cause } from '../races/access/cause.js';
+import type { Cause } from './access/cause.js';
 import { isInputError } from '../loading/input-error.js';
 import type { RunCase, TargetViolation } from '../minimise/run-case.js';
 import { PlacedRun } from '../placement/placed-run.js';
@@ -30,7 +30,7 @@ export async function causeOfFailure(
   { budgetMs = 300_000, maxSteps, onRun }: CauseOptions = {},
 ): Promise<Cause | undefined> {
   if (!runCase.setup.nodes.some((node) => databaseOf(scenario, node))) return undefined;
-  const { findCause } = await import('../races/cause/find-cause.js');
+  const { findCause } = await import('./cause/find-cause.js');
   const placed = PlacedRun.inline(scenario, false);
   const untilMs = performance.now() + budgetMs;
   let runs = 0;

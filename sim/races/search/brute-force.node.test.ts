@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
-import { hasDatabases, serviceScenario } from '../database.fixture.js';
+import { hasDatabases, serviceScenario } from '../../database/database.fixture.js';
 import { searchedRuns } from './search.fixture.js';
 
 /** `x` and `y` are rows, and `r` is a Redis key. A write stores all that its request has read. */

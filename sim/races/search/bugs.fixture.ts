@@ -1,5 +1,5 @@
 // One small service for each kind of race. `isFixed` selects the correct version.
-import type { Service } from '../database.fixture.js';
+import type { Service } from '../../database/database.fixture.js';
 
 export interface Bug extends Service {
   readonly needsFaults?: boolean;
