@@ -16,14 +16,7 @@ export {
   type CoordinatorRequest,
   type WatchEvent,
 } from './messages.js';
-export {
-  CLUSTER_VERSION_KEY,
-  clusterVersionOf,
-  FULLNESS_VERSION,
-  PACKING_VERSION,
-  RAW_STRINGS_VERSION,
-  USAGE_VERSION,
-} from './cluster-version.js';
+export { CLUSTER_VERSION_KEY, clusterVersionOf } from './cluster-version.js';
 export {
   compareType,
   coordinatorErrorType,

@@ -80,7 +80,7 @@ export type StoreUsage = Infer<typeof storeUsageType>;
 export const coordinatorAnswers = messages('coordinator-answer', {
   /**
    * `isFull` means that the store has reached its size limit. The store still accepts writes, but clients should not
-   * submit new work until the store has shrunk. `usage` is set from cluster version 13, except by gossip.
+   * submit new work until the store has shrunk. Gossip does not report `usage`.
    */
   'txn-done': {
     requestId: t.string,

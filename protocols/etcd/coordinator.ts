@@ -62,9 +62,8 @@ export const etcdCoordinator: Coordinator = Object.freeze({
     ];
   },
   storeActors(_node: NodeId, _cluster: CoordinatorCluster, options: Plain) {
-    const { prefix = DEFAULT_ETCD_PREFIX, store } = (options ?? {}) as EtcdCoordinatorOptions;
-    const params = { ...(store as object | null), namespace: namespaceOf(prefix) };
-    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params }];
+    const { store = null } = (options ?? {}) as EtcdCoordinatorOptions;
+    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params: store }];
   },
 });
 

@@ -32,13 +32,7 @@ export const leaseCoordinator: Coordinator = Object.freeze({
   },
   storeActors(_node: NodeId, { stores }: CoordinatorCluster, options: Plain) {
     assert(stores.length <= 1, 'several store nodes need the replicated store; see protocols/lease/replicated');
-    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params: storeOptionsOf(options) }];
+    const { store = null } = (options ?? {}) as LeaseCoordinatorOptions;
+    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params: store }];
   },
 });
-
-/** The store's options, with the members' namespace. */
-export function storeOptionsOf(options: Plain): Plain {
-  const { member, store = null } = (options ?? {}) as LeaseCoordinatorOptions;
-  const { namespace = '' } = (member ?? {}) as { readonly namespace?: string };
-  return namespace === '' ? store : { ...(store as object | null), namespace };
-}

@@ -43,7 +43,7 @@ export function applyCommand(turn: MachineTurn, command: Plain, index: number): 
   return applied?.notice === undefined ? { result } : { result, notice: plainOrNull(turn, applied.notice, 'notice') };
 }
 
-/** Returns a result that may come from a snapshot of an earlier release, which stored results without validating them. */
+/** Returns a result from a snapshot. A stored snapshot can hold results that were never validated. */
 export function storedResult(turn: MachineTurn, result: Plain): Plain {
   return isOwnMachine(turn.machine) || isPlain(result) ? result : plainOrNull(turn, result, 'result');
 }

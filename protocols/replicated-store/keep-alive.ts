@@ -40,7 +40,7 @@ export function keepAlive(
   if (lessor.ending.has(leaseId)) {
     // This node has already proposed that the lease expire, and cannot withdraw the proposal. To find out whether the
     // expiry committed, propose a checkpoint after it and reply once the checkpoint is applied.
-    return lessor.mayNote ? checkpointFullTtl(context, lessor, continuation) : holder.elsewhere(context, lessor, asked);
+    return checkpointFullTtl(context, lessor, continuation);
   }
   const lease = lessor.store.leases.get(leaseId);
   // Keep the lease from expiring while the Raft request is pending.

@@ -180,7 +180,6 @@ export function expiryFailed(context: LessorContext, lessor: Lessor, leaseId: st
 
 /** Proposes a checkpoint of remaining TTLs, skipping leases whose previous checkpoint is still in flight. */
 function checkpointTimes(context: LessorContext, lessor: Lessor, times: LeaseCheckpoint['leases']): void {
-  if (!lessor.mayNote) return;
   const leases = times.filter(({ leaseId }) => lessor.store.leases.get(leaseId)?.notesUnderWay === 0);
   for (const { leaseId } of leases) countCheckpoints(lessor, leaseId, 1);
   proposeCheckpoint(context, lessor, leases);

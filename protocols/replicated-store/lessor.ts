@@ -59,8 +59,6 @@ export interface Lessor extends LeaseTimes {
   /** '' if no leader is known. */
   leader: NodeId;
   office: LessorRole;
-  /** Whether all replicas understand lease checkpoints. */
-  mayNote: boolean;
   /** Primary: the proposal id of each lease whose expiry is in flight. These leases cannot be renewed. */
   readonly ending: Map<string, string>;
   /** The size of the replica's store, as of the last applied entry. */
@@ -72,7 +70,6 @@ export interface Lessor extends LeaseTimes {
 export function newLessor<Options extends LessorOptions>(
   options: Options,
   limits: Partial<StoreLimits>,
-  mayNote: boolean,
 ): Lessor & { readonly options: Options } {
   return {
     options,
@@ -92,7 +89,6 @@ export function newLessor<Options extends LessorOptions>(
     term: 0,
     leader: '',
     office: 'none',
-    mayNote,
     ending: new Map(),
     usage: { bytes: 0, maxBytes: DEFAULT_MAX_STATE_BYTES },
     compactingUntilMs: 0,

@@ -4,7 +4,6 @@ import type { ImageInParts, StateMachine } from '../raft/index.js';
 import {
   applyCommand,
   checkpointLeases,
-  clusterVersionIn,
   countEntries,
   DEFAULT_MAX_STATE_BYTES,
   emptyStore,
@@ -12,11 +11,9 @@ import {
   imageOfStore,
   imageWithoutEntries,
   LISTED_MAX,
-  mayPack,
   packEntry,
   packOutcome,
   packTransaction,
-  readFrozen,
   readFrozenPage,
   readStore,
   revisionToCompact,
@@ -84,10 +81,7 @@ export interface ReplicatedStoreOptions {
   readonly reportsPrevious?: boolean;
   /** The key prefixes whose entries are sent to the subscriber after a snapshot is restored. Default: none. */
   readonly summarized?: readonly string[];
-  /**
-   * Whether to pack transactions for the log, once the cluster version allows it. The proposer then gets a packed
-   * outcome. Default false.
-   */
+  /** Whether to pack transactions for the log. The proposer then gets a packed outcome. Default false. */
   readonly packs?: boolean;
   /** The store's capacity. Default: 1 GiB. */
   readonly maxStateBytes?: number | undefined;
@@ -103,18 +97,16 @@ export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMach
     init: () => emptyStore(options.limits),
     toImage(store: Store) {
       const image = imageOfStore(store);
-      return mayPack(store) ? { ...image, entries: image.entries.map(packEntry) } : image;
+      return { ...image, entries: image.entries.map(packEntry) };
     },
     ofImage: (image: Plain) => storeOfImage(image as StoreImage),
     inParts: storeInParts,
     summary: (store: Store) => summaryOf(store, options),
     apply: (store: Store, command: Plain, index: number, original?: Plain) =>
       applyEntry(store, command as StoreEntry | PackedTransaction, original as Transaction | undefined, index, options),
-    pack(store: Store, command: Plain) {
+    pack(_store: Store, command: Plain) {
       const entry = command as StoreEntry | PackedTransaction;
-      return options.packs === true && entry.kind === 'txn' && mayPack(store)
-        ? packTransaction(entry, clusterVersionIn(store))
-        : undefined;
+      return options.packs === true && entry.kind === 'txn' ? packTransaction(entry) : undefined;
     },
     query: (store: Store, query: Plain) => answerQuery(store, query as StoreQuery),
   });
@@ -125,8 +117,7 @@ const storeInParts: ImageInParts<Store> = Object.freeze({
     freezeEntries(store);
     return { image: imageWithoutEntries(store), list: 'entries', length: countEntries(store) };
   },
-  next(store: Store, most: number) {
-    if (store.frozen?.mayPack !== true) return readFrozen(store, most);
+  next(store: Store) {
     const page = readFrozenPage(store);
     return page === undefined ? [] : { encoded: page.bytes, length: page.keyHashes.length };
   },

@@ -5,7 +5,7 @@ export { outcomeType, storeCommandType, type Outcome, type StoreCommand, type Tr
 export { repeatedOutcome } from './requests.js';
 export { forgetDeadline, leaseClockMs, rearm, setDeadline, type LeaseTimes } from './leases/deadlines.js';
 export { compactChanges, firstKeptRevision, recordChange } from './history/history.js';
-export { freezeEntries, readFrozen, readFrozenPage, thawEntries } from './snapshots/frozen-entries.js';
+export { freezeEntries, readFrozenPage, thawEntries } from './snapshots/frozen-entries.js';
 export { imageOfStore, imageWithoutEntries, stateHash, storeOfImage, type StoreImage } from './snapshots/image.js';
 export { fingerprintOf, plainEqual, plainSizeBytes } from '../../runtime/schema/plain-value.js';
 export { checkpointLeases, type LeaseCheckpoint, type StoreEntry } from './leases/leases.js';
@@ -48,7 +48,7 @@ export {
 } from './data/sorted-keys.js';
 export { versionBefore } from './history/versions.js';
 export { boundsInto, compareOutOf, eventsOutOf, operationsInto, resultsOutOf, transactionInto } from './namespace.js';
-export { clusterVersionIn, countEntries, mayPack } from './data/entries.js';
+export { countEntries } from './data/entries.js';
 export { packEntry } from './packing/packed-entry.js';
 export { packOutcome, unpackOutcome, type PackedOutcome } from './packing/packed-outcome.js';
 export { packedText } from './packing/packed-text.js';

@@ -81,8 +81,6 @@ export interface Page {
  * read yet.
  */
 export interface FrozenEntries {
-  /** Whether the packed encoding was allowed when this view was created. */
-  readonly mayPack: boolean;
   /** The last key read, or '' before the first. */
   readTo: string;
   /**

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { StoreUsage } from '../../protocols/coordinator/index.js';
 import { addresseeOf } from '../../protocols/etcd/index.js';
 import { LEASE_STORE_ACTOR, type StoreAnswer, type StoreRequest } from '../../protocols/lease/index.js';
-import { sizeFields, usageField } from '../../protocols/lease/server/state-size.js';
+import { sizeFields } from '../../protocols/lease/server/state-size.js';
 import type { Outcome } from '../../protocols/store/index.js';
 import { NodeSetupError, type LocalClient, type RunningNode } from '../../runtime/node/index.js';
 import { performance, sleep } from '../../runtime/node/real-time.js';
@@ -39,7 +39,7 @@ export function etcdPart({ node, coordinatorOptions }: NodeConfig, config: EtcdC
       commands.delete(message.requestId);
       space.ended(message.requestId);
     }
-    client?.ask(addresseeOf(message), withUsage(message, space.usage, running?.version));
+    client?.ask(addresseeOf(message), withUsage(message, space.usage));
   };
   const store = openStore(options, {
     respond,
@@ -88,10 +88,10 @@ export function etcdPart({ node, coordinatorOptions }: NodeConfig, config: EtcdC
   };
 }
 
-function withUsage(message: StoreAnswer, usage: StoreUsage | undefined, clusterVersion = 1): StoreAnswer {
+function withUsage(message: StoreAnswer, usage: StoreUsage | undefined): StoreAnswer {
   if (usage === undefined) return message;
-  if (message.type === 'store-executed') return { ...message, ...sizeFields(usage, clusterVersion) };
-  return message.type === 'store-read-done' ? { ...message, ...usageField(usage, clusterVersion) } : message;
+  if (message.type === 'store-executed') return { ...message, ...sizeFields(usage) };
+  return message.type === 'store-read-done' ? { ...message, usage } : message;
 }
 
 function since({ sinceMs }: { readonly sinceMs: number }): number {

@@ -1,4 +1,3 @@
-import { CLUSTER_VERSION_KEY, clusterVersionOf, type KeyValue } from '../../coordinator/index.js';
 import { applyNotice, applySummary, type StoreNotice, type StoreSummary } from '../../replicated-store/index.js';
 import { observedEvents } from '../observations.js';
 import { observeApplied, observeCheckpoint } from '../server/observing.js';
@@ -19,7 +18,6 @@ export function handleNotice(context: ReplicaContext, server: ReplicaServer, not
   // watches up to the current revision before compacting.
   if (applied.outcome.kind === 'compacted') publishAll(context, server);
   applyNotice(context, server, notice);
-  for (const { entry } of applied.events) learnVersion(server, entry);
   observeApplied(context, { command, applied }, true, index);
   if (applied.events.length > 0) publish(context, server, applied.events);
 }
@@ -35,13 +33,8 @@ export function handleSummary(
   summary: StoreSummary,
 ): void {
   applySummary(server, summary);
-  for (const entry of summary.entries) learnVersion(server, entry);
   const { revision, history, leases } = summary;
   const changes = history.map((change) => ({ revision: change.revision, events: observedEvents(change.events) }));
   observe(context, { type: 'replica-restored', logIndex, revision, leases, changes });
   publishAll(context, server);
-}
-
-function learnVersion(server: ReplicaServer, { key, value }: KeyValue): void {
-  if (key === (server.options.namespace ?? '') + CLUSTER_VERSION_KEY) server.clusterVersion = clusterVersionOf(value);
 }

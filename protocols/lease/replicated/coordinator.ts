@@ -4,7 +4,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { Coordinator, CoordinatorCluster } from '../../coordinator/index.js';
 import { handOver, raftMember, type RaftParameters } from '../../raft/index.js';
-import { leaseCoordinator, storeOptionsOf } from '../coordinator.js';
+import { leaseCoordinator, type LeaseCoordinatorOptions } from '../coordinator.js';
 import { LEASE_STORE_ACTOR } from '../messages.js';
 import { replicatedLeaseStore } from './machine.js';
 import { replicatedLeaseServer } from './server.js';
@@ -12,7 +12,6 @@ import { replicaDefaults, type ReplicaOptions } from './state.js';
 
 /** The shape of `options.store`: server options and Raft parameters. They must be the same on all servers. */
 type ReplicatedStoreOptions = Partial<ReplicaOptions> & {
-  readonly namespace?: string;
   readonly raft?: Partial<RaftParameters>;
   readonly maxStateBytes?: number;
 };
@@ -36,10 +35,11 @@ export const replicatedLeaseCoordinator: Coordinator = Object.freeze({
 
 function storeActors({ stores }: CoordinatorCluster, options: Plain): readonly ActorSpec[] {
   assert(stores.length > 0, 'a replicated lease store needs its nodes; name 3 or 5 in `stores`');
-  const { raft = {}, maxStateBytes, ...given } = (storeOptionsOf(options) ?? {}) as ReplicatedStoreOptions;
+  const { store } = (options ?? {}) as LeaseCoordinatorOptions;
+  const { raft = {}, maxStateBytes, ...given } = (store ?? {}) as ReplicatedStoreOptions;
   const limits = (given.limits ?? replicaDefaults.limits) as ReplicaOptions['limits'];
   const size = maxStateBytes === undefined ? {} : { maxStateBytes };
-  const member = raftMember(replicatedLeaseStore(limits, raft.maxStateBytes ?? maxStateBytes, given.namespace), {
+  const member = raftMember(replicatedLeaseStore(limits, raft.maxStateBytes ?? maxStateBytes), {
     ...size,
     ...raft,
     members: stores,

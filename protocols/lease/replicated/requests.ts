@@ -54,12 +54,7 @@ export function afterExecute(
     context.observe(repeated);
     if (kind === 'txn' && outcome.kind === 'txn-done') observeAgain(context, requestId, outcome, index);
   }
-  answer(context, replyTo, {
-    type: 'store-executed',
-    requestId,
-    outcome,
-    ...sizeFields(server.usage, server.clusterVersion),
-  });
+  answer(context, replyTo, { type: 'store-executed', requestId, outcome, ...sizeFields(server.usage) });
 }
 
 /**

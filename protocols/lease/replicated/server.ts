@@ -36,7 +36,6 @@ import {
   type ReplicaOptions,
   type ReplicaServer,
 } from './state.js';
-import { usageField } from '../server/state-size.js';
 
 /**
  * A server of the replicated lease store. The server runs on the same node as a Raft actor and handles the same
@@ -112,7 +111,7 @@ function onReadDone(context: ReplicaContext, server: ReplicaServer, message: Ser
         readId: continuation.readId,
         revision,
         results,
-        ...usageField(server.usage, server.clusterVersion),
+        usage: server.usage,
       });
     }
     case 'leases': {

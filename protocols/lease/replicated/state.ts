@@ -16,11 +16,10 @@ export const replicaDefaults: Omit<ReplicaOptions, 'extendMs' | 'raftTimeoutMs'>
 
 /** The state of a replicated store server. None of it is durable; the local Raft replica holds the durable state. */
 export interface ReplicaServer extends WatchServer, Lessor {
-  readonly options: ReplicaOptions & Pick<LeaseServerOptions, 'namespace'>;
+  readonly options: ReplicaOptions;
   readonly store: Lessor['store'];
   /** New watches that start "from now on" and are waiting for a linearizable read of the current revision. */
   readonly asking: Set<string>;
-  clusterVersion: number;
 }
 
 export type ReplicaContext = Context<ServerMessage>;
@@ -58,10 +57,9 @@ export function newReplicaServer(options: ReplicaOptions): ReplicaServer {
     'checkpointEveryMs, raftTimeoutMs and maxEventsPerBatch must be positive, and extendMs must not be negative',
   );
   return {
-    ...newLessor(options, options.limits, true),
+    ...newLessor(options, options.limits),
     hub: emptyHub(),
     sessions: new Map(),
     asking: new Set(),
-    clusterVersion: 1,
   };
 }

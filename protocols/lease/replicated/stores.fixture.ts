@@ -66,6 +66,17 @@ export function advance(node: HandDrivenNode, us: number): void {
   settle(node);
 }
 
+/** Runs the steps of the single store's background snapshot, if it is taking one. */
+export function finishSnapshot(node: HandDrivenNode): void {
+  const isTaking = (): boolean => (node.node.stateOf('lease-store') as LeaseServer).taking !== undefined;
+  for (let step = 0; step < 100 && isTaking(); step++) {
+    const prepared = node.storage.prepared.get('lease-store');
+    if (prepared !== undefined) prepared.state = 'ready';
+    advance(node, 5_000);
+  }
+  assert(!isTaking(), 'the snapshot must finish');
+}
+
 /** Advances time in small steps, so that timers fire on time. */
 export function advanceSlowly(node: HandDrivenNode, forMs: number): void {
   for (let ms = 0; ms < forMs; ms += 10) advance(node, 10_000);

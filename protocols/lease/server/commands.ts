@@ -58,7 +58,7 @@ export function checkpoint(
 }
 
 function append(context: Context<ServerMessage>, server: LeaseServer, entry: StoreEntry): void {
-  const logged = loggedForm(server.store, entry);
+  const logged = loggedForm(entry);
   context.storage.append(logged);
   server.loggedBytes += plainSizeBytes(logged);
   server.lastLsn = context.storage.pendingLsn();

@@ -2,12 +2,18 @@ import { describe, expect, it } from 'vitest';
 import type { Durable } from '../../../runtime/actor/actor.js';
 import type { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
 // Behaviour shared with the replicated store is tested in ../replicated/stores.test.ts.
-import { durableOf, execute, grant, put, settle, single } from '../replicated/stores.fixture.js';
+import { durableOf, execute, finishSnapshot, grant, put, settle, single } from '../replicated/stores.fixture.js';
+import { imageOfStore, type StoreCommand } from '../../store/index.js';
 import { leaseStore } from './server.js';
 import type { LeaseServer } from './state.js';
 
 function serverOf(node: HandDrivenNode): LeaseServer {
   return node.node.stateOf('lease-store') as LeaseServer;
+}
+
+function executeAndSnapshot(node: HandDrivenNode, command: StoreCommand): void {
+  execute(node, command);
+  finishSnapshot(node);
 }
 
 describe('store on one node: its own log', () => {
@@ -33,14 +39,27 @@ describe('store on one node: its own log', () => {
 
   it('keeps the limits stored in its snapshot', () => {
     const first = single.make({ snapshotEvery: 1 });
-    execute(first, put('c#1', 'a-long-key'));
+    executeAndSnapshot(first, put('c#1', 'a-long-key'));
     const second = single.make({ limits: { maxKeyLength: 3 } }, durableOf(first));
     expect(serverOf(second).store.limits.maxKeyLength).toBe(1024);
   });
 
+  it('opens a snapshot that has its entries in the image', () => {
+    const first = single.make({});
+    execute(first, put('c#1', 'k'));
+    const snapshot = { logIndex: 1, image: imageOfStore(serverOf(first).store) };
+    const found = {
+      ...(durableOf(first).get('lease-store') as Durable),
+      snapshot,
+      log: { firstIndex: 2, entries: [] },
+    };
+    const second = single.make({}, new Map([['lease-store', found]]));
+    expect(imageOfStore(serverOf(second).store).entries).toMatchObject([{ key: 'k' }]);
+  });
+
   it('replaces a long log with a snapshot', () => {
     const first = single.make({ snapshotEvery: 3 });
-    for (const n of [1, 2, 3, 4, 5]) execute(first, put(`c#${n}`, 'k'));
+    for (const n of [1, 2, 3, 4, 5]) executeAndSnapshot(first, put(`c#${n}`, 'k'));
     expect(durableOf(first).get('lease-store')?.log.entries.length).toBeLessThan(3);
     const second = single.make({ snapshotEvery: 3 }, durableOf(first));
     expect(serverOf(second).logged).toBeLessThan(3);
@@ -49,7 +68,7 @@ describe('store on one node: its own log', () => {
 
   it('does not replay entries that the snapshot includes', () => {
     const first = single.make({ snapshotEvery: 2 });
-    for (const n of [1, 2, 3]) execute(first, put(`c#${n}`, 'k'));
+    for (const n of [1, 2, 3]) executeAndSnapshot(first, put(`c#${n}`, 'k'));
     const found = durableOf(first).get('lease-store') as Durable;
     const entries = first.storage.records.flat().flatMap((write) => (write.kind === 'append' ? [write.entry] : []));
     const whole = { ...found, log: { firstIndex: 1, entries } };
@@ -60,28 +79,34 @@ describe('store on one node: its own log', () => {
     );
   });
 
-  it('delays a snapshot until the log is durable, up to a limit', () => {
+  it('delays a snapshot until the log is durable', () => {
     const node = single.make({ snapshotEvery: 3 });
     const snapshots = (): number => node.storage.records.flat().filter(({ kind }) => kind === 'snapshot').length;
-    const taken: number[] = [];
-    for (let n = 1; n <= 13; n++) {
+    for (const n of [1, 2, 3])
       node.tell('n1/lease-store', { type: 'store-execute', command: put(`c#${n}`, 'k') } as never);
-      // Keep the newest log entry unsynced, so that the disk is always one entry behind.
-      node.storage.sync(node.storage.lastLsn - 1);
-      taken.push(snapshots());
+    // The snapshot starts while the disk is one entry behind.
+    node.storage.sync(node.storage.lastLsn - 1);
+    for (let step = 0; step < 10; step++) {
+      node.advance(5_000);
+      for (const prepared of node.storage.prepared.values()) prepared.state = 'ready';
     }
-    expect(taken.indexOf(1) + 1).toBe(12);
+    expect(snapshots()).toBe(0);
+    finishSnapshot(node);
+    expect(snapshots()).toBe(1);
+  });
+
+  it('takes a snapshot once the log has `snapshotEvery` entries', () => {
     const calm = single.make({ snapshotEvery: 3 });
-    for (const n of [1, 2]) execute(calm, put(`c#${n}`, 'k'));
+    for (const n of [1, 2]) executeAndSnapshot(calm, put(`c#${n}`, 'k'));
     expect(calm.types()).not.toContain('store-snapshot');
-    execute(calm, put('c#3', 'k'));
+    executeAndSnapshot(calm, put('c#3', 'k'));
     expect(calm.types()).toContain('store-snapshot');
   });
 
   it('observes the entries after the snapshot as recovered at startup', () => {
     const first = single.make({ snapshotEvery: 2 });
     execute(first, put('c#1', 'a'));
-    execute(first, { kind: 'lease-grant', requestId: 'c#2', ttlMs: 1000 });
+    executeAndSnapshot(first, { kind: 'lease-grant', requestId: 'c#2', ttlMs: 1000 });
     execute(first, put('c#3', 'b'));
     const observationsOf = (node: HandDrivenNode): unknown[] => node.observed.map(({ observation }) => observation);
     expect(observationsOf(first)).toContainEqual(expect.objectContaining({ type: 'txn-applied', recovered: false }));

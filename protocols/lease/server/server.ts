@@ -4,7 +4,6 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import {
   applyCommand,
   checkpointLeases,
-  clusterVersionIn,
   emptyStore,
   findCommandFault,
   LISTED_MAX,
@@ -28,7 +27,7 @@ import { findReadFault } from './reading.js';
 import { serverMessages, type ServerMessage } from './server-messages.js';
 import { forgetIdleSessions, takeNext, takeRound } from './sessions.js';
 import { continueSnapshot, snapshotIfLong } from './snapshots.js';
-import { sizeFields, usageField, usageOf } from './state-size.js';
+import { sizeFields, usageOf } from './state-size.js';
 import {
   defaultServerOptions,
   newServer,
@@ -61,8 +60,7 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
       const usage = usageOf(server);
       const revision = revisionToCompact(server.store, usage.maxBytes);
       if (revision !== undefined) execute(context, server, { kind: 'compact', requestId: '', revision });
-      const fullness = sizeFields(usage, clusterVersionIn(server.store, server.options.namespace));
-      context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...fullness });
+      context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...sizeFields(usage) });
     },
     'store-read'(context, server, message) {
       processDueLeases(context, server);
@@ -141,8 +139,7 @@ function readAnswer(server: LeaseServer, message: Extract<StoreRequest, { type: 
   const problem = findReadFault(operations, server.store.limits);
   if (problem !== undefined) return { type: 'store-read-failed', readId, detail: problem };
   const results = readStore(server.store, operations);
-  const usage = usageField(usageOf(server), clusterVersionIn(server.store, server.options.namespace));
-  return { type: 'store-read-done', readId, revision: server.store.revision, results, ...usage };
+  return { type: 'store-read-done', readId, revision: server.store.revision, results, usage: usageOf(server) };
 }
 
 function serverOptions(params: Plain): LeaseServerOptions {

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
-import { CLUSTER_VERSION_KEY, PACKING_VERSION } from '../../coordinator/index.js';
 import { stateHash } from '../../store/index.js';
-import { advance, durableOf, execute, single } from '../replicated/stores.fixture.js';
+import { advance, durableOf, execute, finishSnapshot, single } from '../replicated/stores.fixture.js';
 import type { LeaseServer } from './state.js';
 import type { ServerSnapshot } from './stored.js';
 
@@ -16,10 +15,9 @@ function write(node: HandDrivenNode, key: string, value: Plain): void {
 }
 
 /** A store with more than one page of data, whose log has just reached the snapshot threshold. */
-function storeAt(version: number): HandDrivenNode {
+function filledStore(): HandDrivenNode {
   const node = single.make(OPTIONS);
-  write(node, CLUSTER_VERSION_KEY, { version });
-  for (let n = 1; n < OPTIONS.snapshotEvery; n++) write(node, `k${n}`, 'x'.repeat(9_000));
+  for (let n = 0; n < OPTIONS.snapshotEvery; n++) write(node, `k${n}`, 'x'.repeat(9_000));
   return node;
 }
 
@@ -29,7 +27,7 @@ function expectToSurviveCrash(node: HandDrivenNode): void {
 
 describe('a background snapshot', () => {
   it.each(['ready', 'absent'] as const)('survives a crash at any step when the prepared file is %s', (state) => {
-    const node = storeAt(PACKING_VERSION);
+    const node = filledStore();
     for (let step = 1; step <= 5; step++) {
       // One of these keys is already in the snapshot, and the other is not.
       for (const key of ['k1', 'k9']) write(node, key, step);
@@ -44,14 +42,6 @@ describe('a background snapshot', () => {
     expect([pages, log.entries.length]).toEqual(state === 'ready' ? [10, 10] : [undefined, 90]);
     expect(serverOf(node).taking).toBeUndefined();
   });
-
-  it('is not used while a downgrade is still possible', () => {
-    const node = storeAt(PACKING_VERSION - 1);
-    write(node, 'k1', 1);
-    const { log, snapshot } = durableOf(node).get('lease-store')!;
-    expect(Object.keys(snapshot as ServerSnapshot)).toEqual(['logIndex', 'image']);
-    expect(log.entries).toMatchObject([{ kind: 'txn' }]);
-  });
 });
 
 it('a large store delays its snapshot until the log has enough bytes', () => {
@@ -59,10 +49,11 @@ it('a large store delays its snapshot until the log has enough bytes', () => {
   for (let page = 0; page < 110; page++) {
     const then = Array.from(
       { length: 100 },
-      (_, n) => ({ kind: 'put', key: `${page}/${n}`, value: 'x'.repeat(20), leaseId: '' }) as const,
+      (_, n) => ({ kind: 'put', key: `${page}/${n}`, value: 'x'.repeat(60), leaseId: '' }) as const,
     );
     execute(node, { kind: 'txn', requestId: `filling#${page}`, compare: [], then, else: [] });
   }
+  finishSnapshot(node);
   for (let n = 0; n < 200; n++) write(node, 'light', n);
   expect(serverOf(node).logged).toBe(200);
   for (let n = 0; n < 6; n++) write(node, 'heavy', 'x'.repeat(100_000));

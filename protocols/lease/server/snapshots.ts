@@ -2,9 +2,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import {
   countEntries,
   freezeEntries,
-  imageOfStore,
   imageWithoutEntries,
-  mayPack,
   readFrozenPage,
   thawEntries,
   type Store,
@@ -30,23 +28,17 @@ const PAUSE_MS = 5;
 
 /**
  * Takes a snapshot if the log has grown long enough, so that the log can be truncated. The snapshot is written in the
- * background if the cluster version allows it. Otherwise it waits until all log entries are durable and their
- * observations have been emitted. Entries in a snapshot are never replayed, so a crash would lose any pending
- * observations. Under constant load, the wait ends when the log has four times `snapshotEvery` entries.
+ * background. It replaces the log only once its entries are durable and their observations have been emitted, because
+ * entries in a snapshot are never replayed, so a crash would lose any pending observations.
  */
 export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseServer): void {
   if (server.logged === 0 || server.taking !== undefined) return;
   if (!isLong(server) && !context.faultPoint('lease.snapshot-early')) return;
   const { store, lastLsn } = server;
   const logIndex = context.storage.lastIndex();
-  if (mayPack(store)) {
-    freezeEntries(store);
-    server.taking = { snapshot: { logIndex, image: imageWithoutEntries(store), pages: [] }, lastLsn };
-    scheduleNextStep(context);
-  } else {
-    if (context.storage.durableLsn() < lastLsn && server.logged < 4 * server.options.snapshotEvery) return;
-    replaceLog(context, server, { logIndex, image: imageOfStore(store) });
-  }
+  freezeEntries(store);
+  server.taking = { snapshot: { logIndex, image: imageWithoutEntries(store), pages: [] }, lastLsn };
+  scheduleNextStep(context);
   server.logged = 0;
   server.loggedBytes = 0;
 }

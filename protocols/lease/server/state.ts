@@ -42,8 +42,6 @@ export interface LeaseServerOptions extends WatchOptions {
    * When its encoded size reaches about this many bytes, the store reports to members that it is full. Default 1 GiB.
    */
   readonly maxStateBytes?: number;
-  /** The members' key prefix, under which the store finds the cluster version. */
-  readonly namespace?: string;
   /**
    * A restart extends a lease by at most this long. To ensure this, the store periodically writes the remaining TTLs to
    * the log. A lease that is renewed more than twice per interval needs no such checkpoints.

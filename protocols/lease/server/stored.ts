@@ -1,6 +1,4 @@
 import {
-  clusterVersionIn,
-  mayPack,
   packTransaction,
   storeOfImage,
   unpackTransaction,
@@ -18,15 +16,15 @@ export type ServerSnapshot = {
   readonly logIndex: number;
   readonly image: StoreImage;
   /**
-   * For a background snapshot: the store's entries, as a series of encoded lists. In that case, `image` contains no
-   * entries.
+   * The store's entries, as a series of encoded lists. A stored snapshot without this field has its entries in
+   * `image`.
    */
   readonly pages?: Uint8Array[];
 };
 
-export function loggedForm(store: Store, entry: StoreEntry): LoggedEntry {
-  if (entry.kind !== 'txn' || !mayPack(store)) return entry;
-  const packed = packTransaction(entry, clusterVersionIn(store));
+export function loggedForm(entry: StoreEntry): LoggedEntry {
+  if (entry.kind !== 'txn') return entry;
+  const packed = packTransaction(entry);
   return packed === undefined ? entry : { ...packed, requestId: entry.requestId };
 }
 

@@ -1,5 +1,4 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
-import { CLUSTER_VERSION_KEY, clusterVersionOf, USAGE_VERSION, type KeyValue } from '../../coordinator/index.js';
 import {
   applyNotice,
   applySummary,
@@ -51,9 +50,6 @@ import {
 } from './state.js';
 import { countRequest, updateSleep } from './sleep.js';
 import { startWatch, endWatchesOf, onUnwatch, onWatch, refuseWatch, serveAll, serveChange } from './watches.js';
-
-/** The first cluster version in which all members understand lease checkpoints in the log. */
-const CHECKPOINTS_SINCE_VERSION = 2;
 
 /** Implements the coordinator API (`protocols/coordinator`) on top of the local Raft actor. It has no durable state. */
 export const raftCoordinatorActor: Actor<CoordinatorState, CoordinatorMessage, CoordinatorParameters> = actor(
@@ -164,7 +160,6 @@ function onRaftApplied(turn: CoordinatorTurn, event: CoordinatorMessageOf<'raft-
     applyNotice(context, state, notice);
     if (notice.kind !== 'applied') continue;
     const { events } = notice.applied;
-    learnVersion(state, events.find(({ entry }) => entry.key === CLUSTER_VERSION_KEY)?.entry);
     serveChange(turn, events);
     applyElectionEvents(turn, events);
   }
@@ -177,19 +172,8 @@ function onRaftRestored(turn: CoordinatorTurn, message: CoordinatorMessageOf<'ra
   const { state } = turn;
   applySummary(state, summary);
   state.applied = message.index;
-  learnVersion(
-    state,
-    summary.entries.find(({ key }) => key === CLUSTER_VERSION_KEY),
-  );
   serveAll(turn);
   restoreElections(turn, summary.entries);
-}
-
-/** Enables the features that the stored cluster version allows. The version never decreases. */
-function learnVersion(state: CoordinatorState, stored: KeyValue | undefined): void {
-  const version = clusterVersionOf(stored?.value ?? null);
-  if (version >= CHECKPOINTS_SINCE_VERSION) state.mayNote = true;
-  if (version >= USAGE_VERSION) state.reportsUsage = true;
 }
 
 function onProposed(turn: CoordinatorTurn, message: CoordinatorMessageOf<'proposed'>): void {
@@ -220,12 +204,11 @@ function onReadDone(turn: CoordinatorTurn, message: CoordinatorMessageOf<'read-d
     case 'read': {
       if (found.kind !== 'read') return;
       const { revision, results } = found;
-      const { usage, reportsUsage } = turn.state;
       return answerClient(turn, continuation.replyTo, {
         type: 'read-done',
         revision,
         results,
-        ...(reportsUsage && { usage }),
+        usage: turn.state.usage,
       });
     }
     case 'watch': {

@@ -4,7 +4,6 @@ import type { Context } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { combineMessages, messages, type MessageOf } from '../../../runtime/schema/schema.js';
 import {
-  CLUSTER_VERSION_KEY,
   COORDINATOR_ACTOR,
   coordinatorAnswers,
   type Compare,
@@ -39,11 +38,6 @@ interface UserState {
 
 export const LEASE_TTL_MS = 400;
 const ASK_MS = 6000;
-/**
- * The client raises the cluster version on its 15th write. A member that crashes often never gets that far, so some
- * simulations stay at the old version.
- */
-const UP_AT_WRITE = 15;
 
 /**
  * A client that exercises the whole coordinator API and observes the responses. It writes keys, some under an election
@@ -67,8 +61,6 @@ export const coordinatorUser: Actor<UserState, UserMessage, null> = actor(unders
       put(context, [], `k/${context.node}`, state.writes, '', 'plain');
       const won = state.held ?? state.past;
       if (won !== undefined) put(context, [won.guard], 'boss', won.token, '', 'guarded');
-      // Raising the cluster version to 2 enables lease checkpoints.
-      if (state.writes === UP_AT_WRITE) put(context, [], CLUSTER_VERSION_KEY, { version: 2 }, '', 'version');
       if (state.writes % 10 === 0) {
         const operations = [{ kind: 'range', prefix: 'k/', limit: 2 } as const];
         ask(context, { type: 'read', operations }, `read ${state.writes}`);

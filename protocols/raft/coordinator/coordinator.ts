@@ -1,12 +1,7 @@
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import {
-  CLUSTER_VERSION_KEY,
-  COORDINATOR_ACTOR,
-  type Coordinator,
-  type CoordinatorCluster,
-} from '../../coordinator/index.js';
+import { COORDINATOR_ACTOR, type Coordinator, type CoordinatorCluster } from '../../coordinator/index.js';
 import { replicatedStore } from '../../replicated-store/index.js';
 import { CHECKPOINT_EVERY_MS } from '../../store/index.js';
 import { handOver } from '../hand-over.js';
@@ -46,7 +41,7 @@ const NEAR_MS = 20;
 function memberActors({ members }: CoordinatorCluster, options: Plain): readonly ActorSpec[] {
   const { checkpointEveryMs = CHECKPOINT_EVERY_MS, ...raft } = (options ?? {}) as Options;
   const machine = replicatedStore({
-    summarized: [ELECTION_PREFIX, CLUSTER_VERSION_KEY],
+    summarized: [ELECTION_PREFIX],
     packs: true,
     maxStateBytes: raft.maxStateBytes,
   });

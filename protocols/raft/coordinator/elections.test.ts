@@ -1,9 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import type { CoordinatorRequest } from '../../coordinator/index.js';
+import { unpackTransaction, type PackedTransaction } from '../../store/index.js';
 import { CoordinatorUnderTest, put, TAKEOVER_MS } from './coordinator-under-test.fixture.js';
 
 const campaign = (candidate = 'me', election = 'e'): CoordinatorRequest => ({ type: 'campaign', election, candidate });
 const KEY = 'election/e';
+
+function proposedTo(member: CoordinatorUnderTest, raft: string): unknown[] {
+  return member
+    .taken(raft, 'propose')
+    .map(({ message }) => unpackTransaction((message as { command?: unknown }).command as PackedTransaction));
+}
 
 /** Whether a transaction with this guard succeeds. */
 function holds(member: CoordinatorUnderTest, guard: { readonly operand: unknown } & object): boolean {
@@ -189,7 +196,7 @@ describe('an election on a Raft follower', () => {
     const member = new CoordinatorUnderTest().follow('n2', put(KEY, { candidate, node: candidate.slice(0, 2) }));
     member.passMs(TAKEOVER_MS + 20);
     const command = { compare: [{ key: KEY, operand: 1 }], then: [{ kind: 'delete', key: KEY }] };
-    expect(member.taken('n2/raft', 'propose')).toMatchObject(Array(deletions).fill({ message: { command } }));
+    expect(proposedTo(member, 'n2/raft')).toMatchObject(Array(deletions).fill(command));
   });
 
   it('is vacated after a resignation has failed', () => {
@@ -201,9 +208,7 @@ describe('an election on a Raft follower', () => {
     member.ask({ type: 'resign', election: 'e', token: 1 });
     answer(member, { type: 'propose-failed', error: 'unavailable', detail: 'busy' });
     member.passMs(TAKEOVER_MS);
-    expect(member.taken('n2/raft', 'propose')).toMatchObject([
-      { message: { command: { then: [{ kind: 'delete' }] } } },
-    ]);
+    expect(proposedTo(member, 'n2/raft')).toMatchObject([{ then: [{ kind: 'delete' }] }]);
   });
 
   it('is taken over if its holder becomes unreachable while a candidate waits', () => {

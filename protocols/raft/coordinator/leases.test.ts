@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftMessage } from '../messages.js';
-import { CLUSTER_VERSION_KEY } from '../../coordinator/index.js';
 import type { StoreCommand, StoreEntry } from '../../store/index.js';
 import { CoordinatorUnderTest, put } from './coordinator-under-test.fixture.js';
 
@@ -96,9 +95,10 @@ describe('leases on the Raft leader', () => {
     member.takenUpTo = member.raft.commit;
     member.passMs(110);
     expect(isThere(member, leaseId)).toBe(true);
-    expect(keep(member, leaseId)).toMatchObject({ type: 'failed', error: 'unavailable' });
+    expect(keep(member, leaseId)).toBeUndefined();
     member.takenUpTo = Infinity;
     member.follow('n2', put('k', 1));
+    expect(member.heard().at(-1)).toMatchObject({ type: 'failed', error: 'unavailable' });
     member.lead().passMs(90);
     expect(isThere(member, leaseId)).toBe(true);
     member.passMs(20);
@@ -152,12 +152,11 @@ describe('leases on the Raft leader', () => {
 
 describe('the remaining TTL of a long lease', () => {
   const options = { checkpointEveryMs: 200 };
-  const UP = put(CLUSTER_VERSION_KEY, { version: 2 });
   const notesIn = ({ raft }: CoordinatorUnderTest): number =>
     raft.log.entries.filter(({ command }) => (command as StoreEntry | null)?.kind === 'lease-checkpoint').length;
 
-  it('is checkpointed once all members support it, and a new leader resumes from it', () => {
-    const member = new CoordinatorUnderTest(options).follow('n2', UP).lead();
+  it('is checkpointed, and a new leader resumes from it', () => {
+    const member = new CoordinatorUnderTest(options).lead();
     const leaseId = grant(member, 'a', 1000);
     attach(member, leaseId);
     member.passMs(600);
@@ -170,7 +169,7 @@ describe('the remaining TTL of a long lease', () => {
   });
 
   it('is reset by a keep-alive, even across a leader change', () => {
-    const member = new CoordinatorUnderTest(options).follow('n2', UP).lead();
+    const member = new CoordinatorUnderTest(options).lead();
     const leaseId = grant(member, 'a', 1000);
     attach(member, leaseId);
     member.passMs(600);
@@ -178,28 +177,6 @@ describe('the remaining TTL of a long lease', () => {
     member.follow('n2', put('k', 1)).lead();
     member.passMs(990);
     expect(isThere(member, leaseId)).toBe(true);
-  });
-
-  it('is not checkpointed at an old cluster version, so a new leader grants the full TTL', () => {
-    const member = new CoordinatorUnderTest(options).lead();
-    const leaseId = grant(member, 'a', 1000);
-    attach(member, leaseId);
-    member.passMs(600);
-    expect(notesIn(member)).toBe(0);
-    member.follow('n2', put('k', 1)).lead();
-    member.passMs(990);
-    expect(isThere(member, leaseId)).toBe(true);
-    member.passMs(20);
-    expect(isThere(member, leaseId)).toBe(false);
-  });
-
-  it('is checkpointed if the cluster version comes from a snapshot', () => {
-    const member = new CoordinatorUnderTest(options);
-    member.restore([UP]);
-    member.lead();
-    grant(member, 'a', 1000);
-    member.passMs(600);
-    expect(notesIn(member)).toBeGreaterThan(1);
   });
 });
 

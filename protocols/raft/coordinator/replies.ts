@@ -22,11 +22,7 @@ export function failClient(
 }
 
 /** Converts a command's outcome to the reply for its client. */
-export function answerOf(
-  requestId: string,
-  outcome: Outcome,
-  { usage, reportsUsage }: CoordinatorState,
-): CoordinatorAnswer {
+export function answerOf(requestId: string, outcome: Outcome, { usage }: CoordinatorState): CoordinatorAnswer {
   switch (outcome.kind) {
     case 'txn-done': {
       const { succeeded, revision, results } = outcome;
@@ -37,7 +33,7 @@ export function answerOf(
         revision,
         results,
         ...(isExhausted(usage) && { isFull: true }),
-        ...(reportsUsage && { usage }),
+        usage,
       };
     }
     case 'lease-granted':

@@ -58,8 +58,6 @@ export interface CoordinatorState extends Lessor {
   alive: readonly NodeId[];
   viewTerm: number;
   readonly memberViewers: Set<Client>;
-  /** Whether responses include the store's `usage`. */
-  reportsUsage: boolean;
   /** Whether Raft runs with `sleepsWhenIdle` and leads a group without other members. */
   isSole: boolean;
   /** Whether the clients may stop polling. See `sleep.ts`. */
@@ -78,14 +76,13 @@ export type CoordinatorParameters = LessorOptions & {
 
 export function initialCoordinator(parameters: CoordinatorParameters): CoordinatorState {
   return {
-    ...newLessor(parameters, {}, false),
+    ...newLessor(parameters, {}),
     hub: emptyHub(),
     watchers: new Map(),
     elections: new Map(),
     alive: [],
     viewTerm: 0,
     memberViewers: new Set(),
-    reportsUsage: false,
     isSole: false,
     maySleep: false,
     requestsSinceWake: 0,

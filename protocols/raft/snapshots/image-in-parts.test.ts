@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
-import { CLUSTER_VERSION_KEY, PACKING_VERSION } from '../../coordinator/index.js';
 import { replicatedStore } from '../../replicated-store/index.js';
 import { imageOfStore, type Store } from '../../store/index.js';
 import { MemberUnderTest } from '../member.fixture.js';
@@ -38,7 +37,7 @@ describe('the snapshot of a paged store', () => {
     const put = (key: string, value: Plain) => ({ kind: 'put', key, value, leaseId: '' });
     for (let index = 2; index <= 6; index++) {
       const many = Array.from({ length: 100 }, (_, n) => put(`key-${index}-${n}`, n));
-      const then = index === 2 ? [put(CLUSTER_VERSION_KEY, { version: PACKING_VERSION })] : many;
+      const then = index === 2 ? [put('first', 1)] : many;
       const command = { kind: 'txn', requestId: '', compare: [], then, else: [] };
       leader.ask(index, { type: 'propose', requestId: `r${index}`, command });
       leader.sync();

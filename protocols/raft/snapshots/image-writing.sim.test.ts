@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
-import { CLUSTER_VERSION_KEY, PACKING_VERSION } from '../../coordinator/index.js';
 import { replicatedStore } from '../../replicated-store/index.js';
 import { emptyStore, type Store } from '../../store/index.js';
 import type { AnyStateMachine } from '../machine.js';
@@ -58,8 +57,9 @@ it('produces the same bytes as a single-pass encoding while commands are applied
           steps += 1;
         }
         machine.inParts!.end(store);
-        expect(Buffer.concat(writing.pieces.flat()).equals(whole)).toBe(true);
-        expect(writing.size).toBe(whole.length);
+        const image = { image: Buffer.concat(writing.pieces.flat()), ...writing.shared };
+        expect(Buffer.concat(wholeOf(image).pieces).equals(whole)).toBe(true);
+        expect(writing.size + (writing.shared?.size ?? 0)).toBe(whole.length);
       },
     ),
     { numRuns: 300 },
@@ -89,12 +89,8 @@ it('keeps its steps short when the items of one list become large', () => {
   );
 });
 
-it.each([
-  [1, 0],
-  [PACKING_VERSION, 3],
-])('a store at version %i is restored with %i pages and encodes to the same bytes', (version, pages) => {
+it('a store is restored in pages and encodes to the same bytes', () => {
   const store = emptyStore();
-  put(store, CLUSTER_VERSION_KEY, { version });
   for (let n = 0; n < 300; n++) put(store, `key-${n}`, [n, 'ü', Uint8Array.of(n)]);
   const snapshot = makeSnapshot(
     machine,
@@ -102,7 +98,7 @@ it.each([
     head,
   );
   const replica = replicaOf(machine, snapshot)!;
-  expect((replica.machine as Store).pages.size).toBe(pages);
+  expect((replica.machine as Store).pages.size).toBe(3);
   const started = machine.inParts!.begin(replica.machine as Store);
   const writing = startImage(
     started.image,
@@ -112,7 +108,7 @@ it.each([
   while (!continueImage(writing, machine, replica.machine, 1_000));
   const image = { image: Buffer.concat(writing.pieces.flat()), ...writing.shared };
   expect(Buffer.concat(wholeOf(image).pieces).equals(snapshot.image)).toBe(true);
-  expect(writing.shared === undefined).toBe(pages === 0);
+  expect(writing.shared).toBeDefined();
   expect(replicaOf(machine, { ...snapshot, image: snapshot.image.subarray(0, 2_000) })).toBeUndefined();
 });
 

@@ -150,7 +150,7 @@ test('keeps the text of large batches under 128 KiB and their values within the 
     owner.endMoment();
   }
   for (const { question } of owner.asked) {
-    expect(packTransaction(question, 13).text.length).toBeLessThan(128 * 1024);
+    expect(packTransaction(question).text.length).toBeLessThan(128 * 1024);
     expect(Buffer.byteLength(JSON.stringify(question))).toBeLessThan(1024 * 1024);
   }
   expect(owner.asked).toHaveLength(3);

@@ -1,5 +1,5 @@
 import { assert } from '../../../runtime/assert.js';
-import { CLUSTER_VERSION_KEY, clusterVersionOf, PACKING_VERSION, type KeyValue } from '../../coordinator/index.js';
+import type { KeyValue } from '../../coordinator/index.js';
 import { decodePage, isAllWithin, openPage, pagesWithin, pageWith } from './pages.js';
 import { countWithin, isWithin, keysWithin, type Span } from './sorted-keys.js';
 import type { Page, Store } from '../store.js';
@@ -69,15 +69,6 @@ export function entriesWithNewest(store: Store, span: Span, count: number, upToR
   const fromRevision = whole.find((page) => (missing -= page.keyHashes.length) <= 0)?.minCreateRevision ?? 0;
   const contenders = pages.filter((page) => page.maxCreateRevision >= fromRevision);
   return entriesWithin(store, span, 0, contenders);
-}
-
-/** Whether the stored cluster version shows that every node can read the compact (packed) encoding. */
-export function mayPack(store: Store): boolean {
-  return clusterVersionIn(store) >= PACKING_VERSION;
-}
-
-export function clusterVersionIn(store: Store, namespace = ''): number {
-  return clusterVersionOf(entryOf(store, namespace + CLUSTER_VERSION_KEY)?.value ?? null);
 }
 
 function partOf(page: Page, span: Span): KeyValue[] {

@@ -1,19 +1,13 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import {
-  PACKING_VERSION,
-  RAW_STRINGS_VERSION,
-  type Compare,
-  type NestedTransaction,
-  type Operation,
-} from '../../coordinator/index.js';
+import type { Compare, NestedTransaction, Operation } from '../../coordinator/index.js';
 import type { Transaction } from '../command.js';
 import { packedText } from './packed-text.js';
 
 /**
  * A transaction as one string, which the log can replicate and store without inspecting it. The string is a flat JSON
  * list: the comparisons, `then` and `else`, each as a length followed by its items. An item is a code and its
- * arguments. A key is written out the first time and referred to by number afterwards. From cluster version 13, long
- * string values are in `strings` instead, which saves escaping and copying them.
+ * arguments. A key is written out the first time and referred to by number afterwards. Long string values
+ * are in `strings` instead, which saves escaping and copying them.
  */
 export type PackedTransaction = {
   readonly kind: 'packed-txn';
@@ -49,11 +43,8 @@ const LENGTH_MAX = 320 * 1024;
  * Encodes a transaction as a compact string. Returns undefined if the transaction contains byte arrays or is so long
  * that this would save little.
  */
-export function packTransaction(
-  transaction: Branches,
-  clusterVersion = PACKING_VERSION,
-): PackedTransaction | undefined {
-  const packer = new Packer(clusterVersion >= RAW_STRINGS_VERSION);
+export function packTransaction(transaction: Branches): PackedTransaction | undefined {
+  const packer = new Packer();
   packer.branches(transaction);
   const text = packedText(packer.items, LENGTH_MAX);
   if (text === undefined) return undefined;
@@ -71,8 +62,6 @@ class Packer {
   readonly items: Plain[] = [];
   readonly strings: string[] = [];
   readonly #keys = new Map<string, number>();
-
-  constructor(private readonly separatesStrings: boolean) {}
 
   branches({ compare, then, else: otherwise }: Branches): void {
     this.items.push(compare.length);
@@ -101,7 +90,7 @@ class Packer {
       this.branches(operation);
     } else if (operation.kind === 'put' && isBarePut(operation)) {
       const { key, value } = operation;
-      const isLong = this.separatesStrings && typeof value === 'string' && value.length >= LONG_STRING;
+      const isLong = typeof value === 'string' && value.length >= LONG_STRING;
       if (isLong) items.push(PUT_STRING, this.#key(key), this.strings.push(value) - 1);
       else items.push(PUT, this.#key(key), value);
     } else if (operation.kind === 'delete' && operation.previous === undefined) {

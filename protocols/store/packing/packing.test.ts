@@ -32,8 +32,8 @@ it('reads and writes the stored string formats', () => {
 
 it.each([
   ['bytes', putting({ in: [Uint8Array.of(1)] })],
-  ['a long string', putting('x'.repeat(400_000))],
-  ['a string that is too long once escaped', putting('\0'.repeat(60_000))],
+  ['a long nested string', putting(['x'.repeat(400_000)])],
+  ['a nested string that is too long once escaped', putting(['\0'.repeat(60_000)])],
   ['deep nesting', putting(JSON.parse('['.repeat(40) + ']'.repeat(40)))],
   ['NaN', putting(NaN)],
   ['an undefined field', putting({ a: undefined })],

@@ -5,10 +5,11 @@ import {
   emptyStore,
   freezeEntries,
   imageOfStore,
-  readFrozen,
+  readFrozenPage,
   thawEntries,
   type Store,
 } from '../index.js';
+import { decodePage } from '../data/pages.js';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `k${String(n).padStart(2, '0')}`);
 
@@ -33,9 +34,9 @@ it('returns a point-in-time view in key order while the store changes', () => {
         const read: unknown[] = [];
         for (let part = 0; ; part++) {
           for (const one of meanwhile[part] ?? []) apply(store, one);
-          const found = readFrozen(store, most);
-          if (found.length === 0) break;
-          read.push(...found);
+          const page = readFrozenPage(store, most);
+          if (page === undefined) break;
+          read.push(...decodePage(page));
         }
         thawEntries(store);
         expect(read).toEqual(entries);

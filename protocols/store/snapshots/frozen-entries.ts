@@ -1,22 +1,12 @@
 import type { KeyValue } from '../../coordinator/index.js';
-import { mayPack } from '../data/entries.js';
-import {
-  decodePage,
-  pageOf,
-  isWorthAPage,
-  openPage,
-  PAGE_BYTES,
-  PAGE_ENTRIES,
-  pageFrom,
-  sealPage,
-} from '../data/pages.js';
+import { pageOf, isWorthAPage, openPage, PAGE_BYTES, PAGE_ENTRIES, pageFrom, sealPage } from '../data/pages.js';
 import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 import { addKey, emptyKeys, keysWithin, type Span } from '../data/sorted-keys.js';
 import type { FrozenEntries, Page, Store } from '../store.js';
 
-/** Creates a point-in-time view of the current entries, which `readFrozen` then reads incrementally. */
+/** Creates a point-in-time view of the current entries, which `readFrozenPage` then reads incrementally. */
 export function freezeEntries(store: Store): void {
-  store.frozen = { mayPack: mayPack(store), readTo: '', before: new Map(), changedKeys: emptyKeys() };
+  store.frozen = { readTo: '', before: new Map(), changedKeys: emptyKeys() };
 }
 
 export function thawEntries(store: Store): void {
@@ -34,20 +24,12 @@ export function saveBeforeChange({ frozen }: Store, key: string, present: KeyVal
 }
 
 /**
- * Returns the next entries of the frozen view: either about `most` entries, or the entries of one page. Returns an
- * empty list at the end.
+ * Returns the next entries of the frozen view as an encoded page, or undefined at the end. If none of those entries has
+ * changed, the store keeps the page instead of the decoded entries.
+ * @param most The most entries that are put into a new page.
  */
-export function readFrozen(store: Store, most: number): readonly KeyValue[] {
+export function readFrozenPage(store: Store, most = PAGE_ENTRIES): Page | undefined {
   const next = readOn(store, most);
-  return Array.isArray(next) ? next : decodePage(next);
-}
-
-/**
- * Like `readFrozen`, but returns the entries as an encoded page. If none of those entries has changed, the store keeps
- * the page instead of the decoded entries.
- */
-export function readFrozenPage(store: Store): Page | undefined {
-  const next = readOn(store, PAGE_ENTRIES);
   if (!Array.isArray(next)) return next;
   if (next.length === 0) return undefined;
   const page = pageOf(next);

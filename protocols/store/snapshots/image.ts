@@ -42,7 +42,7 @@ export function imageOfStore(store: Store): StoreImage {
 
 /**
  * Returns the store's snapshot data without the entries. There may be millions of entries, so they are read
- * incrementally (`readFrozen`).
+ * incrementally (`readFrozenPage`).
  */
 export function imageWithoutEntries(store: Store): StoreImage {
   return imageWith(store, []);
