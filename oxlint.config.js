@@ -176,7 +176,7 @@ const overrides = [
   },
   // Actors import `orrery/coordinator` and `orrery/raft`, so these must not load real-time.js, which needs Node's modules.
   { files: ['protocols/node/**/*.ts', 'runtime/node/requests/*.ts'], rules: { 'no-restricted-globals': 'off' } },
-  { files: tests, rules: { 'max-lines-per-function': 'off' } },
+  { files: [...tests, 'checks/compatibility/**'], rules: { 'max-lines-per-function': 'off' } },
   { files: ['**/*.{cjs,cts}'], rules: { 'typescript/no-require-imports': 'off' } },
   {
     // Once any test has started a node, Orrery ignores fake timers for the rest of that process (see real-time.ts).
