@@ -64,7 +64,7 @@ it('nodes recover from checkpoints and several segments only when logs are small
   expect(small.fromCheckpoint).toBe(3);
   expect(small.segments).toBeGreaterThan(6);
   expect(small.fingerprint).not.toBe(usual.fingerprint);
-  // Older artifacts have no storage sizes in their setup. Such a setup must behave as it does with the production
+  // A given setup may have no storage sizes. Such a setup must behave as it does with the production
   // sizes.
   expect(recoveriesOfB({ ...plain, storage: {} }).fingerprint).toBe(usual.fingerprint);
 });

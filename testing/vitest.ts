@@ -185,7 +185,7 @@ async function runTest(
   onlySeeds: string | undefined,
   servers?: ServersTest,
 ): Promise<void> {
-  // Released versions of `simulate` ignore an unknown option, so it is not an error.
+  // `simulate` only warns about an unknown option.
   const unknown = servers === undefined ? validateOptionNames(options, SIMULATE_OPTIONS) : undefined;
   const optionWarning = unknown === undefined ? undefined : `simulate: warning: ${unknown}`;
   if (optionWarning !== undefined) console.warn(optionWarning);

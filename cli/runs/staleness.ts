@@ -16,7 +16,7 @@ export function staleReasons({ regression, violations, digest }: Artifact, resul
       return ['none of its faults hit anything when it was kept; hunt again to find a run that catches the bug'];
     return describeMisses(hits, faultHitsOf(result));
   }
-  // An artifact that was copied into the folder, or kept by an older release, has only the digest of its trace.
+  // An artifact without `regression.hits` has only the digest of its trace.
   if (violations.length === 0 || digest === undefined) return [];
   const divergence = findDivergence(digest, result.trace ?? []);
   if (divergence === undefined) return [];

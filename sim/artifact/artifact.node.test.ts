@@ -58,6 +58,15 @@ const minimised: Artifact = {
 
 const text = formatArtifact(artifact);
 
+function inVersion(version: number, stored: Artifact): string {
+  const ofThen = formatArtifact(stored).replace('"version": 7', `"version": ${version}`);
+  const sum = /"checksum": "([0-9a-f]+)"/.exec(ofThen)?.[1] ?? '';
+  const checksum = createHash('sha256')
+    .update(ofThen.replace(sum, '0'.repeat(64)))
+    .digest('hex');
+  return ofThen.replace(sum, checksum);
+}
+
 function messageOf(read: () => unknown): string {
   try {
     read();
@@ -77,17 +86,20 @@ describe('an artifact', () => {
     expect(parseArtifact(formatArtifact(minimised), 'a.json')).toEqual(minimised);
     const withSmallLogs = { ...artifact, setup: { ...artifact.setup, storage: { segmentBytes: 200 } } };
     expect(parseArtifact(formatArtifact(withSmallLogs), 'a.json')).toEqual(withSmallLogs);
-    expect(formatArtifact(withSmallLogs)).toContain('"version": 3');
+    for (const each of [artifact, withSmallLogs]) expect(formatArtifact(each)).toContain('"version": 7');
   });
 
   it('can be read in version 1, which lacks the newer optional fields', () => {
     const { cutAtMs: _cut, digest: _digest, ...older } = artifact;
-    const ofThen = formatArtifact(older).replace('"version": 2', '"version": 1');
-    const sum = /"checksum": "([0-9a-f]+)"/.exec(ofThen)?.[1] ?? '';
-    const checksum = createHash('sha256')
-      .update(ofThen.replace(sum, '0'.repeat(64)))
-      .digest('hex');
-    expect(parseArtifact(ofThen.replace(sum, checksum), 'a.json')).toEqual(older);
+    expect(parseArtifact(inVersion(1, older), 'a.json')).toEqual(older);
+  });
+
+  it('loses the version of its processes when it is read in version 6, in the original run too', () => {
+    const withPlan = (processes: object): Artifact => {
+      const run = { ...original, plan: { ...plan, processes } };
+      return { ...minimised, ...run, minimised: { ...minimised.minimised!, original: run } };
+    };
+    expect(parseArtifact(inVersion(6, withPlan({ version: 2, order: 1 })), 'a.json')).toEqual(withPlan({ order: 1 }));
   });
 
   it('is rejected with a reason if any byte is flipped', () => {
@@ -149,7 +161,7 @@ describe('an artifact', () => {
   });
 
   it('is rejected with a remedy if it is too new, of another format, or missing', () => {
-    expect(messageOf(() => parseArtifact(text.replace('"version": 2', '"version": 7'), 'a.json'))).toContain(
+    expect(messageOf(() => parseArtifact(text.replace('"version": 7', '"version": 8'), 'a.json'))).toContain(
       'use the orrery',
     );
     expect(messageOf(() => parseArtifact('{}', 'a.json'))).toContain('orrery hunt');

@@ -7,29 +7,20 @@ import type { Cause } from '../races/access/cause.js';
 import type { FaultPlan } from '../faults/plan.js';
 import { findPlanFault } from '../faults/validate-plan.js';
 import { validateArrivalPlan, type ArrivalPlan } from '../network/arrival-plan.js';
-import { withPropertyError } from '../properties/broken-property.js';
 import type { Violation } from '../properties/property.js';
 import type { DatabaseRecording } from '../run.js';
 import type { Setup } from '../setup.js';
 import type { RunDigest } from '../trace/run-digest.js';
 import { BadInputError } from './bad-input.js';
+import { convertOlderRun } from './older-formats.js';
 import { readLimited } from './limited-file.js';
 import { fromJson, toJson } from './plain-json.js';
 import { count, durationMs, runDigest, setup, violations } from './run-schema.js';
 import { writeAtomically } from './atomic-write.js';
 
 const FORMAT = 'orrery-artifact';
-/**
- * The newest version of the artifact format. Version 3 added `limits`, `isGuarded` and `setup.storage`, version 4 added
- * `plan.processes`, version 5 `recordings`, and version 6 `plan.processes.version`, `cause` and `regression.hits`.
- * An artifact gets the lowest version that has its fields, so that older releases can read it.
- */
-const VERSION = 6;
-const VERSION_WITH_UNVERSIONED_PLAN = 5;
-const VERSION_WITHOUT_RECORDINGS = 4;
-const VERSION_WITHOUT_PROCESS_PLAN = 3;
-const VERSION_WITHOUT_SIZES_AND_LIMITS = 2;
-/** Older versions can still be read, because every field added since is optional. */
+/** The version that is written. One schema reads all versions, because every field added since the first is optional. */
+const VERSION = 7;
 const VERSION_LEAST = 1;
 /** An artifact holds one setup and one plan, so a valid one is far smaller than this. */
 const BYTES_MAX = 64 * 1024 * 1024;
@@ -198,33 +189,26 @@ const document: Type<Artifact & { format: string; version: number; checksum: str
 
 /** Serialises an artifact as JSON, with a checksum that covers every byte. */
 export function formatArtifact(artifact: Artifact): string {
-  const { limits, isGuarded, setup } = artifact;
-  const isPlain = limits === undefined && isGuarded === undefined && setup.storage === undefined;
-  const older = isPlain ? VERSION_WITHOUT_SIZES_AND_LIMITS : VERSION_WITHOUT_PROCESS_PLAN;
-  const unrecorded = artifact.plan.processes === undefined ? older : VERSION_WITHOUT_RECORDINGS;
-  const recorded =
-    (artifact.recordings ?? artifact.minimised?.original.recordings) ? VERSION_WITH_UNVERSIONED_PLAN : unrecorded;
-  const version =
-    (artifact.plan.processes?.version ?? artifact.cause ?? artifact.regression?.hits) === undefined
-      ? recorded
-      : VERSION;
-  const unsigned = { format: FORMAT, version, checksum: NO_CHECKSUM, ...withStoredViolations(artifact) };
+  const unsigned = {
+    format: FORMAT,
+    version: VERSION,
+    checksum: NO_CHECKSUM,
+    ...mapRuns(artifact, withStoredViolations),
+  };
   const text = `${JSON.stringify(toJson(asPlain(unsigned)), null, 2)}\n`;
   return text.replace(NO_CHECKSUM, checksumOf(text));
 }
 
-/**
- * Omits `foundAtEnd` from the violations. Every replay recomputes that field, and released versions of Orrery reject
- * unknown fields.
- */
-function withStoredViolations(artifact: Artifact): Artifact {
-  const stored = <Run extends Pick<Artifact, 'violations'>>(run: Run): Run => ({
-    ...run,
-    violations: run.violations.map(({ foundAtEnd: _foundAtEnd, ...violation }) => violation),
-  });
+/** Omits `foundAtEnd` from the violations, because every replay recomputes it. */
+function withStoredViolations<Run extends OriginalRun>(run: Run): Run {
+  return { ...run, violations: run.violations.map(({ foundAtEnd: _foundAtEnd, ...violation }) => violation) };
+}
+
+/** Changes the artifact's run, and also its original run if it was minimised. */
+function mapRuns(artifact: Artifact, change: <Run extends OriginalRun>(run: Run) => Run): Artifact {
   const { minimised } = artifact;
-  const original = minimised === undefined ? {} : { minimised: { ...minimised, original: stored(minimised.original) } };
-  return { ...stored(artifact), ...original };
+  const original = minimised && { minimised: { ...minimised, original: change(minimised.original) } };
+  return { ...change(artifact), ...original };
 }
 
 const NO_CHECKSUM = '0'.repeat(64);
@@ -275,13 +259,16 @@ export function parseArtifact(text: string, name: string): Artifact {
   const fault =
     'fault' in decoded ? decoded.fault : (document.check(decoded.value, '$') ?? findInconsistency(decoded.value));
   if (fault !== undefined) throw new BadInputError(`${name}: ${fault}; ${REMEDY}`);
-  const { format, version, checksum, ...artifact } = (decoded as unknown as { value: Artifact & Header }).value;
-  void format;
-  void version;
+  const {
+    format: _format,
+    version,
+    checksum,
+    ...artifact
+  } = (decoded as unknown as { value: Artifact & Header }).value;
   if (checksumOf(text.replace(checksum, NO_CHECKSUM)) !== checksum) {
     throw new BadInputError(`${name}: $.checksum: the file was changed after it was written; ${REMEDY}`);
   }
-  return { ...artifact, violations: artifact.violations.map(withPropertyError) };
+  return version < VERSION ? mapRuns(artifact, convertOlderRun) : artifact;
 }
 
 interface Header {

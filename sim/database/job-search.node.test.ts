@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { scenario } from '../define-scenario.js';
 import { nodeProcess } from '../process/node-process.js';
-import { olderRun, simulate, writeProject } from '../process/simulate.fixture.js';
+import { simulate, writeProject } from '../process/simulate.fixture.js';
 import { hasDatabases, PRELUDE } from './database.fixture.js';
 import { postgres, redis } from './databases.js';
 
@@ -65,14 +65,12 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
     ['redis', `await db.mset('session:1', jwt(), jwt({ a: 1 }), JSON.stringify([jwt({ a: 12 }), jwt({ a: 123 })]))`],
     ['postgres', `await put('text[]', [1, 12, 123].map((a) => jwt({ a })))`],
     ['redis', FINISHED_JOB],
-  ])('%s without jobs is followed only by an older plan', async (kind, code) => {
+  ])('%s without jobs is not followed', async (kind, code) => {
     const idle = polling(kind, code);
     const { result, violation } = await simulate(idle, { seed: 1 }, { trackUsage: true });
     expect(result.usage.join()).toContain('periodic-timer');
     expect([violation, result.simulatedMs]).toEqual([undefined, 33_040]);
     expect((await simulate(idle, { seed: 1, plan: result.plan })).result.fingerprint).toBe(result.fingerprint);
-    const older = await simulate(idle, olderRun);
-    expect(older.result.simulatedMs).toBeGreaterThan(200_000);
   });
 
   test.each([
@@ -150,7 +148,7 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
       forMs: 9,
       params: {},
     };
-    const plan = { faults: [crash], processes: { version: 2 } };
+    const plan = { faults: [crash] };
     expect((await simulate(polling('redis', ''), { seed: 1, plan })).result.simulatedMs).toBeGreaterThan(200_000);
   });
 });

@@ -18,13 +18,13 @@ export function bindDatabase(host: MachineHost, params: DatabaseParams): AnyActo
   throw new InvalidRun(`${host.node}: a database needs a node of its own; move ${params.kind}() to another program`);
 }
 
-function serverFor({ node, nodePlans, recording, processPlan }: MachineHost, params: DatabaseParams): Server {
+function serverFor({ node, nodePlans, recording }: MachineHost, params: DatabaseParams): Server {
   try {
     if (process.env['ORRERY_DATABASES'] === 'recorded')
       throw new ServerUnavailable('ORRERY_DATABASES=recorded allows only the replay of an artifact; unset it');
     const installation = installationOf(params);
     const plan = nodePlans.find(({ id }) => id === node)!;
-    const template = templateOf(installation, params, plan, processPlan);
+    const template = templateOf(installation, params, plan);
     return new RealServer(new Lockstep(installation, params), template);
   } catch (error) {
     if (error instanceof ServerUnavailable && recording) return new RecordedServer(recording, error.message);

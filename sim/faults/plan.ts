@@ -75,10 +75,7 @@ export interface FaultPlan {
   readonly maxDown?: number;
   /** Like `maxDown`, but for servers that have lost durable data, counted over the whole run. Default: `maxDown`. */
   readonly maxDiskLost?: number;
-  /**
-   * The timing of Node.js processes. A scenario with processes adds this field to a plan that lacks it, except in a saved
-   * run. Without it, callbacks and imports take no time, and the run's phases have their fixed lengths.
-   */
+  /** The timing of Node.js processes. A scenario with processes adds this field to a plan that lacks it. */
   readonly processes?: {
     /** The kinds of work that sometimes take much longer than usual. Default: none. */
     readonly slow?: readonly ('thread-pool' | 'imports' | 'files' | 'sockets' | 'callbacks')[];
@@ -95,7 +92,7 @@ export interface FaultPlan {
     readonly replicas?: 'first' | 'rotate';
     /** The run takes its workload and random choices from its seed plus this number. Default 0. */
     readonly seedOffset?: number;
-    /** Default 2. A saved run, which also has a `setup`, runs as in release 0.4.0 if its plan omits this. */
+    /** Has no effect. */
     readonly version?: 2;
   };
 }

@@ -90,7 +90,7 @@ export function findPlanFault(value: unknown, setup: Setup, context: PlanContext
   if (plan.maxDiskLost !== undefined && plan.maxDiskLost < 0)
     return `plan.maxDiskLost: ${plan.maxDiskLost} is negative; use 0 or more`;
   const version: number = plan.processes?.version ?? 2;
-  if (version !== 2) return `plan.processes.version: ${version} is unknown; use 2 or omit it`;
+  if (version !== 2) return `plan.processes.version: ${version} is unknown; omit it`;
   const nodes = new Set(setup.nodes.map(({ id }) => id));
   const names = new Set<string>();
   for (const [index, planned] of plan.faults.entries()) {
@@ -102,7 +102,7 @@ export function findPlanFault(value: unknown, setup: Setup, context: PlanContext
       validateTriggerAndTarget(planned, place, nodes);
     if (found !== undefined) return found;
     if ('on' in planned.at && isActivityType(planned.at.on) && plan.processes === undefined)
-      return `${place}.at.on: ${planned.at.on} is an activity of a process; add "processes": {} to the plan`;
+      return `${place}.at.on: ${planned.at.on} is an activity of a process, but the cluster runs no process`;
   }
   return undefined;
 }

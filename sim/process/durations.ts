@@ -32,7 +32,7 @@ export class Durations implements Device {
   private poolWakeUpPercent: number | undefined;
 
   constructor(private readonly system: OperatingSystem) {
-    for (const kind of system.host.processPlan?.slow ?? [])
+    for (const kind of system.host.processPlan.slow ?? [])
       this.percents.set(kind, pickOne(system.random(`slow ${kind}`), TAILS[kind].percents));
   }
 
@@ -62,9 +62,9 @@ export class Durations implements Device {
     return extraUs;
   }
 
-  /** Whether the thread pool has woken the event loop together with a socket. Never in a saved run of release 0.4.0. */
+  /** Whether the thread pool has woken the event loop together with a socket. */
   wakesForPool(): boolean {
-    if (!this.percents.get('callbacks') || this.system.host.processPlan?.version === undefined) return false;
+    if (!this.percents.get('callbacks')) return false;
     const random = this.system.random('pool wake-up');
     this.poolWakeUpPercent ??= pickOne(random, POOL_WAKE_UP_PERCENTS);
     return this.poolWakeUpPercent > 0 && random.between(0, 99) < this.poolWakeUpPercent;

@@ -42,7 +42,7 @@ export class Callback extends Handle {
 
   /** @param cause Says why the function is called, such as `setTimeout(100)`. It is shown in explanations. */
   constructor(
-    loop: EventLoop,
+    loop: CallbackQueue,
     readonly cause: string,
     readonly run: () => void,
   ) {
@@ -50,31 +50,19 @@ export class Callback extends Handle {
   }
 }
 
-/**
- * Orders callbacks that take no time: the timers and I/O completions that are due, then the immediates that were queued
- * so far. It only queues callbacks. Its owner takes and runs them. `PhasedLoop` handles callbacks that take time.
- */
-export class EventLoop {
+/** Orders callbacks by their due times. It only queues them. Its owner takes and runs them. */
+export class CallbackQueue {
   /** The number of handles that keep the process running. */
   referenced = 0;
   protected readonly scheduled = new Map<string, Callback>();
   protected readonly dueTimesUs = newDueTimes();
-  protected immediates: string[] = [];
-  /** The immediates of the current iteration, last first. Newer immediates wait for the next iteration. */
-  private currentImmediates: string[] = [];
   private sequence = 0;
 
   constructor(protected readonly nowUs: () => number) {}
 
   /** When the next callback is due, or Infinity. */
   get nextDueUs(): number {
-    const hasImmediates = this.immediates.length + this.currentImmediates.length > 0;
-    return hasImmediates ? this.nowUs() : (nextDue(this.dueTimesUs) ?? Infinity);
-  }
-
-  /** Whether the callback of a socket can run right now. Otherwise it must be scheduled. */
-  get isPolling(): boolean {
-    return true;
+    return nextDue(this.dueTimesUs) ?? Infinity;
   }
 
   /** Calls a function after a delay. Until then it keeps the process running, unless it is unreferenced. */
@@ -89,12 +77,6 @@ export class EventLoop {
   reschedule(callback: Callback, delayUs: number): void {
     // The delay is at least 1 µs, so that a chain of callbacks cannot stop the clock.
     setDue(this.dueTimesUs, this.add(callback), this.nowUs() + Math.max(1, Math.round(delayUs)));
-  }
-
-  immediately(cause: string, run: () => void): Callback {
-    const callback = new Callback(this, cause, run);
-    this.immediates.push(this.add(callback));
-    return callback;
   }
 
   cancel(callback: Callback): void {
@@ -112,35 +94,12 @@ export class EventLoop {
     return handle;
   }
 
-  /** Lets the queued immediates run before any timer. Node does this after it has polled for I/O. */
-  finishPolling(): void {
-    if (this.currentImmediates.length > 0 || this.immediates.length === 0) return;
-    this.currentImmediates = this.immediates.reverse();
-    this.immediates = [];
-  }
-
-  /** Called before the callback of a socket runs. */
-  startSocketCallback(): void {}
-
-  /** Called when a callback and its microtasks have run. */
-  finishCallback(_cause: string): void {}
-
   /** Removes and returns the next callback that is due. */
   take(): Callback | undefined {
-    for (let key = this.takeKey(); key !== undefined; key = this.takeKey()) {
-      const callback = this.scheduled.get(key);
-      if (callback === undefined) continue;
-      this.cancel(callback);
-      return callback;
-    }
-    return undefined;
-  }
-
-  private takeKey(): string | undefined {
-    const key = this.currentImmediates.pop() ?? takeDue(this.dueTimesUs, this.nowUs());
-    if (key !== undefined) return key;
-    this.finishPolling();
-    return this.currentImmediates.pop();
+    const key = takeDue(this.dueTimesUs, this.nowUs());
+    const callback = key === undefined ? undefined : this.scheduled.get(key);
+    if (callback !== undefined) this.cancel(callback);
+    return callback;
   }
 
   protected add(callback: Callback): string {
@@ -153,3 +112,25 @@ export class EventLoop {
     return key;
   }
 }
+
+/** The event loop of a process or a thread. `PhasedLoop` implements it. */
+export interface EventLoop extends CallbackQueue {
+  /** Whether the callback of a socket can run right now. Otherwise it must be scheduled. */
+  readonly isPolling: boolean;
+  /** Whether the loop waits for more than a future timer. */
+  readonly isWorking: boolean;
+  /** When the loop last handled I/O, or ran late. */
+  readonly lastDelayUs: number;
+  /** The last timer that fired, among those that keep the process running. */
+  readonly lastTimer: { readonly firedUs: number; readonly delayUs: number } | undefined;
+  /** The timers that have not fired yet. */
+  timers(): readonly ScheduledTimer[];
+  /** Calls a function in the next check phase, as `setImmediate` does. */
+  immediately(cause: string, run: () => void): Callback;
+  /** Called before the callback of a socket runs. */
+  startSocketCallback(): void;
+  /** Called when a callback and its microtasks have run. */
+  finishCallback(cause: string): void;
+}
+
+export type ScheduledTimer = readonly [timer: Callback, dueUs: number];

@@ -18,7 +18,7 @@ import type {
   MachineHost,
   PendingWork,
 } from '../world/host/machine.js';
-import { EventLoop } from './event-loop.js';
+import { CallbackQueue, type EventLoop } from './event-loop.js';
 import { ProcessMessages, type ProcessParams } from './messages.js';
 import { requireWorkingHooks } from './host/thread-control.js';
 import { requireWorkingDrain } from './microtasks.js';
@@ -38,7 +38,7 @@ const SUBJECTS_MAX = 500;
 
 /** Runs a node's process as an actor. Each turn of the actor is one callback of the process and its microtasks. */
 export class SimulatedMachine implements Machine, OperatingSystem {
-  loop = new EventLoop(() => this.nowUs);
+  loop = new CallbackQueue(() => this.nowUs);
   process: SimulatedProcess | undefined;
   nowUs = 0;
   readonly probes = new Set<string>();
@@ -84,12 +84,12 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   isStartingUp(hasConnections: boolean): boolean {
     const loop = this.process?.loop;
-    if (!(loop instanceof PhasedLoop) || this.starts > 1) return false;
+    if (loop === undefined || this.starts > 1) return false;
     return hasConnections || loop.isWorking || this.nowUs < loop.lastDelayUs + CLIENT_DELAY_US;
   }
 
   newLoop(): EventLoop {
-    return this.host.processPlan === undefined ? new EventLoop(() => this.nowUs) : new PhasedLoop(this);
+    return new PhasedLoop(this);
   }
 
   device<T extends Device>(type: new (system: OperatingSystem) => T): T {
@@ -115,7 +115,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   send(to: AnyAddress, message: Message): void {
-    if (this.host.processPlan !== undefined && 'bytes' in message && nodeOf(to) !== this.host.node) {
+    if ('bytes' in message && nodeOf(to) !== this.host.node) {
       if (this.blockedUs > 0) this.delayedOutputUs = this.nowUs;
       // A retransmission must not carry data from the future.
       else if (this.delayedOutputUs > this.nowUs)
@@ -132,7 +132,6 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   report(activity: Activity): void {
     const { host, subjects } = this;
-    if (host.processPlan === undefined) return;
     if (!activity.type.startsWith('timer:')) this.lastIoUs = this.nowUs;
     if (subjects.size < SUBJECTS_MAX) subjects.add(activity.subject);
     host.report(
@@ -184,10 +183,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   /** Runs a turn for a message from outside. The message waits if the process is still blocked. */
   receive(context: ProcessContext, work: () => void): void {
     if (this.busyUntilUs > 0) return context.stash();
-    this.turn(context, () => {
-      work();
-      this.process?.loop.finishPolling();
-    });
+    this.turn(context, work);
   }
 
   receiveMessage(value: Plain): void {
@@ -197,8 +193,8 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   /** The kernel handles segments while the process is blocked. Their callbacks wait for the event loop's next poll. */
   receiveSegment(context: ProcessContext, segment: TcpSegment): void {
     const work = (): void => this.device(Network).receive(nodeOf(context.sender), segment);
-    if (this.process?.loop instanceof PhasedLoop) this.turn(context, work);
-    else this.receive(context, work);
+    if (this.process === undefined) this.receive(context, work);
+    else this.turn(context, work);
   }
 
   fire(context: ProcessContext, timer: TimerName): void {
@@ -211,7 +207,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   crash(kind: CrashKind): void {
     this.dispose();
-    this.loop = new EventLoop(() => this.nowUs);
+    this.loop = new CallbackQueue(() => this.nowUs);
     this.dueUs = { callback: Infinity, system: Infinity };
     for (const device of this.devices.values()) device.crash?.(kind);
     this.busyUntilUs = 0;
@@ -241,7 +237,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     const history = this.device(TimerHistory);
     const leftover = this.process?.leftover;
     const timers = (this.process?.threads.members ?? [])
-      .flatMap(({ loop }) => (loop instanceof PhasedLoop ? loop.timers() : []))
+      .flatMap(({ loop }) => loop.timers())
       .map(([timer, dueUs]) => {
         const pending = history.pending(timer, dueUs + this.runAheadUs, dueUs - this.lastIoUs);
         return leftover?.adjustTimer(pending, timer, dueUs) ?? pending;
@@ -293,7 +289,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
         type: 'process-exited',
         code,
         signal,
-        ...(isStuck === true && this.host.processPlan && { isStuck }),
+        ...(isStuck === true && { isStuck }),
       });
     for (const device of this.devices.values()) device.processEnded?.();
     if (failure !== undefined && (isFatal || !params.restart))

@@ -8,7 +8,7 @@ import type { Attribution } from '../races/access/records.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
 import type { MachineHost } from '../world/host/machine.js';
-import type { Callback, EventLoop } from './event-loop.js';
+import type { Callback, CallbackQueue, EventLoop } from './event-loop.js';
 import type { ProcessParams } from './messages.js';
 
 /** A part of the operating system, such as the file system. It lasts for the whole run. */
@@ -26,7 +26,7 @@ export interface Device {
 export interface OperatingSystem {
   readonly host: MachineHost;
   /** The system's own callbacks. They outlive the process, but a crash of the node drops them. */
-  readonly loop: EventLoop;
+  readonly loop: CallbackQueue;
   /** The monotonic clock. It restarts with the node. */
   readonly nowUs: number;
   readonly wallUs: number;

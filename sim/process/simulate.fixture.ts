@@ -7,7 +7,6 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Observation } from '../../runtime/actor/observation.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
-import { drawSetup } from '../draw-setup.js';
 import type { RunResult } from '../run.js';
 import type { RunSpec, Scenario } from '../scenario.js';
 import type { WorkItem } from '../setup.js';
@@ -67,18 +66,12 @@ export interface Simulated {
   readonly violation: string | undefined;
 }
 
-/** A run without faults, as release 0.4.0 would have saved it. */
-export function olderRun(scenario: Scenario): RunSpec {
-  return { seed: 1, setup: drawSetup(scenario, 1, undefined), plan: { faults: [], processes: {} } };
-}
-
 export async function simulate(
   scenario: Scenario,
-  spec: RunSpec | typeof olderRun = { seed: 1 },
+  spec: RunSpec = { seed: 1 },
   options: Partial<InlineOptions> = {},
 ): Promise<Simulated> {
-  const run = typeof spec === 'function' ? spec(scenario) : spec;
-  const result = await runInlineAsync(scenario, run, { calendar, narrate: true, keepTrace: true, ...options });
+  const result = await runInlineAsync(scenario, spec, { calendar, narrate: true, keepTrace: true, ...options });
   const output = (result.narration ?? [])
     .filter(({ observation }) => observation.type === 'process-output' && observation['stream'] === 'stdout')
     .map(({ observation }) => observation['text'] as string);
@@ -97,7 +90,7 @@ export async function simulate(
 export function simulateProgram(
   program: string | Readonly<Record<string, string>>,
   options: NodeProcessOptions = {},
-  spec?: RunSpec | typeof olderRun,
+  spec?: RunSpec,
 ): Promise<Simulated> {
   const files = typeof program === 'string' ? { 'main.mjs': program } : program;
   return simulate(processScenario(writeProject(files), { n1: [Object.keys(files)[0]!, options] }), spec);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { convertOlderRun } from '../artifact/older-formats.js';
 import { failureGroup } from '../trace/failure-group.js';
-import { isSameFailure, returnedBy, thrownBy, withPropertyError } from './broken-property.js';
+import { isSameFailure, returnedBy, thrownBy } from './broken-property.js';
 import type { Violation } from './property.js';
 
 const violated: Violation = { property: 'p', kind: 'eventually', step: 'n1:3', atMs: 9, message: '1 of 2 were done' };
@@ -35,7 +36,8 @@ describe('a property that throws', () => {
     ['the property itself threw a text', threw('a text')],
     ['the property answered true', { ...violated, ...returnedBy(true) }],
     [violated.message, violated],
-  ])('is recognised in the artifact of a released version: %s', (message, now) => {
-    expect(isSameFailure(now, withPropertyError({ ...violated, message }))).toBe(true);
+  ])('is recognised in an artifact that stores only the message: %s', (message, now) => {
+    const { violations } = convertOlderRun({ plan: { faults: [] }, violations: [{ ...violated, message }] });
+    expect(isSameFailure(now, violations[0]!)).toBe(true);
   });
 });

@@ -1,8 +1,8 @@
 import type { Violation } from './property.js';
 
 const TEXT_MAX = 300;
-const NOT_AN_ERROR = 'threw a value that is not an Error';
-const NOT_A_STRING = 'did not return a string';
+export const NOT_AN_ERROR = 'threw a value that is not an Error';
+export const NOT_A_STRING = 'did not return a string';
 
 /** The part of a violation that says what went wrong. */
 export type Finding = Pick<Violation, 'message' | 'propertyError'>;
@@ -25,16 +25,6 @@ export function returnedBy(value: unknown): Finding {
     message: `the property returned ${String(value)}; it must return a string that describes the violation, or undefined if there is none`,
     propertyError: NOT_A_STRING,
   };
-}
-
-/** Adds `propertyError` to a violation from a released version's artifact, which has only the message. */
-export function withPropertyError(violation: Violation): Violation {
-  const { message, propertyError } = violation;
-  if (propertyError !== undefined) return violation;
-  if (message.startsWith('the property answered ')) return { ...violation, propertyError: NOT_A_STRING };
-  const threw = /^the (?:property|gauge) itself threw (?:([\w$]+):)?/.exec(message);
-  if (threw === null) return violation;
-  return { ...violation, propertyError: threw[1] === undefined ? NOT_AN_ERROR : `threw ${threw[1]}` };
 }
 
 /** Identifies a failure across runs. Without a `message`, it matches both a real violation and a broken property. */

@@ -55,7 +55,7 @@ export class Group implements NodeWorld {
   readonly epochUs: number;
   readonly scenario: Scenario;
   readonly nodes: readonly NodePlan[];
-  readonly processPlan: ProcessPlan | undefined;
+  readonly processPlan: ProcessPlan;
   readonly recordings: RunSpec['recordings'];
   readonly storage: WriteAheadLogOptions;
   readonly names: NameTable;
@@ -94,7 +94,7 @@ export class Group implements NodeWorld {
     this.seedHash = hashText(`seed ${seed}`);
     this.scenario = scenario;
     this.nodes = setup.nodes;
-    this.processPlan = prepared.plan.processes;
+    this.processPlan = prepared.plan.processes ?? {};
     this.recordings = prepared.recordings;
     this.storage = setup.storage ?? {};
     this.settings = settings;

@@ -27,7 +27,7 @@ export class ProcessWork {
   readonly traffic: TrafficControl | undefined;
   private readonly aimer: Aimer | undefined;
   private readonly runningClients: Set<string>;
-  private readonly pollers: IdlePollers | undefined;
+  private readonly pollers: IdlePollers;
   private timers: readonly PendingTimer[] = [];
   private idleTimers: ReadonlySet<PendingTimer> = new Set();
 
@@ -39,7 +39,7 @@ export class ProcessWork {
     const { scenario, setup, plan, randomSeed: seed } = prepared;
     const palette = plan.processes?.aimsFaults === true ? paletteOf(scenario, setup) : undefined;
     this.aimer = palette && new Aimer(palette, plan.faults, seed);
-    this.pollers = plan.processes?.version && new IdlePollers(prepared);
+    this.pollers = new IdlePollers(prepared);
     this.hits = new Hits(setup);
     this.runningClients = new Set(setup.nodes.filter(({ role }) => role === 'client').map(({ id }) => id));
     const order = plan.processes?.order;
@@ -61,7 +61,7 @@ export class ProcessWork {
 
   /** The command for the last window before the run would end. */
   get listCommand(): Command {
-    return { kind: 'list-timers', searchAfterUs: this.pollers?.searchAfterUs };
+    return { kind: 'list-timers', searchAfterUs: this.pollers.searchAfterUs };
   }
 
   /** Call it at the start of each window, after the faults that are due. */
@@ -75,10 +75,10 @@ export class ProcessWork {
   }
 
   observe({ node, observation, atUs }: ObservedRecord): void {
-    this.pollers?.noteChange(atUs);
+    this.pollers.noteChange(atUs);
     if (observation.type !== 'process-exited') return;
     const wasClient = this.runningClients.delete(node);
-    if (!wasClient || observation['code'] !== 0) this.pollers?.noteFailure();
+    if (!wasClient || observation['code'] !== 0) this.pollers.noteFailure();
   }
 
   take(reports: readonly WindowReport[], steps: number): void {
@@ -94,7 +94,7 @@ export class ProcessWork {
       traffic?.note(activity, startUs);
       ledger.schedule.react(type, prepared.setup.nodes[nodeIndex]!.id, startUs, activity);
       if (type === 'lock:wait') continue;
-      this.pollers?.noteActivity(activity);
+      this.pollers.noteActivity(activity);
       this.hits.add(activity, ledger.active);
       // The aimer counts every activity that the schedule counts, so that its faults start at the same ones in a replay.
       const fault = aimer?.aimAt(
@@ -130,8 +130,7 @@ export class ProcessWork {
   private extendRun(pending: readonly PendingWork[], steps: number): void {
     const { pollers, phases, ledger } = this;
     if (phases.waitForStart(Math.max(...pending.map(({ startingUs = -Infinity }) => startingUs)))) return;
-    const idle =
-      pollers && this.runningClients.size === 0 ? pollers.idleTimers(pending, Object.keys(ledger.counts)) : [];
+    const idle = this.runningClients.size === 0 ? pollers.idleTimers(pending, Object.keys(ledger.counts)) : [];
     if (idle === undefined) {
       phases.endUs += Math.max(SEARCH_US, this.prepared.timing.lookAheadUs);
       return;

@@ -187,9 +187,7 @@ async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
     // A longer run or a different fault plan gives a different run, so the result is not compared with the saved run.
     if (flags.plan === undefined)
       return flags.uncut === true && cutAtMs !== undefined ? { ...base, spec: uncut } : { ...base, spec, artifact };
-    const given = readPlan(flags.plan);
-    const version = artifact.plan.processes?.version;
-    const plan = version === undefined ? given : { ...given, processes: { version, ...given.processes } };
+    const plan = readPlan(flags.plan);
     return { ...base, spec: { ...(flags.uncut === true ? uncut : spec), plan } };
   }
   if (flags.original === true) throw new UsageError('--original requires a minimised artifact');

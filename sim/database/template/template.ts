@@ -1,5 +1,4 @@
 // A template is the data folder from which every seed starts: a server that ran `init` and was shut down cleanly.
-import type { ProcessPlan } from '../../faults/plan.js';
 import type { NodePlan } from '../../setup.js';
 import type { Installation } from '../engines/engine.js';
 import { PostgresClient } from '../engines/postgres-client.js';
@@ -16,7 +15,7 @@ import { requireDeterminism, requireDynamicLinking } from './self-test.js';
 import { runScript, scriptsAt, warnOfSkippedProgram } from './sql-scripts.js';
 
 /** Raise it when a change to this code alters templates, so that cached ones are built again. */
-const TEMPLATE_VERSION = 2;
+const TEMPLATE_VERSION = 3;
 /** Migration programs get seeds that no hunt reaches. A run with the same seed would draw their UUIDs again. */
 const FIRST_INIT_SEED = 2 ** 52;
 const LOADED_MAX = 4;
@@ -27,12 +26,7 @@ const loaded = new Map<string, Image>();
 /** Failures are not cached on disk, because their fix may be outside the inputs, such as installing the tool. */
 const failedCommands = new Map<string, { readonly digest: string; readonly error: ServerError }>();
 
-export function templateOf(
-  installation: Installation,
-  params: DatabaseParams,
-  node: NodePlan,
-  plan: ProcessPlan | undefined,
-): Image {
+export function templateOf(installation: Installation, params: DatabaseParams, node: NodePlan): Image {
   const { binary, version } = installation;
   const { user, database, init, settings, port } = params;
   const commands = init.filter((step) => 'command' in step);
@@ -42,14 +36,13 @@ export function templateOf(
       'a node with an init command cannot have strings in its params, because an artifact could change the command through them; write those values in programs instead',
     );
   const address = init.some((step) => 'program' in step || 'command' in step) ? [node.id, node.hostName, port] : [];
-  const firstSeed = plan?.version === undefined && init.some((step) => 'program' in step) ? 0 : FIRST_INIT_SEED;
-  const key = JSON.stringify([binary, user, database, init, settings, address, firstSeed]);
+  const key = JSON.stringify([binary, user, database, init, settings, address]);
   let image = loaded.get(key);
   if (image === undefined) {
     const serverKey = [TEMPLATE_VERSION, nativeBuildName(), binary, version, stampOf(binary)];
     const build = (inputs: Set<string>): Image => {
       const empty = cachedImage(serverKey, () => createEmpty(installation, params));
-      return withServer(installation, params, (server) => initialise(server, empty, node, firstSeed, inputs));
+      return withServer(installation, params, (server) => initialise(server, empty, node, inputs));
     };
     const digestOf = (): string => commands.map(digestOfInputs).join();
     const failed = failedCommands.get(key);
@@ -93,7 +86,7 @@ function createEmpty(installation: Installation, params: DatabaseParams): Image 
   });
 }
 
-function initialise(server: Lockstep, empty: Image, node: NodePlan, firstSeed: number, inputs: Set<string>): Image {
+function initialise(server: Lockstep, empty: Image, node: NodePlan, inputs: Set<string>): Image {
   const { kind, user, database, init } = server.params;
   const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
   server.data.restore(empty);
@@ -104,7 +97,7 @@ function initialise(server: Lockstep, empty: Image, node: NodePlan, firstSeed: n
     if (database !== SUPERUSER) admin.query(`create database ${quoted(database)} owner ${quoted(user)}`, []);
   }
   for (const [index, step] of init.entries()) {
-    if ('program' in step) runMigrationProgram(server, step.program, node, firstSeed + index, inputs);
+    if ('program' in step) runMigrationProgram(server, step.program, node, FIRST_INIT_SEED + index, inputs);
     else if ('command' in step) runMigrationCommand(server, step, node);
     else {
       const scripts = 'sql' in step ? [{ name: 'its SQL', sql: step.sql }] : scriptsAt(step.path, inputs);

@@ -104,7 +104,7 @@ test('the pairs of a partial partition vary from its own event, which may be the
 });
 
 test('a run with a seed offset is unchanged before the switch point, and every other seed changes it afterwards', () => {
-  const runCase = { seed: 3, setup, plan: { ...plan, processes: { version: 2, seedOffset: 5 } } };
+  const runCase = { seed: 3, setup, plan: { ...plan, processes: { seedOffset: 5 } } };
   const deliveryUs = (hooks) =>
     runInline(tosses, runCase, { ...options, ...hooks }).trace!.find(
       (one) => one.kind === 'observation' && one.record.observation.type === 'delivery',

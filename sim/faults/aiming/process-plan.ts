@@ -37,13 +37,13 @@ export function processPlanOf(scenario: Scenario, setup: Setup): Pick<FaultPlan,
   const { faults } = scenario;
   const isQuiet =
     faults === 'none' || faults.maxFaults === 0 || (faults.faults?.length === 0 && !faults.alsoFaults?.length);
-  return { processes: { version: 2, ...(isQuiet ? { slow: ALWAYS_SLOW } : { slow: SLOW_KINDS, aimsFaults: true }) } };
+  return { processes: isQuiet ? { slow: ALWAYS_SLOW } : { slow: SLOW_KINDS, aimsFaults: true } };
 }
 
-/** Gives a hand-written plan the current behaviour of processes. Only a saved run needs that of an earlier release. */
-export function withCurrentVersion(plan: FaultPlan, scenario: Scenario, { nodes }: Setup): FaultPlan {
-  if (plan.processes?.version !== undefined || !nodes.some((node) => runsProcess(scenario, node))) return plan;
-  return { ...plan, processes: { ...plan.processes, version: 2 } };
+/** The rest of a run relies on `plan.processes` being set if the cluster has a process. A given plan may omit it. */
+export function withProcessPlan(plan: FaultPlan, scenario: Scenario, { nodes }: Setup): FaultPlan {
+  if (plan.processes !== undefined || !nodes.some((node) => runsProcess(scenario, node))) return plan;
+  return { ...plan, processes: {} };
 }
 
 /** Whether the user has left the choice of faults to the simulator, so that the search for races may make it. */

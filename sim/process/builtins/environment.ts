@@ -9,7 +9,7 @@ const environments = new WeakSet<object>();
 
 /** Returns a `process.env`, which converts its values to strings and applies `TZ`. */
 export function createEnvironment(process: Process): Variables {
-  // Programs take these for granted. They are not enumerable, so that a saved run that lists its variables still replays.
+  // Programs take these for granted. They are not enumerable, so a program that lists its variables sees only those in `env`.
   const defaults = new Map<string | symbol, string>(Object.entries({ HOME, PATH: '/usr/local/bin:/usr/bin:/bin' }));
   const changed = (name: string | symbol): true => {
     defaults.delete(name);

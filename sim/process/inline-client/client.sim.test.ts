@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { hasDatabases } from '../../database/database.fixture.js';
 import { postgres, redis } from '../../database/databases.js';
 import type { RunSpec } from '../../scenario.js';
-import { olderRun, simulate, writeProject } from '../simulate.fixture.js';
+import { simulate, writeProject } from '../simulate.fixture.js';
 import { diffLines } from './assertion-diff.js';
 import { serversScenario, type ServersDefinition } from './servers-scenario.js';
 
@@ -14,12 +14,7 @@ function run(
   client: string,
   suite = 'describe',
   index = 0,
-  {
-    plan,
-    isOlder,
-    narrate = false,
-    ...options
-  }: Partial<RunSpec & ServersDefinition & { isOlder: boolean; narrate: boolean }> = {},
+  { plan, narrate = false, ...options }: Partial<RunSpec & ServersDefinition & { narrate: boolean }> = {},
 ) {
   const folder = writeProject({
     'api.cjs': `require('http').createServer(({ url, socket }, response) =>
@@ -32,7 +27,7 @@ function run(
   const place = { file: join(folder, 'client.test.mjs'), test: 'test', index };
   return simulate(
     serversScenario(place, { servers: { api: './api.cjs' }, faults: 'none', client() {}, ...options }),
-    isOlder ? olderRun : { seed: 1, plan },
+    { seed: 1, plan },
     { trackUsage: true, narrate, keepTrace: false },
   );
 }
@@ -187,12 +182,12 @@ test('an assertion that is too far away fails the seed', async () => {
   expect(violation).toMatch(/client\.test\.mjs:3 is still pending/);
 });
 
-test.each([{ faults: [] }, { faults: [], processes: {} }])(
+test.each([{ faults: [] }, { faults: [], processes: {} }, { faults: [], processes: { version: 2 as const } }])(
   'the hand-written plan %j skips no assertion',
   async (plan) => {
     const { violation, result } = await run('setTimeout(() => expect(1).toBe(2), 5)', 'describe', 0, { plan });
     expect(violation).toContain('expected 1 to be 2');
-    expect(result.plan.processes).toEqual({ version: 2 });
+    expect(result.plan.processes).toEqual(plan.processes ?? {});
   },
 );
 
@@ -243,7 +238,6 @@ test.skipIf(!hasDatabases).each([
 test.each([
   ['new Promise(() => {})', {}],
   ['sleep(60_000)', { healMs: 100 }],
-  ['sleep(5)', { isOlder: true }],
 ])('an assertion behind %s that never runs with %j gets a warning', async (promise, options) => {
   const { result, violation } = await run(`(async () => expect(await ${promise}).toBe(2))()`, 'describe', 0, options);
   expect(violation).toBeUndefined();

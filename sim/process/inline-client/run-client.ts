@@ -35,7 +35,7 @@ function fail(error: unknown): void {
 
 /**
  * Hands over to the work that the client has left behind. Node reports unhandled rejections in order, so this waits for
- * one of its own to learn of earlier ones. Waiting for an immediate would add a step to saved runs.
+ * one of its own to learn of earlier ones. Waiting for an immediate would add a step to the run.
  */
 function pass(): void {
   const last = new Error('the client has returned');

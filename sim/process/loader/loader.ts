@@ -325,7 +325,7 @@ export class ModuleLoader implements Modules {
       // In production, the imports of such a TypeScript file are calls of `require`, which a tracing library sees.
       const load = (): unknown =>
         commonJs.isRequireHooked ? commonJs.createRequire(file)(specifier) : commonJs.loadFile(target, null);
-      return new ImportedObject(load, undefined, this.rules.followsCompiler);
+      return new ImportedObject(load, undefined, true);
     };
     const start = (module: EsModule): Promise<void> => this.startEsModule(file, this.adapt(file, compiled), module);
     return new EsModule(file, compiled.requests, start, find);

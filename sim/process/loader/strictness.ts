@@ -20,11 +20,6 @@ export class Strictness {
     return this.process.params.replaceModules?.['vitest'] !== undefined;
   }
 
-  /** False for the plans of earlier releases, which gave TypeScript a CommonJS module's exports object and all its properties. */
-  get followsCompiler(): boolean {
-    return this.process.system.host.processPlan?.version !== undefined;
-  }
-
   get runner(): Runner {
     const { mainFile } = this.process;
     this.knownRunner ??= runnerOf(mainFile);
@@ -50,21 +45,14 @@ export class Strictness {
   }
 
   private isCompiled(file: string): boolean {
-    if (!this.followsCompiler || this.isTest || isPackageFile(file)) return false;
+    if (this.isTest || isPackageFile(file)) return false;
     return this.isTransformed(file) && !this.isSubstitute(file) && (isTypeScript(file) || isModule(file));
   }
 
   /** Whether the project runs a file through a compiler or a test runner. */
   private isTransformed(file: string): boolean {
     if (isTypeScript(file)) return true;
-    if (
-      this.hasTypeScriptLoader &&
-      !this.isTest &&
-      this.followsCompiler &&
-      this.runner === 'node' &&
-      file.endsWith('.json')
-    )
-      return false;
+    if (this.hasTypeScriptLoader && !this.isTest && this.runner === 'node' && file.endsWith('.json')) return false;
     return (this.isTest || (this.hasTypeScriptLoader && !/\.[cm]js$/.test(file))) && !isPackageFile(file);
   }
 

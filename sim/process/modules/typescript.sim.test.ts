@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { olderRun, simulateProgram } from '../simulate.fixture.js';
+import { simulateProgram } from '../simulate.fixture.js';
 
 const PROJECT = {
   'package.json': '{ "imports": { "#models/*": "./models/*.js", "#bare/*": "./models/*" } }',
@@ -104,18 +104,6 @@ test.each([
     expect(violation ?? lines.join('')).toMatch(outcome);
   },
 );
-
-test.each([
-  ['main.ts', `import all from 'tools/table.js'; const { table } = all;`],
-  ['main.mts', NAMED],
-])('the plan of an earlier release links %s as that release did', async (main, text) => {
-  const files = {
-    [main]: `${text} console.log(table);`,
-    'tsconfig.json': JSON.stringify({ compilerOptions: NODE_NEXT }),
-  };
-  const { lines } = await simulateProgram({ ...files, ...PROJECT }, {}, olderRun);
-  expect(lines).toEqual(['users']);
-});
 
 test.each([
   [{ seed: 'tsx seed.ts' }, false],

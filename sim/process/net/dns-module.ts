@@ -143,8 +143,8 @@ class Resolver {
   private pickReplica(nodes: readonly string[]): string {
     const { system } = this.process;
     const { processPlan, node, nodes: all } = system.host;
-    if (nodes.length === 1 || processPlan?.replicas === 'first') return nodes[0]!;
-    if (processPlan?.replicas === undefined) return pickOne(system.random('replicas'), nodes);
+    if (nodes.length === 1 || processPlan.replicas === 'first') return nodes[0]!;
+    if (processPlan.replicas === undefined) return pickOne(system.random('replicas'), nodes);
     // Neighbouring clients start at different replicas.
     const turn = this.replicaTurns.get(nodes[0]!) ?? all.indexOf(node);
     this.replicaTurns.set(nodes[0]!, turn + 1);

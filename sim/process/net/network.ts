@@ -8,7 +8,6 @@ import type { LocalhostAttempt } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
 import { PROCESS_ACTOR } from '../messages.js';
 import type { Device, OperatingSystem, Process } from '../process.js';
-import { PhasedLoop } from '../timing/phased-loop.js';
 import { Connection, type Syn } from './connection.js';
 import { ANY_V4, ANY_V6, isLoopback, isV6 } from '../addresses.js';
 import { localhostAttempt } from './localhost-attempts.js';
@@ -113,7 +112,7 @@ export class Network implements Device {
   /** Describes a call that the process is making now. */
   newCall({ loop }: Process): Call {
     const { host, nowUs } = this.system;
-    const timer = loop instanceof PhasedLoop ? loop.lastTimer : undefined;
+    const timer = loop.lastTimer;
     const sleptUs = timer !== undefined && nowUs - timer.firedUs < CALL_US ? timer.delayUs + nowUs - timer.firedUs : 0;
     return { number: ++this.calls, atUs: host.timeAfterUs(0), sleptUs };
   }
@@ -259,8 +258,8 @@ export class Network implements Device {
   }
 
   private hasBacklogFor(client: NodeId): boolean {
-    const { host, nowUs } = this.system;
-    if (host.processPlan?.version === undefined || nowUs < BACKLOG.fromUs || nowUs >= BACKLOG.untilUs) return false;
+    const { nowUs } = this.system;
+    if (nowUs < BACKLOG.fromUs || nowUs >= BACKLOG.untilUs) return false;
     // An idle server that listens on another port has finished starting, although its pool stays connected.
     return this.isStartingFor(client, this.endpoints.size > 0 && this.listeners.size === 0);
   }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { scenario } from '../../define-scenario.js';
 import type { Scenario } from '../../scenario.js';
 import { nodeProcess } from '../node-process.js';
-import { olderRun, simulate, writeProject } from '../simulate.fixture.js';
+import { simulate, writeProject } from '../simulate.fixture.js';
 
 /** The server waits for a store, as it would during a migration, and listens afterwards. */
 function slowStart(startMs: number, request = "'http://api:3000'"): Scenario {
@@ -31,7 +31,3 @@ test.each([
   ['api was still starting', slowStart(15_000, "'http://api:3000', { signal: AbortSignal.timeout(2000) }")],
   ['api listens on port 3000, but client connected to port 80', slowStart(1, "'http://api'")],
 ])('a failure says: %s', async (message, failing) => expect((await simulate(failing)).violation).toContain(message));
-
-test('a plan of release 0.4.0 still waits for only 10 s', async () => {
-  expect((await simulate(slowStart(15_000), olderRun)).violation).toContain('fetch failed');
-});

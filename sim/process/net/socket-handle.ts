@@ -323,7 +323,6 @@ export class SocketHandle implements EndpointOwner {
   };
 
   private partOf(available: number): number {
-    if (this.process.system.host.processPlan === undefined) return this.random.between(1, available - 1);
     return splitPoint(this.random, this.endpoint!.connection, available);
   }
 

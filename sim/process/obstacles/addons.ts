@@ -40,12 +40,9 @@ export class Addons {
   load(file: string): object {
     const { obstacles } = this;
     const addon = this.describe(file);
-    const mayFallBack = (): boolean => !this.ownersWithoutFallback.has(addon.owner) && this.isGuarded();
-    // In a run that release 0.4.0 saved, a package with a fallback has used it.
-    const keepsFallback = this.process.system.host.processPlan?.version === undefined && mayFallBack();
-    const supported = keepsFallback ? undefined : passwordAddon(this.process, file);
+    const supported = passwordAddon(this.process, file);
     if (supported !== undefined) return supported;
-    if (mayFallBack()) {
+    if (!this.ownersWithoutFallback.has(addon.owner) && this.isGuarded()) {
       if (obstacles.isLoadingPackage) this.pending = { addon, hasPlaceholder: false };
       const error = new Error(`the native addon ${basename(file)} cannot be simulated`);
       throw obstacles.probe(addon, Object.assign(error, { code: ADDON_ERROR }));

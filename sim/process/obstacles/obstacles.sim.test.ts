@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { explore } from '../../hunt/explore.js';
 import { runBothWays } from '../conformance/compare.fixture.js';
-import { olderRun, processScenario, simulateProgram, writeProject } from '../simulate.fixture.js';
+import { processScenario, simulateProgram, writeProject } from '../simulate.fixture.js';
 
 /** A project with one package, `tool`. */
 function project(tool: string, main = `require('tool');`, others: Record<string, string> = {}) {
@@ -176,10 +176,8 @@ describe('bcrypt and argon2', () => {
     expect(await outcomeOf(OPTIONAL, undefined, broken)).toBe('fallback,up');
   });
 
-  test('leave a package its fallback under an older plan', async () => {
+  test("take the place of a package's fallback", async () => {
     expect(await outcomeOf(OPTIONAL)).toBe('addon,up');
-    const older = await simulateProgram(project(OPTIONAL), {}, olderRun);
-    expect(older.lines).toEqual(['fallback', 'up']);
   });
 
   test('take their salts from the seed', async () => {

@@ -19,7 +19,7 @@ export class ModuleReads {
   /** Returns undefined if Node needs no asynchronous read, as for a built-in module or a `.cjs` file. */
   read(file: string): Promise<void> | undefined {
     const { system, loop } = this.process;
-    if (system.host.processPlan === undefined || /^node:|\.c[jt]s$/.test(file)) return undefined;
+    if (/^node:|\.c[jt]s$/.test(file)) return undefined;
     if (/\.[jt]s$/.test(file) && packageTypeOf(file) === 'commonjs') return undefined;
     this.isSynchronous ??= MAY_READ_SYNCHRONOUSLY && system.random('synchronous-imports').between(0, 1) === 0;
     if (this.isSynchronous) return undefined;

@@ -6,7 +6,7 @@ import {
   takeDue,
   type DueTimes,
 } from '../../../runtime/collections/timer-heap.js';
-import { EventLoop, type Callback } from '../event-loop.js';
+import { Callback, CallbackQueue, type EventLoop, type ScheduledTimer } from '../event-loop.js';
 import { FileSystem } from '../fs/file-system.js';
 import type { OperatingSystem } from '../process.js';
 import { Durations } from '../durations.js';
@@ -25,15 +25,14 @@ const NEXT_PHASE = {
  * Orders callbacks by the phases of Node's event loop: timers, I/O, immediates and close callbacks. Each phase runs only the
  * callbacks that were due when it started, however long they take. `addPoolResults` is the one exception.
  */
-export class PhasedLoop extends EventLoop {
-  /** When the loop last handled I/O, or ran late. */
+export class PhasedLoop extends CallbackQueue implements EventLoop {
   lastDelayUs = -Infinity;
-  /** The last timer that fired, among those that keep the process running. */
-  lastTimer: { readonly firedUs: number; readonly delayUs: number } | undefined;
+  lastTimer: EventLoop['lastTimer'];
   private phase: keyof typeof NEXT_PHASE = 'start';
   /** The rest of the current phase, last first. */
   private batch: string[] = [];
   private readonly timersUs = newDueTimes();
+  private immediates: string[] = [];
   private closing: string[] = [];
   private isInSocketCallback = false;
   /**
@@ -55,16 +54,15 @@ export class PhasedLoop extends EventLoop {
     return Math.min(nextDue(this.dueTimesUs) ?? Infinity, nextDue(this.timersUs) ?? Infinity);
   }
 
-  override get isPolling(): boolean {
+  get isPolling(): boolean {
     return !this.system.isBusy && !this.hasQueuedWork;
   }
 
-  /** Whether the loop waits for more than a future timer. */
   get isWorking(): boolean {
     return this.dueTimesUs.timesMs.size > 0 || this.nextDueUs <= this.nowUs();
   }
 
-  timers(): readonly (readonly [timer: Callback, dueUs: number])[] {
+  timers(): readonly ScheduledTimer[] {
     return [...this.timersUs.timesMs].map(([key, dueUs]) => [this.scheduled.get(key)!, dueUs]);
   }
 
@@ -86,14 +84,17 @@ export class PhasedLoop extends EventLoop {
     super.cancel(callback);
   }
 
-  /** `finishCallback` has already left the phase. */
-  override finishPolling(): void {}
+  immediately(cause: string, run: () => void): Callback {
+    const callback = new Callback(this, cause, run);
+    this.immediates.push(this.add(callback));
+    return callback;
+  }
 
-  override startSocketCallback(): void {
+  startSocketCallback(): void {
     this.isInSocketCallback = true;
   }
 
-  override finishCallback(cause: string): void {
+  finishCallback(cause: string): void {
     this.durations.afterCallback(cause);
     if (this.system.isBusy || this.phase === 'poll' || this.phase === 'waiting') this.lastDelayUs = this.nowUs();
     // Only I/O enters a loop that is waiting.

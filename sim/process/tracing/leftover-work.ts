@@ -7,7 +7,6 @@ import { describeSite, userPlaceIn } from '../modules/source-places.js';
 import type { Process, WorkTracker } from '../process.js';
 import { callingPackageLines } from '../stacks/package-lines.js';
 import { StackTraces } from '../stacks/stack-traces.js';
-import { PhasedLoop } from '../timing/phased-loop.js';
 import { describeWait, isPending, isRejected } from './pending-awaits.js';
 import { TestRequests } from './test-requests.js';
 import type { TestWork } from './test-work.js';
@@ -89,12 +88,12 @@ export class LeftoverWork implements WorkTracker {
     if (this.hasReturned && place !== undefined) this.unawaitedRequests.add(place);
   }
 
-  /** Calls `exit` when the work has used up its limits. The saved runs of earlier releases do not wait. */
+  /** Calls `exit` when the work has used up its limits. */
   finish(exit: () => void): void {
     const { loop, system } = this.process;
     this.hasReturned = true;
     this.unawaitedRequests = new Set(this.requests.unansweredPlaces());
-    if (loop.referenced === 0 || system.host.processPlan?.version === undefined) return exit();
+    if (loop.referenced === 0) return exit();
     this.exit = exit;
     this.returnedUs = system.nowUs;
     this.work.hasChecked = false;
@@ -198,32 +197,26 @@ export class LeftoverWork implements WorkTracker {
     const { work } = this;
     if (!work.hasRepeated || work.waits.some(({ isPeriodic }) => !isPeriodic) || this.requests.hasInFlight())
       return false;
-    return this.timers().every(
-      ([timer]) => !timer.hasRef || this.poolTimers.has(timer) || work.belongsToPeriodicWork(timer.resource),
-    );
+    return this.process.loop
+      .timers()
+      .every(([timer]) => !timer.hasRef || this.poolTimers.has(timer) || work.belongsToPeriodicWork(timer.resource));
   }
 
   /** Whether only idle database connections and the timers of their pools keep the client running. */
   private hasOnlyIdlePools(): boolean {
     if (this.work.waits.some(({ promise }) => isPending(promise))) return false;
     const connections = this.idleDatabaseConnections();
-    const timers = this.timers().filter(([timer]) => timer.hasRef && this.poolTimers.has(timer));
+    const timers = this.process.loop.timers().filter(([timer]) => timer.hasRef && this.poolTimers.has(timer));
     return connections > 0 && connections + timers.length === this.process.loop.referenced;
-  }
-
-  private timers(): ReturnType<PhasedLoop['timers']> {
-    const { loop } = this.process;
-    return loop instanceof PhasedLoop ? loop.timers() : [];
   }
 
   private advance(): void {
     const { system } = this.process;
     this.advances++;
     this.callbacks = this.immediates = 0;
-    const nextUs = this.timers().reduce(
-      (firstUs, [{ hasRef }, dueUs]) => (hasRef ? Math.min(firstUs, dueUs) : firstUs),
-      Infinity,
-    );
+    const nextUs = this.process.loop
+      .timers()
+      .reduce((firstUs, [{ hasRef }, dueUs]) => (hasRef ? Math.min(firstUs, dueUs) : firstUs), Infinity);
     const lastUs = this.returnedUs + AWAITED_MAX_US;
     this.awaitedUs = nextUs <= lastUs ? nextUs : Math.min(system.nowUs, lastUs);
   }

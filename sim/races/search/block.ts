@@ -188,7 +188,7 @@ function isScripted({ faults }: Scenario): boolean {
 }
 
 function planOf(faults: FaultPlan['faults'], routing: Routing, seedOffset: number): FaultPlan {
-  return { faults, processes: { version: 2, ...routing, seedOffset } };
+  return { faults, processes: { ...routing, seedOffset } };
 }
 
 /** The same description means another trial in another workload. */

@@ -128,8 +128,7 @@ export interface MachineHost {
   /** All nodes of the run, in the order of the setup. */
   readonly nodes: readonly NodeId[];
   readonly nodePlans: readonly NodePlan[];
-  /** Undefined in a plan that an older release saved. Such a run must keep its fingerprint. */
-  readonly processPlan: ProcessPlan | undefined;
+  readonly processPlan: ProcessPlan;
   readonly isTraced: boolean;
   /** Whether the narration is only wanted for `RunSettings.keepAccesses`, and so needs no lines or output. */
   readonly narratesOnlyAccesses: boolean;

@@ -23,7 +23,7 @@ export interface NodeWorld {
   readonly epochUs: number;
   readonly scenario: Scenario;
   readonly nodes: readonly NodePlan[];
-  readonly processPlan: ProcessPlan | undefined;
+  readonly processPlan: ProcessPlan;
   readonly recordings: RunSpec['recordings'];
   readonly databaseAt: (node: NodeId) => DatabaseKind | undefined;
   /** What the processes have done since the last report. */

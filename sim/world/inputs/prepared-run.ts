@@ -3,7 +3,7 @@ import { findNotPlain } from '../../../runtime/schema/data.js';
 import { randomStream } from '../../../runtime/random.js';
 import { validateLogOptions } from '../../../runtime/storage/index.js';
 import { drawSetup } from '../../draw-setup.js';
-import { allowsSearch, withCurrentVersion } from '../../faults/aiming/process-plan.js';
+import { allowsSearch, withProcessPlan } from '../../faults/aiming/process-plan.js';
 import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
 import { drawPlan } from '../../faults/swarm.js';
 import { InvalidPlan, readPlan, readPlanShape } from '../../faults/validate-plan.js';
@@ -93,9 +93,8 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
   };
 }
 
-/** A saved run always comes with its setup. */
 function givenPlan(scenario: Scenario, setup: Setup, spec: RunSpec): FaultPlan {
-  const plan = spec.setup === undefined ? withCurrentVersion(readPlanShape(spec.plan), scenario, setup) : spec.plan;
+  const plan = withProcessPlan(readPlanShape(spec.plan), scenario, setup);
   return readPlan(plan, setup, { programs: Object.keys(scenario.programs) });
 }
 

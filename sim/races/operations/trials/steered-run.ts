@@ -45,7 +45,7 @@ export class SteeredRun {
     hooks: RunHooks,
     private readonly onActivity: (activity: LoggedActivity) => void,
   ) {
-    const prepared = prepareRun(scenario, { ...spec, plan: { faults: [PLACEHOLDER], processes: { version: 2 } } });
+    const prepared = prepareRun(scenario, { ...spec, plan: { faults: [PLACEHOLDER] } });
     this.prepared = prepared;
     this.world = new World(prepared, settings);
     this.group = new Group({ prepared, hosted: [...prepared.setup.nodes.keys()], settings, hooks });
