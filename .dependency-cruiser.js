@@ -186,9 +186,9 @@ const layers = [
   ),
   only(
     'sim-edge',
-    'The edge of the simulator imports the runtime core, its calendar, the simulator, node:* and libraries.',
+    'The edge of the simulator imports the runtime core, its calendar and readText, the simulator, node:* and libraries.',
     { path: simEdge, pathNot: test },
-    [coreOf('runtime'), '^runtime/node/calendar\\.ts$', '^sim/', ...anyLibrary],
+    [coreOf('runtime'), '^runtime/node/(calendar|read-text)\\.ts$', '^sim/', ...anyLibrary],
     { builtins: true },
   ),
   {

@@ -4,7 +4,7 @@
  *
  * All exports share one file, in which each module is evaluated when it is first needed.
  */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
@@ -13,6 +13,9 @@ type Export = string | { readonly require?: object; readonly default: string };
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const output = join(root, 'dist/commonjs');
+
+/** This library has only ES modules, so the copy includes it, with its licence. */
+const INCLUDED_LIBRARY = '@exodus/bytes';
 
 /**
  * Matches an `import()` of a computed URL, which loads a user's ES module. jest does not support `import()` in its
@@ -64,9 +67,8 @@ await build({
   bundle: true,
   format: 'cjs',
   platform: 'node',
-  packages: 'external',
   supported: { 'dynamic-import': false },
-  banner: { js: '"use strict";' },
+  banner: { js: `"use strict";\n/* Includes ${INCLUDED_LIBRARY}. Its licence is in licences.txt. */` },
   minify: true,
   // Stack traces and the names of errors need the original names.
   keepNames: true,
@@ -75,6 +77,9 @@ await build({
     {
       name: 'commonjs',
       setup(bundler) {
+        bundler.onResolve({ filter: /^[^.]/ }, ({ path }) =>
+          path.startsWith(`${INCLUDED_LIBRARY}/`) ? undefined : { external: true },
+        );
         bundler.onLoad({ filter: /\.js$/ }, async ({ path }) => ({ contents: await convert(path) }));
       },
     },
@@ -86,4 +91,5 @@ for (const entry of entries) {
     `module.exports = require("${posix.relative(posix.dirname(entry), 'modules.js')}")["${entry}"]();\n`,
   );
 }
+copyFileSync(join(root, 'node_modules', INCLUDED_LIBRARY, 'LICENSE'), join(output, 'licences.txt'));
 writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }\n');

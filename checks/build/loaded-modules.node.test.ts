@@ -74,14 +74,14 @@ it.each([
     entry: 'orrery node',
     args: [MAIN, 'node'],
     prints: '',
-    packages: ['@noble/hashes', 'commander', 'msgpackr', 'picocolors', 'seedrandom', 'yaml', 'zod'],
+    packages: ['@exodus/bytes', '@noble/hashes', 'commander', 'msgpackr', 'picocolors', 'seedrandom', 'yaml', 'zod'],
     maxModules: 670,
   },
   {
     entry: 'orrery task list',
     args: [MAIN, 'task', 'list'],
     prints: 'no node is running',
-    packages: ['@noble/hashes', 'cli-table3', 'commander', 'msgpackr', 'picocolors', 'yaml', 'zod'],
+    packages: ['@exodus/bytes', '@noble/hashes', 'cli-table3', 'commander', 'msgpackr', 'picocolors', 'yaml', 'zod'],
     maxModules: 220,
   },
 ])('$entry loads only what it needs', ({ args, prints, packages, maxModules }) => {

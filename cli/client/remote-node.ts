@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { readText } from '../../runtime/node/read-text.js';
 import { clusterOf, type Cluster, type Remedies } from '../../tasks/remote/settings.js';
 import { UsageError } from '../../terminal/usage-error.js';
 import type { NodeFlags } from './flags.js';
@@ -44,7 +45,7 @@ function readAuthority(file: string): string {
 
 function readFlagFile(flag: string, file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readText(readFileSync(file), (problem) => new Error(problem));
   } catch (error) {
     throw new UsageError(`${flag}: cannot read ${file}: ${(error as Error).message}`);
   }

@@ -48,9 +48,7 @@ class JsonReader {
   #line = 1;
   #lineStart = 0;
 
-  constructor(private readonly text: string) {
-    if (text.startsWith('\uFEFF')) this.#lineStart = this.#offset = 1;
-  }
+  constructor(private readonly text: string) {}
 
   document(): SourceNode {
     this.#skipSpace();

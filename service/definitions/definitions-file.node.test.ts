@@ -36,7 +36,7 @@ describe('a definitions file', () => {
     ['broken YAML', 'version: 1\ntasks: [\n', /^tasks\.yaml:3:1: /],
     ['broken JSON', '{"version": 1, "tasks": [}', /^tasks\.yaml:1:\d+: /],
     ['unbounded nesting', '['.repeat(20_000), /^tasks\.yaml:1:\d+: is nested too deeply; make it flatter$/],
-    ['bytes that are not text', Buffer.from([0x74, 0xff, 0xfe]), /^tasks\.yaml: this file is not UTF-8 text/],
+    ['bytes that are not text', Buffer.from([0x74, 0xff, 0xfe]), /^tasks\.yaml: not valid text/],
     [
       'a bare star',
       'tasks:\n  - schedule:\n      crontab: */5 * * * *\n',

@@ -123,14 +123,17 @@ describe('the HTTP server', () => {
   });
 
   it.each([
-    ['Latin-1', Buffer.from('a\nMüller', 'latin1'), 'line 2 has another encoding'],
-    ['a truncated character', Buffer.from('€').subarray(0, 2), 'line 1'],
-    ['UTF-16', Buffer.from('\ufefftasks', 'utf16le'), 'UTF-16'],
-    ['UTF-16 without a byte order mark', Buffer.from('tasks', 'utf16le'), 'UTF-16'],
-  ])('rejects a body in %s', async (_, body, reason) => {
+    ['Latin-1', Buffer.from('a\nMüller', 'latin1')],
+    ['a truncated character', Buffer.from('€').subarray(0, 2)],
+  ])('rejects a body in %s', async (_, body) => {
     const headers = { 'content-type': 'application/yaml' };
     const response = await fetch(`${origin}/length`, { method: 'POST', headers, body });
-    expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(reason)]);
+    expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('not valid text')]);
+  });
+
+  it('reads a body in UTF-16 that has a byte order mark', async () => {
+    const [headers, body] = [{ 'content-type': 'application/yaml' }, Buffer.from('\ufefftasks', 'utf16le')];
+    expect(await (await fetch(`${origin}/length`, { method: 'POST', headers, body })).text()).toBe('5\n');
   });
 
   it('rejects a query that is not UTF-8', async () => {

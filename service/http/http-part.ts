@@ -10,8 +10,8 @@ import { ANY_ROLE } from '../client/roles.js';
 import { MEMBER_HEADER } from '../control/member-headers.js';
 import { LINES_TYPE } from '../control/wire.js';
 import { isUtf8 } from 'node:buffer';
+import { readText } from '../../runtime/node/read-text.js';
 import { readBytes } from '../parsing/read-body.js';
-import { findEncodingError } from '../parsing/characters.js';
 
 const MAX_HEADER_BYTES = 16 * 1024;
 const POLL_MS = 2_000;
@@ -146,9 +146,11 @@ async function readRequestBody(request: IncomingMessage, maxBytes: number): Prom
   if (bytes === 'too-large') return plainText(413, `the request is larger than ${maxBytes} bytes; send less at a time`);
   if (bytes === 'cut-off')
     return plainText(408, 'the connection closed before the request was complete; send it again');
-  const error = findEncodingError(bytes);
-  if (error === undefined) return bytes.toString('utf8');
-  return plainText(400, `the body is not UTF-8: ${error}; convert it to UTF-8`);
+  try {
+    return readText(bytes, (problem) => new Error(`the body is ${problem}`));
+  } catch (error) {
+    return plainText(400, (error as Error).message);
+  }
 }
 
 /** Parses a query string, or returns an error response. URLSearchParams alone would silently replace invalid UTF-8. */

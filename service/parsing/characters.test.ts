@@ -42,7 +42,7 @@ it('names the character in JSON and in a node configuration', () => {
 });
 
 it('accepts such characters in values, and does not blame them for an error elsewhere', () => {
-  const file = `\ufeff${FILE.replace("'true'", 'echo \u201c5\u00a0km\u201d')}# a \u2013 b\n`;
+  const file = `${FILE.replace("'true'", 'echo \u201c5\u00a0km\u201d')}# a \u2013 b\n`;
   expect(errorsOf(file)).toBe('');
   expect(errorsOf(file.replace('version: 1', 'version: x'))).toMatch(/^[^\n]*:1:\d+: version[^\n]*\n$/);
 });

@@ -1,5 +1,4 @@
 import type { DefinitionFault } from '../../scheduler/task-files/index.js';
-import { isUtf8 } from 'node:buffer';
 
 /* Text copied from a web page or a word processor contains characters that are invisible or only look like syntax. */
 
@@ -72,7 +71,7 @@ export function describeConfusables(text: string): readonly string[] {
 export function locateConfusables(file: string, text: string, errors: readonly DefinitionFault[]): DefinitionFault[] {
   const errorLines = new Set(errors.map(({ line }) => line));
   const hints: DefinitionFault[] = [];
-  const lines = text.replace(/^\ufeff/, '').split('\n');
+  const lines = text.split('\n');
   for (const [lineIndex, content] of lines.entries()) {
     if (hints.length >= MAX_HINTS) break;
     const line = lineIndex + 1;
@@ -96,19 +95,4 @@ export function escapeControlCharacters(text: string): string {
   return text
     .replaceAll('\r\n', '\n')
     .replace(CONTROL_CHARACTERS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
-}
-
-const LINE_FEED = 0x0a;
-
-/** Why these bytes are not UTF-8 text, or undefined if they are. Decoding them anyway would silently change them. */
-export function findEncodingError(bytes: Buffer): string | undefined {
-  // UTF-16 without a byte order mark can be valid UTF-8, but it has a zero byte in its first character.
-  const start = bytes.subarray(0, 2);
-  if (start.includes(0) || ['fffe', 'feff'].includes(start.toString('hex'))) return 'it looks like UTF-16';
-  if (isUtf8(bytes)) return undefined;
-  for (let line = 1, from = 0; ; line++) {
-    const end = bytes.indexOf(LINE_FEED, from);
-    if (end < 0 || !isUtf8(bytes.subarray(from, end))) return `line ${line} has another encoding, perhaps Latin-1`;
-    from = end + 1;
-  }
 }

@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
+import { readText } from '../../runtime/node/read-text.js';
 import { readJson, type Position, type SourceNode } from '../../scheduler/task-files/index.js';
-import { findEncodingError, locateConfusables } from './characters.js';
+import { locateConfusables } from './characters.js';
 import { FileFaultsError, parseYamlText, toSourceNode, WHOLE_FILE } from './yaml-text.js';
 
 /** Reads a user's file as JSON if its name ends in .json, and otherwise as YAML. Throws FileFaultsError. */
@@ -37,11 +38,7 @@ export function parseSource(file: string, text: string): SourceNode {
 export function readTextFile(file: string, maxBytes: number): string {
   const failed = (message: string): FileFaultsError =>
     new FileFaultsError([{ file, ...WHOLE_FILE, field: '', message }]);
-  const bytes = readBytes(file, maxBytes, failed);
-  const error = findEncodingError(bytes);
-  if (error !== undefined)
-    throw failed(`this file is not UTF-8 text: ${error}; use a YAML or JSON file saved as UTF-8`);
-  return bytes.toString('utf8');
+  return readText(readBytes(file, maxBytes, failed), failed);
 }
 
 function readBytes(file: string, maxBytes: number, failed: (message: string) => FileFaultsError): Buffer {

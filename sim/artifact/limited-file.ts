@@ -1,15 +1,16 @@
 import { readFileSync, statSync } from 'node:fs';
+import { readText } from '../../runtime/node/read-text.js';
 import { BadInputError } from './bad-input.js';
 
 /**
  * Reads a user-supplied text file.
- * @throws BadInputError if the file is missing, larger than `bytesMax`, or not UTF-8.
+ * @throws BadInputError if the file is missing, larger than `bytesMax`, or not valid text.
  */
 export function readLimited(file: string, bytesMax: number): string {
   try {
     const { size } = statSync(file);
     if (size > bytesMax) throw new BadInputError(`${file}: the file has ${size} bytes, but the limit is ${bytesMax}`);
-    return new TextDecoder('utf-8', { fatal: true }).decode(readFileSync(file));
+    return readText(readFileSync(file), (problem) => new BadInputError(`${file}: ${problem}`));
   } catch (error) {
     if (error instanceof BadInputError) throw error;
     throw new BadInputError(`${file}: ${reasonOf(error)}`);
@@ -21,6 +22,5 @@ function reasonOf(error: unknown): string {
   if (code === 'ENOENT') return 'no such file';
   if (code === 'EISDIR') return 'this is a folder, not a file';
   if (code === 'EACCES') return 'no permission to read it';
-  if (code === 'ERR_ENCODING_INVALID_ENCODED_DATA') return 'not UTF-8; it may be damaged';
   return message;
 }

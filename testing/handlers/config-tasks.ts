@@ -1,6 +1,7 @@
 import type fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
+import { readText } from '../../runtime/node/read-text.js';
 import { z } from 'zod';
 import { onHost } from '../../sim/process/globals.js';
 import type { Process } from '../../sim/process/process.js';
@@ -35,6 +36,6 @@ export function refuseConfiguredTasks(process: Process, config: string): void {
 function readYaml(process: Process, file: string): unknown {
   const { existsSync, readFileSync } = process.builtin<typeof fs>('fs');
   if (!existsSync(file)) return undefined;
-  const text = readFileSync(file, 'utf8');
+  const text = readText(readFileSync(file), (problem) => new Error(`${file}: ${problem}`));
   return onHost(() => parse(text, { merge: true, logLevel: 'error' }) as unknown);
 }

@@ -78,7 +78,7 @@ describe('orrery check', () => {
     writeFileSync(latin, Buffer.from('0 :invoke :write "a"\n0 :ok :write "é"\n', 'latin1'));
     const { code, err } = await check(latin, '-m', 'cas-register');
     expect(code).toBe(2);
-    expect(err).toContain('latin.log:2: character 15 is not valid UTF-8');
+    expect(err).toContain('latin.log: not valid text');
   });
 
   it('parses --initial without losing precision, and accepts EDN', async () => {

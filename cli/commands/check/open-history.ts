@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { readText } from '../../../runtime/node/read-text.js';
 import {
   HistoryError,
   readHistory,
@@ -13,7 +14,6 @@ import type { CheckFlags } from './flags.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { CheckBudget } from './check-budget.js';
 import { chooseModel, knownModels } from './choose-model.js';
-import { decodeHistory } from './decode-history.js';
 import { asTransactions, type TransactionsToCheck } from './check-transactions.js';
 
 const FILE_BYTES_MAX = 256 * 1024 * 1024;
@@ -32,7 +32,7 @@ export interface OpenedHistory {
 /** Reads a history and loads its model. Throws `BadInputError`, `HistoryError` or `UsageError` for bad input. */
 export async function openHistory(file: string, flags: CheckFlags): Promise<OpenedHistory> {
   const budget = new CheckBudget(flags.budget * 1000);
-  const text = budget.spend(() => decodeHistory(readBytes(file), file));
+  const text = budget.spend(() => readText(readBytes(file), (problem) => new HistoryError(file, 0, problem)));
   const opened = { file, format: recogniseFormat(text, file), budget };
   const history = budget.spend(() => readWithin(budget, text, file, flags));
   if (history === undefined) return { ...opened, toCheck: undefined };

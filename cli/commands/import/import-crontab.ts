@@ -3,8 +3,9 @@ import { userInfo } from 'node:os';
 import { basename, delimiter, join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { Document, isMap, isScalar, visit, type YAMLSeq } from 'yaml';
+import { readText } from '../../../runtime/node/read-text.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { escapeControlCharacters, findEncodingError } from '../../../service/parsing/characters.js';
+import { escapeControlCharacters } from '../../../service/parsing/characters.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { processOutput } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -23,7 +24,7 @@ export async function importCrontab(file: string, flags: ImportFlags): Promise<n
   const timeZone = flags.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
   const zoneError = createCalendar().findFault('@daily', timeZone);
   if (zoneError !== undefined) throw new UsageError(`--time-zone: ${zoneError}`);
-  const crontab = readCrontab(await readText(file, name));
+  const crontab = readCrontab(await readInput(file, name));
   if (crontab.jobs.length + crontab.invalid.length === 0) throw new UsageError(`${name} has no jobs to import.`);
   if (crontab.jobs.length > MAX_JOBS)
     throw new UsageError(`${name} has ${crontab.jobs.length} jobs, and the limit is ${MAX_JOBS}. Split the file.`);
@@ -46,16 +47,14 @@ export async function importCrontab(file: string, flags: ImportFlags): Promise<n
   return notes.some(({ isLeftOut }) => isLeftOut) ? EXIT.propertyFailed : EXIT.fine;
 }
 
-async function readText(file: string, name: string): Promise<string> {
+async function readInput(file: string, name: string): Promise<string> {
   const stream = createReadStream(file, { end: MAX_BYTES, ...(file === '-' && { fd: 0 }) });
   const bytes = await buffer(stream).catch((error: unknown) => {
     const { code } = error as NodeJS.ErrnoException;
     throw new UsageError(`cannot read ${name} (${code}). Specify one crontab file, or - for standard input.`);
   });
   if (bytes.length > MAX_BYTES) throw new UsageError(`${name} is larger than ${MAX_BYTES} bytes. Split the file.`);
-  const error = findEncodingError(bytes);
-  if (error !== undefined) throw new UsageError(`${name} is not UTF-8 text: ${error}. Convert it to UTF-8.`);
-  return bytes.toString('utf8');
+  return readText(bytes, (problem) => new UsageError(`${name}: ${problem}`));
 }
 
 /** A copy of a system crontab would otherwise be imported with each user name as the command. */

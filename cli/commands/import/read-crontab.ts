@@ -33,10 +33,7 @@ export function readCrontab(source: string): Crontab {
   const jobs: Job[] = [];
   const invalid: Crontab['invalid'][number][] = [];
   let comments: string[] = [];
-  for (const [index, written] of source
-    .replace(/^\ufeff/, '')
-    .split(/\r\n?|\n/)
-    .entries()) {
+  for (const [index, written] of source.split(/\r\n?|\n/).entries()) {
     const line = index + 1;
     const text = written.replace(/^[ \t]+/, '');
     if (text.startsWith('#')) {

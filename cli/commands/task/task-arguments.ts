@@ -8,7 +8,6 @@ import { UsageError } from '../../../terminal/usage-error.js';
 
 /** Parses the value of a flag that takes JSON. Throws `UsageError`. */
 export function jsonOption(flag: string, text: string): Plain {
-  // Trimming also removes the byte order mark of a pasted file.
   const json = text.trim();
   const read = readJson(flag, json);
   if (read.ok) return JSON.parse(json) as Plain;

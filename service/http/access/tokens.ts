@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { readText } from '../../../runtime/node/read-text.js';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { Log } from '../../log/log.js';
 import { includesRole, type Caller, type Role } from '../../client/roles.js';
@@ -137,7 +138,7 @@ export function readToken(file: string): string {
 
 function firstLineOf(file: string): string {
   try {
-    const [line = ''] = readFileSync(file, 'utf8').split('\n', 1);
+    const [line = ''] = readText(readFileSync(file), (problem) => new Error(problem)).split('\n', 1);
     return line.trim();
   } catch (error) {
     throw tokenFileError(`cannot read ${file}: ${(error as Error).message}; ${REMEDY}`);

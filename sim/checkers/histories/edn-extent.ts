@@ -46,7 +46,7 @@ export function endOfSpace(text: string, from: number): number {
       const end = text.indexOf('\n', at);
       if (end < 0) return text.length;
       at = end;
-    } else if (!(code <= 32 || code === 44 || code === 0xfeff)) return at;
+    } else if (!(code <= 32 || code === 44)) return at;
   }
 }
 

@@ -43,7 +43,7 @@ export interface JsonPart {
  */
 export function* jsonParts(text: string): Generator<JsonPart> {
   let line = 1;
-  let at = text.startsWith('\ufeff') ? 1 : 0;
+  let at = 0;
   const skipTo = (end: number): void => {
     for (; at < end; at++) if (text.charCodeAt(at) === 10) line++;
   };

@@ -121,7 +121,7 @@ describe('a JSON array', () => {
   it.each([
     ['on one line', JSON.stringify(events)],
     ['over many lines', JSON.stringify(events, null, 2)],
-    ['with a byte order mark', `\ufeff\n${JSON.stringify(events)}\n`],
+    ['after an empty line', `\n${JSON.stringify(events)}\n`],
     ['as a sequence of objects', events.map((event) => JSON.stringify(event, null, 2)).join('\n')],
   ])('is parsed %s', (_, text) => {
     const operations = read(text);

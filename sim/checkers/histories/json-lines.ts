@@ -49,7 +49,7 @@ function* partsOfLines(text: string): Generator<JsonPart> {
   let line = 0;
   for (const row of linesOf(text)) {
     line++;
-    if (row.trim() !== '') yield { line, text: row.replace(/^\ufeff/, '') };
+    if (row.trim() !== '') yield { line, text: row };
   }
 }
 

@@ -12,7 +12,7 @@ const READERS: Readonly<Record<HistoryFormat, (text: string, options: ReadOption
 };
 
 /** Matches the start of an array of objects, or of an object that spans several lines. */
-const JSON_DOCUMENT = /^\ufeff?\s*(?:\[\s*\{\s*"(?:[^"\\]|\\.){0,99}"\s*:|\{\s*\n\s*")/;
+const JSON_DOCUMENT = /^\s*(?:\[\s*\{\s*"(?:[^"\\]|\\.){0,99}"\s*:|\{\s*\n\s*")/;
 
 /**
  * Parses a history, detecting the format from its content.
@@ -35,8 +35,8 @@ export function recogniseFormat(text: string, file: string): HistoryFormat {
     if (first !== '') break;
   }
   if (first === '') throw new HistoryError(file, 0, 'the file is empty; expected a history');
-  if (/^\ufeff?\{\s*("|$)/.test(first)) return 'json-lines';
-  const looksLikeEdn = /^\ufeff?([[(^]|\{\s*:|#)/.test(first);
+  if (/^\{\s*("|$)/.test(first)) return 'json-lines';
+  const looksLikeEdn = /^([[(^]|\{\s*:|#)/.test(first);
   // A log can have many unrelated lines before its first operation. Such a line may start with a bracket, like EDN.
   if (looksLikeEdn && !/^\[\w/.test(first)) return 'jepsen-edn';
   for (const line of linesOf(text)) if (isJepsenLogLine(line)) return 'jepsen-log';

@@ -1,10 +1,9 @@
 // Turns a migration or a dump into the SQL that should run.
-import { Buffer, isUtf8 } from 'node:buffer';
 import { readFileSync, statSync } from 'node:fs';
+import { readText } from '../../../runtime/node/read-text.js';
 import { ServerError } from '../server/server.js';
 
 const FILE_BYTES_MAX = 256 * 1024 * 1024;
-const DECLARED_LATIN1 = /^SET client_encoding = 'LATIN1';/im;
 /** The comments with which migration tools start the two sections of a file. */
 const UP_MARKER = /^--[ \t]*((migrate:up|\+(goose|migrate) up|up migration)\b|up[ \t\r]*$)/im;
 const DOWN_MARKER = /^--\s*((migrate:down|\+(goose|migrate) down)\b|down migration\W*$|-- create above \/ drop below)/i;
@@ -14,8 +13,6 @@ const PAIRED_DOWN_MARKER = /^--\s*down( migration\b|\s*$)/i;
 export interface Script {
   readonly name: string;
   readonly sql: string;
-  /** Whether U+FFFD stands for bytes that were not UTF-8. They do no harm in a comment between statements. */
-  readonly hasInvalidBytes?: boolean;
 }
 
 export function readScript(path: string): Script {
@@ -27,28 +24,17 @@ export function readScript(path: string): Script {
   if (start.startsWith('PGDMP')) refuseArchive(path, 'custom');
   if (start === 'toc.dat\0') refuseArchive(path, 'tar');
   if (start.startsWith('\x1f\x8b')) throw new ServerError(`init: ${path} is compressed with gzip; unpack it`);
-  const decoded = decode(bytes, start);
-  const sql = decoded ?? bytes.toString();
+  const sql = readText(bytes, (problem) => new ServerError(`init: ${path} is ${problem}`));
+  // PostgreSQL's protocol ends a statement at this character.
   if (sql.includes('\0'))
-    throw new ServerError(
-      `init: ${path} has NUL bytes, so it is binary, or UTF-16 without a byte order mark; save it as UTF-8`,
-    );
-  return { name: path, sql: withoutDownSections(sql), hasInvalidBytes: decoded === undefined };
+    throw new ServerError(`init: ${path} has a NUL character, so it is not SQL; save it as UTF-8`);
+  return { name: path, sql: withoutDownSections(sql) };
 }
 
 export function refuseArchive(path: string, format: string): never {
   throw new ServerError(
     `init: ${path} is a ${format}-format dump, not SQL; convert it with pg_restore --no-owner --no-privileges -f schema.sql`,
   );
-}
-
-/** Returns undefined if the encoding is unknown. */
-function decode(bytes: Buffer, start: string): string | undefined {
-  if (start.startsWith('\xff\xfe')) return bytes.toString('utf16le', 2);
-  if (start.startsWith('\xfe\xff') && bytes.length % 2 === 0) return Buffer.from(bytes).swap16().toString('utf16le', 2);
-  if (isUtf8(bytes)) return bytes.toString().replace(/^\uFEFF/, '');
-  const latin1 = bytes.toString('latin1');
-  return DECLARED_LATIN1.test(latin1) ? latin1.replace(DECLARED_LATIN1, '') : undefined;
 }
 
 /** The other lines keep their numbers. */

@@ -54,11 +54,11 @@ it.each([
 it.each([
   ['UTF-16LE', Buffer.from(`\uFEFF${SQL}`, 'utf16le')],
   ['UTF-16BE', Buffer.from(`\uFEFF${SQL}`, 'utf16le').swap16()],
-  ['a Latin-1 dump', Buffer.from(`SET client_encoding = 'LATIN1';${SQL}`, 'latin1')],
 ])('decodes %s', (_name, bytes) => expect(sqlOf(bytes)).toBe(SQL));
 
 it.each([
-  ['UTF-16 without a byte order mark', () => sqlOf(Buffer.from(SQL, 'utf16le'))],
+  ['NUL character', () => sqlOf(Buffer.from('select 1', 'utf16le'))],
+  ['.sql is not valid text', () => sqlOf(Buffer.from(`SET client_encoding = 'LATIN1';${SQL}`, 'latin1'))],
   ['custom-format dump', () => sqlOf('PGDMP\x01\x0e\0')],
   ['tar-format dump', () => sqlOf('toc.dat\0\0')],
   ['directory-format dump', () => namesRun('toc.dat')],

@@ -40,7 +40,7 @@ function pathOf(location: string): string {
 }
 
 /** Runs a script as `psql` does: statement by statement, in a session of its own. */
-export function runScript(server: Lockstep, { name, sql, hasInvalidBytes }: Script): void {
+export function runScript(server: Lockstep, { name, sql }: Script): void {
   const { installation, params } = server;
   const client = new PostgresClient(server.connect(), params.user, params.database);
   for (const { text, offset, copyData, psqlCommand } of splitStatements(sql)) {
@@ -48,8 +48,6 @@ export function runScript(server: Lockstep, { name, sql, hasInvalidBytes }: Scri
       throw new ServerError(`init failed at line ${sql.slice(0, offset).split('\n').length} of ${name}: ${problem}`);
     };
     if (psqlCommand !== undefined) fail(`${psqlCommand} is a command of psql; remove it, or ${USE_PSQL}`);
-    if (hasInvalidBytes === true && `${text}${copyData}`.includes('\uFFFD'))
-      fail('the encoding is not UTF-8; if it is Latin-1, convert the file with iconv -f latin1 -t utf8');
     if (text === NEWER_DEFAULT.statement && installation.major < NEWER_DEFAULT.major) continue;
     try {
       if (copyData === undefined) client.query(text, []);

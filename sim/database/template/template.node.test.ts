@@ -54,7 +54,7 @@ describe.skipIf(!hasDatabases)('init', () => {
 
   it.each([
     ['line 3 of its SQL: syntax error at or near "tabel"', () => postgres({ init: 'select 1;\n\ncreate tabel t ()' })],
-    ['the encoding is not UTF-8', () => postgres({ init: latin1File("select 'é'") })],
+    ['is not valid text', () => postgres({ init: latin1File("select 'é'") })],
     ['the newer PostgreSQL 99', () => postgres({ init: '-- Dumped by pg_dump version 99.1\nset novelty = 0' })],
     ['\\gexec is a command of psql', () => postgres({ init: "select 'select 1' \\gexec" })],
     ["if :'owner' is a variable of psql", () => postgres({ init: "select :'owner'" })],

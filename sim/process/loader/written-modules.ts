@@ -7,6 +7,7 @@ import { usedTrees } from '../fs/visible-files.js';
 import type { Process } from '../process.js';
 import { isPath, type RequestKind } from '../modules/resolve.js';
 import { namesTo } from '../fs/host-paths.js';
+import { moduleText } from '../modules/module-text.js';
 
 const REQUIRE_SUFFIXES = ['', '.js', '.json', '/index.js', '/index.json'];
 
@@ -19,7 +20,7 @@ export function writtenSource({ system }: Process, file: string): string | undef
   if (!(inode instanceof File) || (inode.isOriginal && inode.realPath === file)) return undefined;
   const bytes = inode.data.view();
   if (realFile(file)?.kind === 'file' && bytes.equals(realContents(file))) return undefined;
-  return bytes.toString().replace(/^\uFEFF/, '');
+  return moduleText(bytes);
 }
 
 /** Resolves a path or a file URL to a written file. */

@@ -1,6 +1,7 @@
 // Finds the package that a file belongs to. Results are kept for the life of the thread.
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { moduleText } from './module-text.js';
 
 interface Manifest {
   readonly type?: string;
@@ -37,7 +38,7 @@ export function manifestOf(file: string): Manifest {
   const folder = findPackageFolder(dirname(file));
   if (folder === undefined) return {};
   if (!manifests.has(folder)) {
-    const text = readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '');
+    const text = moduleText(readFileSync(join(folder, 'package.json')));
     manifests.set(folder, JSON.parse(text) as Manifest);
   }
   return manifests.get(folder)!;

@@ -13,6 +13,7 @@ import { isInModulePackage } from './packages.js';
 import { compileWithProject, type Transpiled } from './project-compiler.js';
 import { isPackageFile, shortPath, SiteCollector, type FilePlaces } from './source-places.js';
 import { isTypeScript, projectOf } from './tsconfig.js';
+import { moduleText } from './module-text.js';
 
 const HEADER = `(function(exports,require,module,__filename,__dirname,${TRACER},${SCOPE},${FIRST_SITE}){`;
 /** An ES module does not have the variables of CommonJS. Both headers have the same length. */
@@ -43,7 +44,7 @@ export interface Translation {
 }
 
 export function readSource(file: string): string {
-  return readFileSync(file, 'utf8').replace(/^\uFEFF/, '');
+  return moduleText(readFileSync(file));
 }
 
 export function scriptOf(code: string, file: string, cachedData?: Buffer): Script {
