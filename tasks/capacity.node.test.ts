@@ -111,14 +111,6 @@ test.each([3_000, 50_000])(
   },
 );
 
-test('below cluster version 13, inputs stay in the record and results keep the earlier limit', async () => {
-  const scheduler = await smallStore({ stayAtVersion: 12 });
-  const echo = scheduler.handle('echo', (input: unknown) => input);
-  await scheduler.start();
-  expect(await (await echo.submit(page(1))).result()).toEqual(page(1));
-  expect(await (await echo.submit(page(2, 70_000))).result()).toEqual({ notKept: expect.stringContaining('65536') });
-});
-
 test.each(BACKENDS)(
   '%s: large values pass through steps, children, signals, continuations and retries',
   async (_, settings) => {

@@ -165,7 +165,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   ): Task<StandardSchemaV1.InferInput<Schema>, Stored<Awaited<Result>>, Signals>;
   /**
    * Registers a function whose progress survives crashes and deploys, and returns its task. See {@link DurableContext}.
-   * It needs cluster version 12, and a coordinator other than gossip. Throws like `handle`.
+   * It needs a coordinator other than gossip. Throws like `handle`.
    * @example
    * ```ts
    * const trial = scheduler.durable('trial', async (to: string, run) => {
@@ -208,7 +208,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   task(task: string | AnySpec, given?: TaskOptions): Task<unknown, unknown> {
     const { name, options, schema } = readTask(task, given);
     if (isRemote(this.#settings)) return new Task(name, options, this.#submitter, schema);
-    // An old cluster does not check which process has the handler, and might assign the runs here. Such a cluster
+    // On gossip, any process can claim a run, even one without the handler. Gossip
     // rejects any `route`, so add an empty one to make the submission fail instead.
     return new Task(name, { route: {}, ...options }, this.#submitter, schema);
   }

@@ -69,13 +69,6 @@ it.each(['pause', 'remove'] as const)(
   },
 );
 
-it('a snooze counts as a failed attempt below cluster version 12', async () => {
-  const { scheduler } = testScheduler(settingsOf({ stayAtVersion: 11 }));
-  const task = scheduler.handle('poll', poll, ONCE);
-  await scheduler.start();
-  await expect((await task.submit(null)).result()).rejects.toThrow('counts as a failed attempt until every node');
-});
-
 it.each([{ ms: -1 }, { ms: NaN }, { ms: '5s' }, { ms: 1e12 }, 5_000, undefined])('rejects the delay %j', (delay) => {
   expect(() => new Snooze(delay as never)).toThrow(RangeError);
 });

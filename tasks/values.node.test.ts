@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
-import { freePort } from '../test-support/free-port.js';
 import {
   inThread,
   TaskRejected,
@@ -132,21 +131,6 @@ test('a result that cannot be stored is reported, and the work does not run agai
   expect(calls).toBe(results.length);
   expect(warnings.filter(({ event }) => event === 'result-not-kept')).toHaveLength(reasons.length);
   await expect(task.submit({ retry: () => 1 } as never)).rejects.toThrow(TaskRejected);
-});
-
-test('below cluster version 12, new types are rejected and a Buffer is stored as bytes', async () => {
-  const folder = temporaryFolder();
-  const config = join(folder, 'n1.json');
-  const node = { node: 'n1', cluster: 'old', listen: `127.0.0.1:${await freePort()}`, coordinator: 'raft' };
-  writeFileSync(config, JSON.stringify({ ...node, dataDirectory: 'data', stayAtVersion: 11 }));
-  const { scheduler } = testScheduler({ config });
-  const echo = scheduler.handle('echo', (input: unknown) => (input === 'date' ? new Date(0) : [input, Buffer.of(2)]));
-  const report = scheduler.handle('report', (_: null, { progress }) => progress(1n), { retry: { maxAttempts: 1 } });
-  await scheduler.start();
-  expect(await resultOf(echo.submit(Buffer.of(1)))).toStrictEqual([Uint8Array.of(1), Uint8Array.of(2)]);
-  expect(await resultOf(echo.submit('date'))).toEqual({ notKept: expect.stringContaining('version 12') as unknown });
-  await expect(resultOf(report.submit(null))).rejects.toThrow('version 12');
-  await expect(echo.submit(new Date(0))).rejects.toThrow(/with a Date, needs cluster version 12/);
 });
 
 test('a schema validates at submission and parses for each attempt', async () => {

@@ -1,6 +1,7 @@
 import { readConfig } from '../../service/config/config.js';
 import { ControlClient, ControlError } from '../../service/control/control-client.js';
 import type { Result } from '../../service/control/control-protocol.js';
+import { refusalOfOldNode } from '../../service/control/old-releases.js';
 import { EXIT } from '../../terminal/exit-code.js';
 import { processOutput, type Output } from '../../terminal/output.js';
 import type { NodeFlags, TaskFlags } from './flags.js';
@@ -40,14 +41,24 @@ export async function withNode(
   }
 }
 
+/** Detects a wrong address, certificate, token or release now, before sending a request that could change anything. */
 async function connect(flags: NodeFlags): Promise<NodeClient> {
+  const client = await openClient(flags);
+  try {
+    const refusal = refusalOfOldNode(await statusOf(client));
+    if (refusal !== undefined) throw new ControlError(refusal, false);
+    return client;
+  } catch (error) {
+    client.close();
+    throw error;
+  }
+}
+
+async function openClient(flags: NodeFlags): Promise<NodeClient> {
   const { config = '', url } = flags;
   if (url === undefined) return ControlClient.open(flags.folder ?? readConfig(config).dataDirectory);
   const [remote, { remoteNode }] = await Promise.all([import('./remote-client.js'), import('./remote-node.js')]);
-  const client = new remote.RemoteClient(remoteNode(url, flags));
-  // Detect a wrong address, certificate or token now, before sending a request that could change anything.
-  await client.ask({ verb: 'status' });
-  return client;
+  return new remote.RemoteClient(remoteNode(url, flags));
 }
 
 export async function statusOf(client: NodeClient): Promise<Result<'status'>> {
@@ -57,9 +68,4 @@ export async function statusOf(client: NodeClient): Promise<Result<'status'>> {
 /** The namespace that the client's token is restricted to, if any. */
 export async function namespaceOfToken(client: NodeClient): Promise<string | undefined> {
   return (await statusOf(client)).confinedTo;
-}
-
-/** True if the node runs release 0.1.0, which rejects request types and fields that it does not know. */
-export async function isFirstRelease(client: NodeClient): Promise<boolean> {
-  return (await statusOf(client)).version === undefined;
 }

@@ -107,15 +107,6 @@ describe('the directory of a disk', () => {
     expect(() => openDirectoryDisk(directory)).toThrow(DirectoryInUseError);
   });
 
-  test('is not taken over while another process is taking it over', async () => {
-    await disk.close();
-    writeFileSync(join(directory, '.lock'), '999999999 1\n');
-    writeFileSync(join(directory, '.lock.takeover'), `${process.pid}\n`);
-    expect(() => openDirectoryDisk(directory)).toThrow(/remove .*\.lock\.takeover/);
-    rmSync(join(directory, '.lock.takeover'));
-    disk = openDirectoryDisk(directory);
-  });
-
   test('is released by close, after which operations fail', async () => {
     const written = ask({ op: 'append', file: 'a', bytes: Uint8Array.of(1) });
     await disk.close();

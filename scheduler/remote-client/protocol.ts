@@ -118,15 +118,15 @@ const refusalCodeType = t.oneOf(
   'moved', // this member does not hold the session at this epoch: resume
   'ended', // the session does not exist: stop its attempts, and open a new session
   'too-many', // the member holds as many sessions as it may: try another member
-  'unsupported', // the cluster cannot have remote workers
+  'unsupported', // the cluster cannot have remote workers, or the worker's release is too old
   'invalid', // the request is malformed or exceeds a limit
 );
 export type RefusalCode = Infer<typeof refusalCodeType>;
 
 export const workerResponses = messages('worker-response', {
   /**
-   * `isRenewed` says whether the request renewed the lease. It is absent if members may reject `heartbeat` in `resume`.
-   * `offersOutcomes` is absent if members may reject `wantsOutcomes` in `report`.
+   * `isRenewed` says whether the request renewed the lease. Members always send it and `offersOutcomes: true`, because
+   * workers of 0.5.0 use `heartbeat` in `resume` and `wantsOutcomes` in `report` only if they see these fields.
    */
   session: { ...handleFields, leaseMs: t.int, isRenewed: t.optional(t.bool), offersOutcomes: t.optional(t.bool) },
   /** `isPolling` is false if the member holds no poll. The worker's poll or its response may then have been lost. */

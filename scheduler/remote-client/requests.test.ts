@@ -5,7 +5,7 @@ import { newRemoteWorker, type RemoteWorkerPort } from './state.js';
 import { receiveResponse, wakeWorker } from './worker.js';
 
 /** For a minute, only `open` gets a response, and `resume` after `resumeMs`. Returns when the resumes had a heartbeat. */
-function heartbeatTimesMs(fields: { isRenewed?: boolean }, resumeMs: number): number[] {
+function heartbeatTimesMs(resumeMs: number): number[] {
   const sent: { atMs: number; id: number; request: WorkerRequest }[] = [];
   let nowMs = 0;
   const ignore = (): void => undefined;
@@ -16,7 +16,7 @@ function heartbeatTimesMs(fields: { isRenewed?: boolean }, resumeMs: number): nu
     ...{ abandon: ignore, setTimer: ignore, startWork: ignore, abortWork: ignore, cancelWork: ignore, emit: ignore },
   };
   const worker = newRemoteWorker({ name: 'w', addresses: 3, slots: 1, offer: {} }, 0);
-  const session = { type: 'session', session: '@w', member: 'n1', leaseMs: 15_000, ...fields } as const;
+  const session = { type: 'session', session: '@w', member: 'n1', leaseMs: 15_000, isRenewed: true } as const;
   for (; nowMs < 60_000; nowMs += 100) {
     wakeWorker(port, worker);
     for (const { atMs, id, request } of sent) {
@@ -28,18 +28,14 @@ function heartbeatTimesMs(fields: { isRenewed?: boolean }, resumeMs: number): nu
 }
 
 it.each([1_000, 6_500])('resumes that take %i ms keep a lease whose other heartbeats are all lost', (resumeMs) => {
-  expect(heartbeatTimesMs({ isRenewed: true }, resumeMs).at(-1)).toBeGreaterThan(50_000);
+  expect(heartbeatTimesMs(resumeMs).at(-1)).toBeGreaterThan(50_000);
 });
 
 it('a worker that receives no responses stops renewing its lease when the lease has expired', () => {
-  expect(heartbeatTimesMs({ isRenewed: true }, Infinity)).toEqual([8_000, 11_000, 14_100]);
+  expect(heartbeatTimesMs(Infinity)).toEqual([8_000, 11_000, 14_100]);
 });
 
-it('an older cluster gets no heartbeat in a resume', () => {
-  expect(heartbeatTimesMs({}, 1_000)).toEqual([]);
-});
-
-it.each([{}, { offersOutcomes: true }])('a report asks for outcomes only if the session offers them: %j', (fields) => {
+it('a report asks for the outcomes of repeated results', () => {
   const sent: WorkerRequest[] = [];
   const port = {
     ...{ nowMs: () => 0, setTimer: () => undefined, emit: () => undefined },
@@ -48,7 +44,7 @@ it.each([{}, { offersOutcomes: true }])('a report asks for outcomes only if the 
   const worker = newRemoteWorker({ name: 'w', addresses: 1, slots: 1, offer: {} }, 0);
   const handle = { session: '@w', epoch: 1, member: 'n1' };
   wakeWorker(port, worker);
-  receiveResponse(port, worker, worker.lastId, { type: 'session', ...handle, leaseMs: 15_000, ...fields });
+  receiveResponse(port, worker, worker.lastId, { type: 'session', ...handle, leaseMs: 15_000 });
   sendReport(port, worker, handle);
-  expect('wantsOutcomes' in sent.at(-1)!).toBe('offersOutcomes' in fields);
+  expect(sent.at(-1)).toMatchObject({ type: 'report', wantsOutcomes: true });
 });

@@ -31,7 +31,7 @@ function connect(port: RemoteWorkerPort, worker: RemoteWorker): void {
   if (session === '') return send(port, worker, { type: 'open', name, leaseMs, ...settings }, timeoutMs);
   const attempts = [...worker.attempts.values()].map(({ id }) => id);
   // A worker that receives no responses resumes for ever. Its lease must still end, so that its runs are reassigned.
-  const heartbeat = worker.resumesWithHeartbeat && worker.confirmedMs > -Infinity;
+  const heartbeat = worker.confirmedMs > -Infinity;
   const fields = { session, epoch: ++worker.epoch, attempts, ...(heartbeat && { heartbeat }), ...settings };
   send(port, worker, { type: 'resume', ...fields }, timeoutMs);
 }
@@ -60,9 +60,8 @@ export function sendReport(port: RemoteWorkerPort, worker: RemoteWorker, handle:
       progress.push(attempt.progress);
     }
   }
-  const fields = { results, progress, ...(worker.wantsOutcomes && { wantsOutcomes: true }) };
   // A large report may be slow. The heartbeats detect a dead member sooner.
-  send(port, worker, { type: 'report', ...handle, ...fields }, worker.leaseMs, workIds);
+  send(port, worker, { type: 'report', ...handle, results, progress, wantsOutcomes: true }, worker.leaseMs, workIds);
 }
 
 export function send(

@@ -50,14 +50,12 @@ function connected(
   port: RemoteWorkerPort,
   worker: RemoteWorker,
   request: PendingRequest,
-  { session, epoch, member, isRenewed, offersOutcomes }: Extract<WorkerResponse, { type: 'session' }>,
+  { session, epoch, member, isRenewed }: Extract<WorkerResponse, { type: 'session' }>,
 ): void {
   worker.handle = { session, epoch, member };
   worker.session = session;
   worker.epoch = epoch;
   worker.cursor = 0;
-  worker.resumesWithHeartbeat = isRenewed !== undefined;
-  worker.wantsOutcomes = offersOutcomes === true;
   if (request.type === 'open' || isRenewed === true) confirm(worker, request);
   else worker.nextMs = -Infinity;
   // The previous member may have stopped before it stored what it had received.
@@ -88,8 +86,7 @@ function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerComma
       result: null,
       progress: null,
     });
-    const { work, clusterVersion } = command;
-    const details = command.details && clusterVersion ? { ...command.details, clusterVersion } : command.details;
+    const { work, details } = command;
     return port.startWork(workId, details ? { details, ...work } : work);
   }
   for (const attempt of worker.attempts.values()) {

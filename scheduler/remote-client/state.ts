@@ -97,10 +97,6 @@ export interface RemoteWorker {
   handle: SessionHandle | null;
   /** When the last acknowledged heartbeat was sent. -Infinity if the lease has expired. */
   confirmedMs: number;
-  /** Whether the cluster accepts a heartbeat as part of `resume`. */
-  resumesWithHeartbeat: boolean;
-  /** Whether reports ask for the outcomes of repeated results. An older cluster would reject the field. */
-  wantsOutcomes: boolean;
   /** When to send the next heartbeat, or to connect. */
   nextMs: number;
   cursor: number;
@@ -139,8 +135,6 @@ export function newRemoteWorker(options: RemoteWorkerOptions, random: number): R
     epoch: 0,
     handle: null,
     confirmedMs: -Infinity,
-    resumesWithHeartbeat: false,
-    wantsOutcomes: false,
     nextMs: -Infinity,
     cursor: 0,
     attempts: new Map(),

@@ -93,7 +93,7 @@ class Member {
       if (await peer.follower.sync()) return (await peer.call('coverage')).gaps;
       throw new Error('the archive has not caught up');
     };
-    return fillGapsFrom({ ask, clusterVersion: 13 }, 'peer', this.call).catch(() => undefined);
+    return fillGapsFrom({ ask }, 'peer', this.call).catch(() => undefined);
   }
 
   async recover(): Promise<void> {

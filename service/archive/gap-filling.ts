@@ -1,7 +1,6 @@
 import { wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { t, type Type } from '../../runtime/schema/schema.js';
-import { VERSION_13 } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
 import type { ArchivedRun, Gap, TimeRange } from '../client/node-archive.js';
 import { logChunksType } from '../run-logs/log-store.js';
@@ -30,7 +29,7 @@ const logsPageType = t.object({ chunks: logChunksType, next: t.int, hasMore: t.b
 const journalRequestType = t.object({ id: t.string, from: t.int });
 const journalPageType = t.object({ records: t.array(t.plain), hasMore: t.bool });
 
-type Asker = Pick<Peers, 'ask' | 'clusterVersion'>;
+type Asker = Pick<Peers, 'ask'>;
 
 function checked<Value>(type: Type<Value>, value: Plain): Value {
   const error = type.check(value, 'the message');
@@ -76,7 +75,7 @@ export async function fillGapsFrom(peers: Asker, peer: string, call: Call): Prom
 }
 
 async function withJournal(peers: Asker, peer: string, run: ArchivedRun): Promise<ArchivedRun> {
-  if (run.journal !== undefined || !mayBeDurable(run.record) || peers.clusterVersion < VERSION_13) return run;
+  if (run.journal !== undefined || !mayBeDurable(run.record)) return run;
   let records: readonly Plain[] = [];
   for (let hasMore = true; hasMore;) {
     const page = checked(journalPageType, await peers.ask(peer, JOURNAL_REQUEST, { id: run.id, from: records.length }));
@@ -98,7 +97,7 @@ export class LogCopy {
   }
 
   async copyFrom(peers: Asker, peer: string, call: Call): Promise<void> {
-    while (this.needs(peer) && peers.clusterVersion >= VERSION_13) {
+    while (this.needs(peer)) {
       const request = { after: this.#cursors.get(peer)?.next ?? 0, fromMs: this.fromMs };
       const { chunks, ...cursor } = checked(logsPageType, await peers.ask(peer, LOGS_REQUEST, request));
       await call('appendLogs', chunks);

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { VERSION_13, type Execution } from '../../scheduler/model/index.js';
+import type { Execution } from '../../scheduler/model/index.js';
 import { RETENTION_ACTOR } from '../../scheduler/retention/index.js';
 import {
   type ArchiveRecord,
@@ -204,12 +204,12 @@ export class MemberArchive {
 
   get #needsStoreId(): boolean {
     const { storeId } = this.#thread;
-    return hasOwner(this.config) && (storeId === undefined || (storeId === '' && this.node.version >= VERSION_13));
+    return hasOwner(this.config) && (storeId === undefined || storeId === '');
   }
 
   async #identify(): Promise<void> {
     const id = await this.#feed.storeId();
-    this.#thread.storeId = id === '' && this.node.version >= VERSION_13 ? await this.#feed.createStoreId() : id;
+    this.#thread.storeId = id === '' ? await this.#feed.createStoreId() : id;
   }
 
   /** Whether the store is known to hold every finished run, so that the archive need not be opened for a query. */

@@ -3,14 +3,12 @@ import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import type { Message, Plain } from '../../runtime/schema/data.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
-import { VERSION_12 } from '../../scheduler/model/index.js';
 import { PEERS_CLIENT, RELAY_ACTOR } from './relay.js';
 import { tunableMs } from '../../runtime/node/requests/tunable.js';
 
 /** The names of the requests that one member's archive sends to another's. */
 export const GAPS_REQUEST = 'archive-gaps';
 export const RUNS_REQUEST = 'archive-runs';
-/** Since cluster version 13. */
 export const LOGS_REQUEST = 'archive-logs';
 export const JOURNAL_REQUEST = 'archive-journal';
 
@@ -41,18 +39,14 @@ export class Peers {
     this.#client = node.connect((_, message) => this.#receive(message), PEERS_CLIENT);
   }
 
-  get clusterVersion(): number {
-    return this.#node?.version ?? 1;
-  }
-
   /** The other members. */
   all(): readonly string[] {
     return Object.keys(this.#node?.peers ?? {}).filter((peer) => !this.storeOnly.includes(peer));
   }
 
-  /** The other members that are connected. There are none before cluster version 12, whose builds can respond. */
+  /** The other members that are connected. */
   connected(): readonly string[] {
-    return this.clusterVersion < VERSION_12 ? [] : this.all().filter((peer) => this.#node!.isConnectedTo(peer));
+    return this.all().filter((peer) => this.#node?.isConnectedTo(peer));
   }
 
   serve(name: string, handler: Handler): void {

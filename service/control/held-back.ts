@@ -1,13 +1,5 @@
 import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
-import {
-  isRouted,
-  namespaceOf,
-  releaseVersionOf,
-  VERSION_11,
-  VERSION_12,
-  VERSION_14,
-  waitOf,
-} from '../../scheduler/model/index.js';
+import { isRouted, namespaceOf, waitOf } from '../../scheduler/model/index.js';
 import { awaitsOrderKey, orderQueueOf } from '../../scheduler/store/index.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
@@ -96,23 +88,22 @@ function isForWorker({ task }: Execution): boolean {
   return task.executor.kind !== 'workflow';
 }
 
-/** Reads the workers, pauses, quotas and limits that may block `tasks`. Skips features that an old cluster lacks. */
+/** Reads the workers, pauses, quotas and limits that may block `tasks`. */
 async function readClusterState(
   ask: Ask,
   tasks: readonly TaskDefinition[],
   needsCapacity: boolean,
 ): Promise<ClusterState> {
-  const { version = 1, coordinator } = (await ask({ verb: 'status' })) as Result<'status'>;
-  const routes = releaseVersionOf(version) >= VERSION_11 && coordinator !== 'gossip';
+  const { coordinator } = (await ask({ verb: 'status' })) as Result<'status'>;
+  const routes = coordinator !== 'gossip';
   const areLimited = tasks.some(({ limit }) => limit !== undefined);
   const running = areLimited || tasks.some(isRouted) ? await readRunning(ask) : [];
-  const readsCapacity = needsCapacity && version >= VERSION_14;
   const diagnosis =
-    areLimited || readsCapacity ? ((await ask({ verb: 'diagnose' })) as Result<'diagnosis'>) : undefined;
+    areLimited || needsCapacity ? ((await ask({ verb: 'diagnose' })) as Result<'diagnosis'>) : undefined;
   return {
-    capacity: readsCapacity ? diagnosis?.capacity : undefined,
+    capacity: needsCapacity ? diagnosis?.capacity : undefined,
     workers: routes ? ((await ask({ verb: 'workers' })) as Result<'workers'>).workers : undefined,
-    pausedNames: new Set(routes && version >= VERSION_12 ? await readPausedNames(ask) : []),
+    pausedNames: new Set(routes ? await readPausedNames(ask) : []),
     quotas: await readQuotas(ask, routes ? tasks : []),
     openBreakers: new Set(diagnosis?.openBreakers),
     runningByLimit: countEach(running.flatMap(({ task }) => task.limit?.key ?? [])),

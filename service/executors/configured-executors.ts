@@ -42,7 +42,7 @@ export function routerOf(
   functions: ReadonlyMap<string, TaskFunction>,
   host: WorkHost,
   failures: FailureLog,
-  cluster: ClusterLink & Pick<FunctionHost, 'keepsTypes' | 'resultForm'> & Pick<DurableHost, 'journal'>,
+  cluster: ClusterLink & Pick<FunctionHost, 'resultForm'> & Pick<DurableHost, 'journal'>,
   external: ReadonlyMap<string, Executor>,
   stalledMs: StallTotal,
 ): WorkRouter {
@@ -53,7 +53,6 @@ export function routerOf(
   const register = (kind: string, executor: Executor): void => router.register(kind, traced(executor, config.node));
   const sinkUrl = config.sink ?? '';
   const functionHost: FunctionHost = {
-    keepsTypes: () => cluster.keepsTypes(),
     resultForm: () => cluster.resultForm?.(),
     resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
     durable: {

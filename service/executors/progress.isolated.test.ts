@@ -11,13 +11,13 @@ import { SupervisedAttempt } from './supervised-attempt.js';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-function startEndlessWork(isUpgraded: boolean) {
+function startEndlessWork() {
   let context!: FunctionContext;
   const endless: TaskFunction = (_input, given) => new Promise(() => (context = given));
   const input = { ...workInput(execution('a=1', 'RUNNING', 1), 7), timeoutMs: 60_000, heartbeatMs: 5_000 };
   const sent: Plain[] = [];
   const done = vi.fn();
-  const cluster = { isUpgraded: () => isUpgraded, sendProgress: (_work: unknown, value: Plain) => sent.push(value) };
+  const cluster = { sendProgress: (_work: unknown, value: Plain) => sent.push(value) };
   const attempt = new SupervisedAttempt(
     new FunctionExecutor(new Map([['noop', endless]]), '', () => 0),
     input,
@@ -28,7 +28,7 @@ function startEndlessWork(isUpgraded: boolean) {
 }
 
 it('progress is sent immediately, then once a second, and the last value is not lost', () => {
-  const { context, sent } = startEndlessWork(true);
+  const { context, sent } = startEndlessWork();
   for (let n = 1; n <= 250; n++) {
     context.progress(n);
     vi.advanceTimersByTime(10);
@@ -40,7 +40,7 @@ it('progress is sent immediately, then once a second, and the last value is not 
 });
 
 it('heartbeats keep an attempt alive without storing anything, and missing them times it out', () => {
-  const { context, sent, done } = startEndlessWork(true);
+  const { context, sent, done } = startEndlessWork();
   for (let n = 0; n < 5; n++) {
     vi.advanceTimersByTime(4_000);
     context.heartbeat();
@@ -56,19 +56,18 @@ it('heartbeats keep an attempt alive without storing anything, and missing them 
 });
 
 it('a node that stops during the grace period reports the timeout, not a hand-over', async () => {
-  const { attempt, done } = startEndlessWork(true);
+  const { attempt, done } = startEndlessWork();
   vi.advanceTimersByTime(5_010);
   await Promise.all([attempt.handOver(), vi.advanceTimersByTimeAsync(2_000)]);
   expect(done.mock.calls).toMatchObject([[{ outcome: 'timed-out', isStillRunning: true }]]);
 });
 
-it('neither progress nor a hand-over is reported in a cluster with older nodes', async () => {
-  const { attempt, context, sent, done } = startEndlessWork(false);
+it('a hand-over is reported with the last progress', async () => {
+  const { attempt, context, sent, done } = startEndlessWork();
   context.progress(1);
   await Promise.all([attempt.handOver(), vi.advanceTimersByTimeAsync(2_000)]);
-  expect(sent).toEqual([]);
-  expect(done.mock.calls).toMatchObject([[{ outcome: 'lost' }]]);
-  expect(done.mock.calls[0]![0]).not.toHaveProperty('progress');
+  expect(sent).toEqual([1]);
+  expect(done.mock.calls).toMatchObject([[{ outcome: 'handed-over', progress: 1 }]]);
 });
 
 it('the last line round-trips, however the pipe splits it into chunks', () => {

@@ -18,8 +18,6 @@ import type { AttemptOutput } from './run-logger.js';
 
 /** The cluster operations that running attempts depend on. */
 export interface ClusterLink {
-  /** Whether all nodes are new enough to support progress values and handing attempts over at shutdown. */
-  isUpgraded(): boolean;
   sendProgress(work: WorkInput, value: Plain, types?: ValueTypes): void;
   /** Receives the output of the attempts. Without it, the output is discarded. */
   readonly logs?: LogBuffer | undefined;
@@ -118,7 +116,7 @@ export class SupervisedAttempt implements AttemptOutput {
     this.#phase = 'leaving';
     this.#work.cancel();
     await this.#work.stopped?.();
-    this.#end(handedOver(this.cluster, this.#work.isUnstarted !== true));
+    this.#end(handedOver(this.#work.isUnstarted !== true));
   }
 
   #workEnded(result: AttemptResult): void {
@@ -134,7 +132,7 @@ export class SupervisedAttempt implements AttemptOutput {
     const stalledMs = result.ok ? 0 : Math.floor(this.timing.stalledMs() - this.#stalledAtStartMs);
     if (stalledMs > 0 && !result.ok) result = { ...result, stalledMs };
     const progress = this.#progress;
-    if (progress === undefined || !this.cluster.isUpgraded()) return this.done(result);
+    if (progress === undefined) return this.done(result);
     const progressTypes = this.#progressTypes;
     this.done({ ...result, progress, ...(progressTypes !== undefined && { progressTypes }) });
   }
@@ -153,7 +151,6 @@ export class SupervisedAttempt implements AttemptOutput {
     this.#throttle = undefined;
     if (!this.#isProgressNew) return;
     this.#throttle = setTimeout(() => this.#sendProgress(), PROGRESS_EVERY_MS);
-    if (!this.cluster.isUpgraded()) return;
     this.#isProgressNew = false;
     this.cluster.sendProgress(this.input, this.#progress ?? null, this.#progressTypes);
   }
@@ -179,7 +176,12 @@ export class SupervisedAttempt implements AttemptOutput {
 }
 
 /** The result of an attempt that was interrupted because its node is stopping. */
-export function handedOver(cluster: ClusterLink, mayHaveHappened: boolean): AttemptResult {
-  const outcome = cluster.isUpgraded() ? 'handed-over' : 'lost';
-  return { ok: false, error: 'its worker was stopped', mayHaveHappened, outcome, classes: ['handed-over'] };
+export function handedOver(mayHaveHappened: boolean): AttemptResult {
+  return {
+    ok: false,
+    error: 'its worker was stopped',
+    mayHaveHappened,
+    outcome: 'handed-over',
+    classes: ['handed-over'],
+  };
 }

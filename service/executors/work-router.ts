@@ -16,7 +16,7 @@ const EXAMPLE_SETTINGS: Readonly<Record<string, string>> = Object.freeze({
   grpc: "grpc: { allow: ['grpcs://api.example.org:443'], protos: [api.proto] }",
 });
 
-const NO_CLUSTER: ClusterLink = Object.freeze({ isUpgraded: () => false, sendProgress: () => undefined });
+const NO_CLUSTER: ClusterLink = Object.freeze({ sendProgress: () => undefined });
 
 /** Routes each attempt to the executor for its kind. Executors can be registered while the node is running. */
 export class WorkRouter implements WorkPort {
@@ -47,7 +47,7 @@ export class WorkRouter implements WorkPort {
 
   start(workId: number, kind: string, input: Plain): void {
     if (this.#hasStopped) return;
-    if (this.#isLeaving) return void setImmediate(() => this.done(workId, handedOver(this.cluster, false)));
+    if (this.#isLeaving) return void setImmediate(() => this.done(workId, handedOver(false)));
     const error = workInputType.check(input, 'work');
     if (error !== undefined) {
       setImmediate(() => this.done(workId, { ok: false, error, mayHaveHappened: false }));

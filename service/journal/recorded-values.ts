@@ -1,8 +1,8 @@
 import type { InboxMessage } from '../../scheduler/durable/index.js';
-import { jsonLength, LIMITS, whyNotKept } from '../../scheduler/model/index.js';
+import { LIMITS, whyNotKept } from '../../scheduler/model/index.js';
 import { isError, thrownText } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
-import { encodeValue, UnstorableValue } from '../values/encode.js';
+import { encodeValue } from '../values/encode.js';
 import type { RecordedError, RecordedValue, Ended } from './records.js';
 import { fieldsOf, withoutUrlSecrets } from './error-fields.js';
 import { StepFailed } from './step-failed.js';
@@ -12,15 +12,8 @@ const MESSAGE_LENGTH = 2_000;
 const STACK_LENGTH = 2_000;
 
 /** Encodes a step's result. Throws `UnstorableValue`. */
-export function recordValue(given: unknown, mayBeLong: boolean): RecordedValue {
-  if (given === undefined) return {};
-  const stored = encodeValue(given, 'result', LIMITS.storedDepth, { trimsInstances: true });
-  if (mayBeLong) return stored;
-  const length = jsonLength(stored.value) + (stored.types === undefined ? 0 : jsonLength(stored.types));
-  if (length <= LIMITS.shortValueLength) return stored;
-  throw new UnstorableValue(
-    `the result has ${length} characters of JSON, and at most ${LIMITS.shortValueLength} can be stored below cluster version 13; store large data elsewhere and return a reference to it`,
-  );
+export function recordValue(given: unknown): RecordedValue {
+  return given === undefined ? {} : encodeValue(given, 'result', LIMITS.storedDepth, { trimsInstances: true });
 }
 
 export function restoreValue({ value, types }: RecordedValue): unknown {

@@ -1,14 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import type { RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { VERSION_12 } from '../../scheduler/model/cluster-versions.js';
 import type { NodeConfig } from '../config/config.js';
 import { DiskProblems } from './disk-problems.js';
 
-function start(version = VERSION_12, coordinator: NodeConfig['coordinator'] = 'raft') {
+function start(coordinator: NodeConfig['coordinator'] = 'raft') {
   const log = vi.fn();
   const disks = new DiskProblems({ node: 'n1', coordinator }, log);
-  disks.started({ version } as RunningNode);
   return { disks, log };
 }
 
@@ -27,18 +24,14 @@ it('a node reports a lost disk while a peer refuses its incarnation', () => {
 });
 
 it.each([
-  ['another disk', 'raft', VERSION_12, 'disk-lost'],
-  ['another disk', 'lease', VERSION_12, 'disk-lost'],
-  ['', 'raft', VERSION_12, 'not-restored'],
-  ['another disk', 'raft', VERSION_12 - 1, ''],
-] as const)(
-  'a node whose recorded disk is %j, on %s at version %d, reports %j',
-  (knownDisk, coordinator, version, condition) => {
-    const { disks } = start(version, coordinator);
-    disks.observed(disowned(knownDisk));
-    expect(disks.condition()).toBe(condition);
-  },
-);
+  ['another disk', 'raft', 'disk-lost'],
+  ['another disk', 'lease', 'disk-lost'],
+  ['', 'raft', 'not-restored'],
+] as const)('a node whose recorded disk is %j, on %s, reports %j', (knownDisk, coordinator, condition) => {
+  const { disks } = start(coordinator);
+  disks.observed(disowned(knownDisk));
+  expect(disks.condition()).toBe(condition);
+});
 
 it.each(['', 'of-a-later-release'])('the problem of a peer is forgotten when it reports %j', (condition) => {
   const { disks, log } = start();
@@ -50,13 +43,13 @@ it.each(['', 'of-a-later-release'])('the problem of a peer is forgotten when it 
 });
 
 it.each(['etcd', 'lease', 'gossip'] as const)('on %s, a refused node is unready and names its disk', (coordinator) => {
-  const { disks } = start(VERSION_12, coordinator);
+  const { disks } = start(coordinator);
   disks.noticed({ type: 'refused-by-peer', peer: 'n2', code: 'stale-incarnation', reason: '' });
   expect(disks.outage()).toMatch(/^n1 has lost its disk.*new name/);
 });
 
 it('a store that has only lost its vote keeps serving, and its status names the disk', () => {
-  const { disks } = start(VERSION_12, 'lease');
+  const { disks } = start('lease');
   disks.observed(disowned('another disk'));
   expect([disks.outage(), disks.forStatus]).toEqual([undefined, [{ node: 'n1', problem: 'disk-lost' }]]);
 });

@@ -1,6 +1,5 @@
-import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
+import type { NodeEvent } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { VERSION_12 } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../config/config.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
@@ -12,7 +11,6 @@ export type DiskProblem = { readonly node: string; readonly problem: (typeof PRO
 
 /** Detects that this node has a disk problem, and collects the problems that its peers report. */
 export class DiskProblems implements NodePart {
-  #node: RunningNode | undefined;
   /** Why Raft does not count this node towards a quorum. */
   #disowned: DiskProblem['problem'] | undefined;
   /** The peer, if any, that rejects this node because it has seen this node with a higher restart count. */
@@ -36,11 +34,7 @@ export class DiskProblems implements NodePart {
 
   /** The disk problem, if any, that this node reports to its peers. */
   condition(): string {
-    return (this.#node?.version ?? 0) >= VERSION_12 ? (this.#own()?.problem ?? '') : '';
-  }
-
-  started(node: RunningNode): void {
-    this.#node = node;
+    return this.#own()?.problem ?? '';
   }
 
   readonly observedTypes = ['raft-disk-disowned'];

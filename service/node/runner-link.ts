@@ -1,17 +1,7 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { schedulerObservation } from '../../scheduler/observations.js';
 import type { WorkInput } from '../../scheduler/index.js';
-import {
-  releaseVersionOf,
-  RUNNER_ACTOR,
-  storedValue,
-  VERSION_11,
-  VERSION_12,
-  VERSION_13,
-  type ValueTypes,
-} from '../../scheduler/model/index.js';
+import { RUNNER_ACTOR, storedValue, type ValueTypes } from '../../scheduler/model/index.js';
 import { nextTick, queueMicrotask, virtualTime } from '../../runtime/node/real-time.js';
 import type { JournalCall, JournalReplies } from '../../scheduler/durable/index.js';
 import { JournalLink } from '../executors/function/journal-link.js';
@@ -30,7 +20,6 @@ export class RunnerLink implements ClusterLink {
   readonly #calls: JournalCall[] = [];
   #node: RunningNode | undefined;
   #client: LocalClient | undefined;
-  #version = 0;
 
   constructor(
     private readonly hasRunner: boolean,
@@ -42,21 +31,8 @@ export class RunnerLink implements ClusterLink {
     this.#sendCalls();
   }
 
-  observed(record: ObservedRecord): void {
-    this.#version = Math.max(this.#version, schedulerObservation(record, 'version-reached')?.version ?? 0);
-  }
-
-  isUpgraded(): boolean {
-    return releaseVersionOf(this.#version) >= VERSION_11;
-  }
-
-  /** Whether all nodes can read values that are stored with type information, such as a Date or a Map. */
-  keepsTypes(): boolean {
-    return this.#version >= VERSION_12;
-  }
-
   resultForm(): 'opaque' | 'short' {
-    return this.hasRunner && this.#version >= VERSION_13 ? 'opaque' : 'short';
+    return this.hasRunner ? 'opaque' : 'short';
   }
 
   sendProgress({ executionId, fencingToken: token }: WorkInput, value: Plain, types?: ValueTypes): void {

@@ -53,7 +53,6 @@ export async function schedulerPart(
     work: (host) => (router = routerOf(config, functions, host, failures, link, external.create(host), sole.stalledMs)),
     observed(record) {
       offer.observed(record);
-      link.observed(record);
       failures.observed(record);
       logObservation(log, record);
     },

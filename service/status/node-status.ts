@@ -14,10 +14,10 @@ import { RELEASE } from '../../runtime/node/transport/handshake.js';
 export interface NodeStatus {
   readonly node: string;
   readonly incarnation: number;
-  /** The cluster version, as known to this node. Absent in old builds. */
-  readonly version?: number;
-  /** The releases of this node and its connected peers; null for a release before 0.4.0. Absent in those releases. */
-  readonly releases?: readonly { readonly node: string; readonly release: string | null }[];
+  /** The cluster version, as known to this node. */
+  readonly version: number;
+  /** The releases of this node and its connected peers. Null if a peer has not named a valid one. */
+  readonly releases: readonly { readonly node: string; readonly release: string | null }[];
   readonly coordinator: string;
   /** If this node is the planner (which starts scheduled runs), its fencing token. Otherwise null. */
   readonly plannerToken: number | null;
@@ -99,7 +99,7 @@ export class StatusPart implements NodePart {
   }
 }
 
-function releasesOf(self: string, running: RunningNode): NonNullable<NodeStatus['releases']> {
+function releasesOf(self: string, running: RunningNode): NodeStatus['releases'] {
   return [...new Set([self, ...Object.keys(running.peers)])].sort().flatMap((node) => {
     const release = node === self ? RELEASE : running.releaseOf?.(node);
     return release === undefined ? [] : { node, release };

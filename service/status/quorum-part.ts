@@ -1,7 +1,6 @@
 import { RAFT_ACTOR, type RaftConfigured, type RaftState } from '../../protocols/raft/index.js';
 import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import { clearInterval, performance, setInterval } from '../../runtime/node/real-time.js';
-import { VERSION_14 } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../config/config.js';
 import { describeSilence } from './node-status.js';
 import { describeDiskProblem, type DiskProblem, type DiskProblems } from '../membership/disk-problems.js';
@@ -66,7 +65,7 @@ class LeaderSilence {
 }
 
 function conditionFor(peer: string, node: RunningNode | undefined, members: readonly string[] | undefined): string {
-  if (node === undefined || node.version < VERSION_14 || members?.includes(peer) !== false) return '';
+  if (node === undefined || members?.includes(peer) !== false) return '';
   return node.stateOf(RAFT_ACTOR, ({ role }: RaftState) => role) === 'leader' ? NOT_A_MEMBER : '';
 }
 

@@ -16,10 +16,6 @@ export class UnstorableValue extends TypeError {
   override readonly name = 'TypeError';
 }
 
-/** The end of the error message for a value, such as a Date, that cannot be stored below cluster version 12. */
-export const NEEDS_VERSION_12 =
-  'is more than plain JSON and bytes, which needs cluster version 12; upgrade all nodes, or convert values such as Dates';
-
 /** Thrown when a value exceeds its size limit. */
 export class ValueTooLarge extends UnstorableValue {}
 

@@ -110,7 +110,7 @@ export class AttemptJournal {
   async append({ records, consume, children, cancel }: Append<Child>): Promise<void> {
     const reply = await this.#call<'appended'>({
       kind: 'append',
-      ...this.#yieldField,
+      canYield: true,
       at: this.#recordCount,
       records: records as readonly Plain[],
       ...(consume.length > 0 && { consume }),
@@ -137,11 +137,6 @@ export class AttemptJournal {
       reject(attemptEnded());
     }
     this.#calls.clear();
-  }
-
-  /** Members report the cluster version from version 14. Older ones would reject the field. */
-  get #yieldField(): { readonly canYield: true } | undefined {
-    return this.work.details?.clusterVersion === undefined ? undefined : { canYield: true };
   }
 
   get #recordCount(): number {
@@ -185,7 +180,7 @@ export class AttemptJournal {
     do {
       const page: ReplyOf<'records'> = await this.#call<'records'>({
         kind: 'read',
-        ...this.#yieldField,
+        canYield: true,
         ...options,
         ...(cursor && { cursor }),
       });

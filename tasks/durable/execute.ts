@@ -3,13 +3,12 @@ import { performance, wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
   childRunId,
-  DURABLE_LIMITS,
   validateChild,
   validateInput,
   type DurableEnd,
   type DurableWork,
 } from '../../scheduler/durable/index.js';
-import { jsonLength, VERSION_14, type StoredValue, type TaskDefinition } from '../../scheduler/model/index.js';
+import { jsonLength, type StoredValue, type TaskDefinition } from '../../scheduler/model/index.js';
 import type { DurableFunction } from '../replay/context.js';
 import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../replay/port.js';
 import { restoreError } from '../../service/journal/recorded-values.js';
@@ -47,7 +46,7 @@ export interface TestedAttempt extends DurableAttempt, Pick<ExecutionOptions, 'r
   readonly keyPrefix?: string | undefined;
 }
 
-/** The fields of `DurableEnd` that need cluster version 13. */
+/** The fields of `DurableEnd` that the attempt collects while it runs. */
 type Hints = { lastStep?: 'succeeded' | 'failed'; isUrgent?: true };
 
 /** The longest time that an assignment is assumed to take to reach this process. */
@@ -77,7 +76,7 @@ export async function executeDurable(
   const outcome = await outcomeOf(handler, input, port, attempt, journal).finally(close);
   if (outcome.type === 'returned') return outcome.value;
   if (outcome.type === 'paused') attempt.host.warn('run-paused', attempt.work, outcome.reason);
-  if (outcome.type === 'suspended' && outcome.isUrgent && attempt.work.details !== undefined) hints.isUrgent = true;
+  if (outcome.type === 'suspended' && outcome.isUrgent) hints.isUrgent = true;
   throw failureOf(outcome, hints);
 }
 
@@ -139,15 +138,14 @@ function portOf(
   hints: Hints,
 ): DurablePort<Child> {
   const { executionId, details, nominalMs, durable } = work;
+  const isUnstarted = details?.isUnstarted === true;
   const isGated = details?.options.some((option) => option === 'limit.breaker' || option === 'limit.retryBudget');
   return {
     runId: durable.compensates ?? executionId,
     idempotencyKey: keyPrefix ?? durable.scope,
     fencingToken: work.fencingToken,
-    isResumed: !(details?.isUnstarted ?? durable.isFirstStart),
-    // An older cluster only shows that no worker was lost. A worker that closes records its running steps.
-    isNew: details?.isUnstarted ?? work.attempt === 1,
-    storesLongResults: details !== undefined,
+    isResumed: !isUnstarted,
+    isNew: isUnstarted,
     dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
     shard: context.shard,
     get records() {
@@ -199,26 +197,15 @@ function requireInput(input: StoredValue): void {
 
 async function prepareChild(
   handler: DurableHandler,
-  { executionId, durable, details }: DurableAttempt['work'],
+  { executionId, durable }: DurableAttempt['work'],
   request: ChildRequest,
 ): Promise<Child> {
   const { step, retryOf } = request;
   const task = await handler.defineChild(request, executionId);
   const child = { step, task, ...(retryOf !== undefined && { retryOf }) };
-  const length = jsonLength(child);
-  const error =
-    validateChild(executionId, durable.orderKey, task) ?? validateChildLength(length, details?.clusterVersion);
+  const error = validateChild(executionId, durable.orderKey, task);
   if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
-  if (details === undefined && (task.onFailure ?? task).executor.kind !== 'function')
-    throw new TaskRejected(`${task.id}: onFailure: below cluster version 13, a child can only report to a task`);
-  return { ...child, taskId: task.id, runId: childRunId(durable.scope, step, task.id), length };
-}
-
-function validateChildLength(length: number, clusterVersion = 0): string | undefined {
-  // An append puts brackets around its children.
-  const lengthMax = DURABLE_LIMITS.childrenLength - 2;
-  if (length <= lengthMax || clusterVersion >= VERSION_14) return undefined;
-  return `the child has ${length} characters of JSON, and the limit is ${lengthMax} below cluster version 14; pass a reference to the data instead`;
+  return { ...child, taskId: task.id, runId: childRunId(durable.scope, step, task.id), length: jsonLength(child) };
 }
 
 /**

@@ -101,7 +101,6 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     const failures = this.#failures;
     const journal = this.#journal;
     const executor = new FunctionExecutor(owner.functions, '', () => 0, {
-      keepsTypes: () => true,
       resultForm: () => 'opaque',
       resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
       durable: { journal, abortGraceMs: settings.abortGraceMs, warn: failures.warn.bind(failures) },

@@ -1,8 +1,10 @@
 import type { Execution, TypedResult } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import type { SchedulerReply } from '../../service/client/scheduler-client.js';
+import { isOldCluster, OLD_CLUSTER, type ClusterAge } from '../../service/control/old-releases.js';
 import type { LogPage, LogQuery } from '../../service/run-logs/lines.js';
 import { closedBefore, type Connection, type EndedRun } from '../connection.js';
+import { TaskRejected } from '../errors.js';
 import { randomSubmissionIds, unwrapReply } from '../requests.js';
 import { rowOf, type Verb } from '../../service/client/request-table.js';
 import type { RequestQueue } from './request-queue.js';
@@ -10,6 +12,8 @@ import type { RequestQueue } from './request-queue.js';
 type ResultResponse =
   | ({ readonly type: 'succeeded' } & TypedResult)
   | { readonly type: 'shown'; readonly execution: Execution | null };
+
+type Hello = ClusterAge & { readonly coordinator: string; readonly namespace?: string };
 
 /** A connection to a cluster's HTTP API. */
 export class RemoteConnection implements Connection {
@@ -41,10 +45,11 @@ export class RemoteConnection implements Connection {
     return (response as { readonly page: LogPage | null }).page;
   }
 
-  /** Checks that the cluster responds and accepts the token. Resolves with the name of its coordinator. */
+  /** Checks that the cluster responds, accepts the token and is not too old. Resolves with the name of its coordinator. */
   async hello(): Promise<string> {
-    const response = unwrapReply(await this.queue.call({ verb: 'hello' }, 'read'));
-    this.namespace = (response as { readonly namespace?: string }).namespace;
-    return (response as { readonly coordinator: string }).coordinator;
+    const hello = unwrapReply(await this.queue.call({ verb: 'hello' }, 'read')) as Hello;
+    if (isOldCluster(hello)) throw new TaskRejected(OLD_CLUSTER);
+    this.namespace = hello.namespace;
+    return hello.coordinator;
   }
 }

@@ -26,6 +26,7 @@ import {
   type WorkerRequest,
   type WorkerResponse,
 } from '../../scheduler/remote-client/index.js';
+import { OLD_CLUSTER } from '../../service/control/old-releases.js';
 import { encodeOpaqueLine, OPAQUE_VALUES, WORKER_PATH } from '../../service/control/wire.js';
 import type { Executor } from '../../service/executors/executor.js';
 import type { ClusterLink } from '../../service/executors/supervised-attempt.js';
@@ -73,7 +74,7 @@ const UNRESPONSIVE_MS = 500;
 const LOGS_MS = 1_000;
 /** An abandoned request stays open for at most this long. */
 const ABANDONED_MS = 15_000;
-const HEADERS = Object.freeze({ prefer: OPAQUE_VALUES });
+const HEADERS = Object.freeze({ prefer: OPAQUE_VALUES, 'user-agent': 'orrery' });
 
 /** Runs the session state machine on real timers and HTTP, and passes its attempts to the executors. */
 export class WorkerSession implements RemoteWorkerPort {
@@ -102,7 +103,6 @@ export class WorkerSession implements RemoteWorkerPort {
     const { cluster, settings, executors, failures } = options;
     const { name, slots, labels, queues, leaseMs, abortGraceMs } = settings;
     const link: ClusterLink = {
-      isUpgraded: () => true,
       logs: this.#logs,
       sendProgress: (work, value, types) => reportProgress(this, this.#worker, this.#workIds.get(work)!, value, types),
     };
@@ -319,7 +319,10 @@ const RESPONSES: Readonly<Record<WorkerRequest['type'], readonly [type: WorkerRe
 function responseTo(request: WorkerRequest, message: object): WorkerResponse | undefined {
   const response = message as WorkerResponse;
   const [type, field] = response.type === 'refused' ? ['refused', 'code'] : RESPONSES[request.type];
-  return response.type === type && field in response ? response : undefined;
+  if (response.type !== type || !(field in response)) return undefined;
+  // Every cluster at the version of 0.5.0 or later offers outcomes.
+  const isOldCluster = response.type === 'session' && response.offersOutcomes !== true;
+  return isOldCluster ? { type: 'refused', code: 'unsupported', message: OLD_CLUSTER } : response;
 }
 
 function refusalOf(failure: Failure | undefined): WorkerResponse | Undelivered {

@@ -47,8 +47,6 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly isResumed: boolean;
   /** Whether the function's first turn may take the new branch of a patch. Default: unless `isResumed`. */
   readonly isNew?: boolean;
-  /** Whether a step's result may exceed `LIMITS.shortValueLength`. */
-  readonly storesLongResults?: boolean;
   readonly records: readonly JournalRecord[];
   /** Aborted when the worker loses the run. A cancellation is a message instead. */
   readonly signal: AbortSignal;

@@ -34,7 +34,7 @@ export class StepAttempt implements CodeOwner {
   constructor(
     /** Such as `step "charge"`. */
     readonly label: string,
-    private readonly port: Pick<DurablePort, 'runId' | 'storesLongResults'>,
+    private readonly port: Pick<DurablePort, 'runId'>,
     private readonly timing: Pick<ExecutionOptions, 'abortGraceMs' | 'stalledMs'>,
     private readonly done: (end: AttemptEnd) => void,
   ) {}
@@ -111,7 +111,7 @@ export class StepAttempt implements CodeOwner {
     // A result that comes after a cancellation is kept, because the compensation needs it.
     if (this.#abortReason?.name === 'TimeoutError') return this.#threw(undefined);
     try {
-      this.#end({ result: recordValue(value, this.port.storesLongResults === true) });
+      this.#end({ result: recordValue(value) });
     } catch (error) {
       // The step has done its work, so it must not run again.
       const failure = { error: { name: 'TypeError', message: thrownText(error) }, mayHaveHappened: true } as const;

@@ -60,18 +60,6 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with long ids and la
     await expect.poll(() => page.locator('details[open]').innerText()).toContain('end of second');
   });
 
-  it.each(['rejects', 'ignores'])('shows a run through an older member that %s "brief"', async (reaction) => {
-    await page.goto('about:blank');
-    await page.route(/brief=true/, (route) =>
-      reaction === 'rejects'
-        ? route.fulfill({ status: 400 })
-        : route.continue({ url: route.request().url().replace('brief=true', '') }),
-    );
-    await page.goto('/#/runs/convert=s');
-    await expect.poll(() => page.locator('summary', { hasText: 'Result' }).count()).toBe(2);
-    await page.unrouteAll();
-  });
-
   it('disables a retry that would be refused', async () => {
     await page.unrouteAll();
     await node.submit('s', { id: 'refund', run: { function: 'refund' }, retry: { maxAttempts: 1 } });

@@ -4,7 +4,7 @@ import { describeLoad, describeStatus } from './show-status.js';
 const status = {
   node: 'n2',
   incarnation: 3,
-  version: 4,
+  version: 14,
   coordinator: 'raft',
   plannerToken: 17,
   role: 'leader',
@@ -13,7 +13,7 @@ const status = {
 
 it('describes a node in one line', () => {
   expect(describeStatus(status)).toBe(
-    'n2: coordinated by raft, leader, active planner, cluster version 4, started 3 times',
+    'n2: coordinated by raft, leader, active planner, cluster version 14, started 3 times',
   );
   const { version: _version, ...old } = status;
   expect(describeStatus({ ...old, role: '', plannerToken: null, incarnation: 1 })).toBe(

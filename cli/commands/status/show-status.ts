@@ -9,8 +9,7 @@ import { formatDuration, renderTable, type Output } from '../../../terminal/outp
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import type { RemoteWorkers } from '../../../service/status/remote-workers.js';
-import { REFUSED, statusOf, withNode, type NodeClient } from '../../client/with-node.js';
-import { readDiagnosis } from './read-diagnosis.js';
+import { REFUSED, statusOf, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 
 /** The terminal's wording for each node state. The keys appear in the JSON output and must not change. */
 const NODE_STATES = {
@@ -39,8 +38,8 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
     ]);
     if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
-    const releases = status.releases?.map(({ node, release }) => `${node} ${release ?? 'before 0.4.0'}`);
-    if (releases !== undefined) output.print(`releases: ${releases.join(', ')}`);
+    const releases = status.releases.map(({ node, release }) => `${node} ${release ?? 'unknown'}`);
+    output.print(`releases: ${releases.join(', ')}`);
     for (const line of describeLoad(diagnosis)) output.print(line);
     if (diagnosis.remoteWorkers !== undefined) printRemoteWorkers(output, diagnosis.remoteWorkers);
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
@@ -61,7 +60,8 @@ type View = { readonly status: NodeStatus; readonly diagnosis: Diagnosis; readon
 
 async function readView(client: NodeClient, { config, json }: TaskFlags): Promise<View> {
   const { type: _type, ...status } = await statusOf(client);
-  const view = { status, diagnosis: await readDiagnosis(client), nodes: [] };
+  const { type: _diagnosisType, ...diagnosis } = (await client.ask({ verb: 'diagnose' })) as Result<'diagnosis'>;
+  const view = { status, diagnosis, nodes: [] };
   if (json === true || status.confinedTo !== undefined) return view;
   if (!('read' in client)) {
     // A data folder does not record the addresses of peers.

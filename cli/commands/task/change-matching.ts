@@ -9,10 +9,9 @@ import { stripControls } from '../../client/format.js';
 import { noteGaps } from '../../client/missing-history.js';
 import { filterOf, type MatchingFlags } from '../../client/search-options.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
-import { NO_PREVIEW, previewIfDurable, renderPreview } from './preview-retry.js';
+import { previewIfDurable, renderPreview } from './preview-retry.js';
 
-/** `preview` is null if the member could not give one. */
-type Outcome = RunOutcome & { readonly preview?: RetryPreview | null };
+type Outcome = RunOutcome & { readonly preview?: RetryPreview };
 
 const PLAIN_PROGRESS_MS = 10_000;
 
@@ -42,7 +41,6 @@ export async function changeMatchingRuns(
       // Standard output has only the ids, for scripts.
       if (preview?.refusal === null) output.note(renderPreview(output, preview));
     }
-    if (results.some(({ preview }) => preview === null)) output.note(NO_PREVIEW);
     noteGaps(output, gaps);
     const hint =
       change === 'retry' && results.length === 0
@@ -76,8 +74,7 @@ async function changeAll(
         if (outcomes.get(executionId)?.error === null) continue;
         const preview =
           request.dryRun && request.fromFailedStep && error === null && (await previewIfDurable(client, executionId));
-        if (preview === null) outcomes.set(executionId, { ...outcome, preview });
-        else outcomes.set(executionId, preview ? { executionId, error: preview.refusal, preview } : outcome);
+        outcomes.set(executionId, preview ? { executionId, error: preview.refusal, preview } : outcome);
       }
       progress.update(outcomes.size);
       if (next === null) return gaps;

@@ -1,25 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { runHere } from '../../../dist/cli/command-line.fixture.js';
-import { ControlClient, ControlError } from '../../../dist/service/control/control-client.js';
 import { temporaryFolder, testScheduler } from '../../../tasks/open-schedulers.fixture.js';
 
 const WAIT = { timeout: 30_000, interval: 20 };
-
-/** Makes the node respond as release 0.4.0 does. Returns a function that ends this. */
-function withoutPreviews(): () => void {
-  const { ask } = ControlClient.prototype;
-  const spy = vi.spyOn(ControlClient.prototype, 'ask').mockImplementation(async function (
-    this: ControlClient,
-    request,
-  ) {
-    if (request.verb === 'preview-retry') throw new ControlError('invalid request', false);
-    return { ...(await ask.call(this, request)), ...(request.verb === 'status' && { version: 13 }) };
-  });
-  onTestFinished(() => spy.mockRestore());
-  return () => spy.mockRestore();
-}
 
 test('task signal, show, cancel and retry work on a durable run', async () => {
   const folder = temporaryFolder();
@@ -71,11 +56,6 @@ test('task signal, show, cancel and retry work on a durable run', async () => {
   expect(await preview('--task', 'flaky')).toMatchObject({ code: 0, stdout: 'flaky~a\n', stderr: listed });
   expect(await preview('order~o1')).toMatchObject({ code: 1, stderr: expect.stringContaining('it is CANCELLED') });
   expect([(await task('retry', 'flaky~a', '--dry-run')).code, calls]).toEqual([2, 2]);
-  const upgrade = withoutPreviews();
-  const stderr = expect.stringContaining('newer than 0.4.0');
-  expect.soft(await preview('--task', 'flaky')).toMatchObject({ code: 0, stdout: 'flaky~a\n', stderr });
-  expect.soft(await preview('flaky~a')).toMatchObject({ code: 1, stderr });
-  upgrade();
   const retried = await task('retry', 'flaky~a', '--from-failed-step');
   expect(await scheduler.run(retried.stdout.trim()).result()).toBe(1);
   expect((await task('retry', 'flaky~a', '--from-failed-step')).stderr).toContain('already retried');

@@ -1,15 +1,10 @@
-import { VERSION_14 } from '../../../scheduler/model/index.js';
 import { RETRY_ACTION_LABELS, type RetryPreview } from '../../../service/client/retry-preview.js';
-import { ControlError } from '../../../service/control/control-client.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { formatCount, renderTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { stripControls } from '../../client/format.js';
-import { REFUSED, statusOf, withNode, type NodeClient, type Result } from '../../client/with-node.js';
+import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import type { RetryFlags } from './retry-execution.js';
-
-export const NO_PREVIEW =
-  'the member gave no preview of the steps; a preview needs a release newer than 0.4.0 on every member';
 
 /** Returns the exit code. */
 export function previewRetry(runId: string, flags: RetryFlags): Promise<number> {
@@ -20,7 +15,6 @@ export function previewRetry(runId: string, flags: RetryFlags): Promise<number> 
   }
   return withNode(flags, async (client, output) => {
     const preview = await fetchPreview(client, runId);
-    if (preview === null) throw new ControlError(NO_PREVIEW, false);
     if (flags.json === true) output.print(JSON.stringify(preview, null, 2));
     else if (preview.refusal === null) output.print(renderPreview(output, preview));
     else output.note(`${runId} would not be retried: ${stripControls(preview.refusal)}`);
@@ -28,23 +22,14 @@ export function previewRetry(runId: string, flags: RetryFlags): Promise<number> 
   });
 }
 
-/** Null if the request fails in a cluster that may have members without previews. */
-async function fetchPreview(client: NodeClient, executionId: string): Promise<RetryPreview | null> {
-  try {
-    const result = await client.ask({ verb: 'preview-retry', executionId });
-    const { type: _type, ...preview } = result as Result<'retry-preview'>;
-    return preview;
-  } catch (error) {
-    if (error instanceof ControlError && ((await statusOf(client)).version ?? 0) < VERSION_14) return null;
-    throw error;
-  }
+async function fetchPreview(client: NodeClient, executionId: string): Promise<RetryPreview> {
+  const result = await client.ask({ verb: 'preview-retry', executionId });
+  const { type: _type, ...preview } = result as Result<'retry-preview'>;
+  return preview;
 }
 
 /** A retry by filter gives the runs that are not durable a plain retry, so those have no preview. */
-export async function previewIfDurable(
-  client: NodeClient,
-  executionId: string,
-): Promise<RetryPreview | null | undefined> {
+export async function previewIfDurable(client: NodeClient, executionId: string): Promise<RetryPreview | undefined> {
   const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
   return execution?.task.durable === true ? fetchPreview(client, executionId) : undefined;
 }

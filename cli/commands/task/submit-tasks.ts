@@ -6,14 +6,7 @@ import { readDefinitionsFile } from '../../../service/definitions/definitions-fi
 import { commandIdOf } from '../../../service/definitions/submit-definitions.js';
 import { submissionIdOf } from '../../../service/definitions/declared-schedules.js';
 import { mapInBatches } from '../../../service/client/map-in-batches.js';
-import {
-  DEFAULT_PRIORITY,
-  isSubmissionKey,
-  KEY_FORM,
-  VERSION_12,
-  type TaskDefinition,
-  type TraceHeaders,
-} from '../../../scheduler/model/index.js';
+import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../../scheduler/model/index.js';
 import { traceOfProcess } from '../../../service/tracing/variables.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
@@ -24,7 +17,7 @@ import { UsageError } from '../../../terminal/usage-error.js';
 import { withAttributes } from '../../client/attributes.js';
 import type { SubmitFlags } from '../../client/flags.js';
 import { asTasksOf } from '../../client/namespaced-tasks.js';
-import { isFirstRelease, REFUSED, statusOf, withNode, type NodeClient } from '../../client/with-node.js';
+import { REFUSED, withNode, type NodeClient } from '../../client/with-node.js';
 
 /** Returns the exit code. */
 export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
@@ -38,9 +31,9 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<num
   );
   const idOf = submissionIds(flags);
   return withNode(flags, async (client, output) => {
-    const traced = await traceFor(client);
+    const trace = traceOfProcess();
     const results = await mapInBatches(tasks, (task) =>
-      client.ask({ verb: 'submit', submissionId: idOf(task), task, ...traced }),
+      client.ask({ verb: 'submit', submissionId: idOf(task), task, ...(trace && { trace }) }),
     );
     const rows = results.map((result, i) => submitRow(tasks[i], result));
     if (flags.json === true) output.print(JSON.stringify(results, null, 2));
@@ -55,19 +48,6 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<num
 }
 
 /**
- * Returns the trace headers to send with a submission, or none if the node would reject them. Release 0.1.0, which
- * reports no `version`, accepts no trace headers. Nodes below cluster version 12 reject `baggage` without
- * `traceparent`.
- */
-async function traceFor(client: NodeClient): Promise<{ readonly trace?: TraceHeaders }> {
-  const trace = traceOfProcess();
-  if (trace === undefined) return {};
-  const { version } = await statusOf(client);
-  const isAccepted = version !== undefined && (trace.traceparent !== undefined || version >= VERSION_12);
-  return isAccepted ? { trace } : {};
-}
-
-/**
  * Returns warnings about submitted schedules that will not behave as the user expects. The submission has already
  * succeeded, so errors from the node are ignored.
  */
@@ -76,7 +56,6 @@ async function readWarnings(client: NodeClient, results: readonly ControlResult[
     result.type === 'accepted' && result.executionId === '' ? result : [],
   );
   try {
-    if (schedules.length === 0 || (await isFirstRelease(client))) return [];
     const warnings = await mapInBatches(schedules, async ({ taskId, isDuplicate }) => {
       const known = await readSchedule(client, taskId);
       if (known === undefined) return [];

@@ -3,7 +3,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openBeacon } from './beacon.js';
-import { describeSelf, isFullHolder, isHeld, nameHolder, readHolder, type Holder } from './holder.js';
+import { describeSelf, isHeld, nameHolder, readHolder, type Holder } from './holder.js';
 
 let directory: string;
 beforeEach(() => (directory = mkdtempSync(join(tmpdir(), 'orrery-holder-'))));
@@ -20,7 +20,6 @@ describe('the holder of a directory', () => {
     const old = readHolder('12 345\n');
     expect(old).toEqual({ pid: 12, startedAt: '345', machine: '', pidNamespace: '', beacon: '', host: '' });
     expect(readHolder('12 0\n').startedAt).toBe('');
-    expect([describeSelf(''), '12 345\n'].map(isFullHolder)).toEqual([true, false]);
   });
 
   it('is described by its process and its host or container', () => {

@@ -18,7 +18,7 @@ const POLL_MS = 200;
 const FILES_WATCHED_MAX = 1000;
 const NONE = '-';
 
-/** The holder of a lock, as recorded in the lock file. Older builds write only the first two fields. */
+/** The holder of a lock, as recorded in the lock file. A stored lock can have only the first two fields. */
 export interface Holder {
   readonly pid: number;
   /** The process's start time in clock ticks since boot, or '' if the system does not report it. */
@@ -47,14 +47,6 @@ export function readHolder(text: string): Holder {
   return { pid: Number(pid), startedAt: startedAt === '0' ? '' : startedAt, machine, pidNamespace, beacon, host };
 }
 
-/**
- * Whether the contents of a lock file identify the holder's machine. Older builds write only the process id and start
- * time.
- */
-export function isFullHolder(text: string): boolean {
-  return readHolder(text).machine !== '';
-}
-
 /** A human-readable description of where the holder runs. */
 export function nameHolder({ pid, machine: itsMachine, pidNamespace: itsNamespace, host }: Holder): string {
   if (itsMachine !== '' && itsMachine !== machine()) return `process ${pid} on host ${host}`;
@@ -71,8 +63,8 @@ export function isHeld(directory: string, lockFile: string, holder: Holder): boo
     if (holder.pidNamespace === pidNamespace()) return isRunning(holder);
   }
   if (holder.machine !== '') return isChanging(() => [lockFile]);
-  // An older release wrote this lock and recorded no machine. Its process id may belong to another container, so also
-  // treat the holder as alive if the files in the directory keep changing.
+  // The lock names no machine. Its process id may belong to another container, so also treat
+  // the holder as alive if the files in the directory keep changing.
   return isRunning(holder) || isChanging(() => filesIn(directory));
 }
 

@@ -94,13 +94,6 @@ describe('the lock of a directory', () => {
     lockDirectory(deep)();
   });
 
-  it('is readable by older builds, and prevents them from taking over', () => {
-    const release = lockDirectory(directory);
-    expect(readFileSync(join(directory, '.lock'), 'utf8')).toMatch(new RegExp(`^${process.pid} \\d+ `));
-    expect(existsSync(join(directory, '.lock.takeover'))).toBe(true);
-    release();
-  });
-
   it('is taken over if an earlier successor died during its takeover', async () => {
     const { child } = await contend();
     await end(child);
@@ -152,12 +145,12 @@ describe('the lock of a directory', () => {
       expect(readdirSync(directory)).toEqual(['.lock']);
     });
 
-    it('recreates its files if they were removed, including the one for older builds', () => {
-      const files = ['.lock', '.lock.takeover'].map((name) => join(directory, name));
+    it('recreates its file if it was removed', () => {
+      const file = join(directory, '.lock');
       const release = lockDirectory(directory);
-      for (const file of files) rmSync(file);
+      rmSync(file);
       vi.advanceTimersByTime(RENEWAL_MS);
-      expect(files.filter((file) => existsSync(file))).toEqual(files);
+      expect(existsSync(file)).toBe(true);
       expect(() => lockDirectory(directory)).toThrow(DirectoryInUseError);
       release();
     });

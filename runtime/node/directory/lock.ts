@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { linkSync, readFileSync, statSync, unlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { openBeacon, removeBeacon } from './beacon.js';
-import { describeSelf, isFullHolder, isHeld, nameHolder, readHolder, RENEWAL_MS } from './holder.js';
+import { describeSelf, isHeld, nameHolder, readHolder, RENEWAL_MS } from './holder.js';
 import { explainFullDisk } from './space.js';
 import { makeDirectory } from '../durable-files.js';
 import { clearInterval, setInterval, wallClockMs } from '../real-time.js';
@@ -58,13 +58,9 @@ export function lockDirectory(directory: string, lost: (reason: string) => void 
  * If that process dies, several others may try to replace the file at the same time. To pick one winner, each tries to
  * create `.lock.after-<hash of the dead lock's contents>`, and only the creator may replace `.lock`, provided that
  * `.lock` is still unchanged.
- *
- * Older builds create `.lock.takeover` before they replace a lock, and can mistake a holder in another container for
- * dead. The holder therefore creates `.lock.takeover` itself, which blocks them.
  */
 class DirectoryLock {
   readonly #file: string;
-  readonly #takeover: string;
   readonly #draft: string;
   /** The process may change its working directory. */
   readonly #path: string;
@@ -79,22 +75,19 @@ class DirectoryLock {
     this.#path = resolve(directory);
     this.#inode = statSync(directory).ino;
     this.#file = join(directory, LOCK_FILE);
-    this.#takeover = `${this.#file}.takeover`;
     this.#draft = `${this.#file}.draft-${randomUUID()}`;
   }
 
   /** Throws DirectoryInUseError if another process holds the directory. */
   take(): void {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      if (!this.#isOldTakeover()) {
-        const holder = readOrNothing(this.#file);
-        const isTaken = holder === undefined ? this.#create(this.#file) : holder === this.mine || this.#succeed(holder);
-        if (isTaken && this.#shutOldBuildsOut() && readOrNothing(this.#file) === this.mine) return;
-      }
+      const holder = readOrNothing(this.#file);
+      const isTaken = holder === undefined ? this.#create(this.#file) : holder === this.mine || this.#succeed(holder);
+      if (isTaken && readOrNothing(this.#file) === this.mine) return;
       pause(RETRY_AFTER_MS);
     }
     throw new DirectoryInUseError(
-      `cannot lock data directory ${this.directory}: other processes keep taking ${this.#file}; if none is running, remove ${this.#takeover}`,
+      `cannot lock data directory ${this.directory}: other processes keep taking ${this.#file}; stop them, or give this node its own directory`,
     );
   }
 
@@ -111,7 +104,6 @@ class DirectoryLock {
       }
       const now = new Date(wallClockMs());
       utimesSync(this.#file, now, now);
-      this.#shutOldBuildsOut();
     } catch {
       // A disk error may be transient, and it does not suggest that another process is writing.
     }
@@ -119,7 +111,7 @@ class DirectoryLock {
   }
 
   release(): void {
-    for (const file of [this.#file, this.#takeover]) if (readOrNothing(file) === this.mine) removeIfPresent(file);
+    if (readOrNothing(this.#file) === this.mine) removeIfPresent(this.#file);
   }
 
   /** Replaces a dead holder's lock. Returns false if another process changed the lock first. */
@@ -157,25 +149,7 @@ class DirectoryLock {
     this.#dead.add(text);
   }
 
-  /** Whether an older build is taking over the lock, or died while doing so. */
-  #isOldTakeover(): boolean {
-    const taker = readOrNothing(this.#takeover);
-    return taker !== undefined && !isFullHolder(taker);
-  }
-
-  /**
-   * Creates `.lock.takeover`, which stops older builds from replacing this process's lock. Returns false if an older
-   * build created the file first, because that build may be about to remove the lock.
-   */
-  #shutOldBuildsOut(): boolean {
-    if (readOrNothing(this.#takeover) === this.mine || this.#create(this.#takeover)) return true;
-    if (this.#isOldTakeover()) return false;
-    this.#writeDraft();
-    moveSync(this.#draft, this.#takeover);
-    return true;
-  }
-
-  /** Without the sync, a power failure could leave an empty `.lock.takeover`, which would block every later start. */
+  /** Without the sync, a power failure could leave an empty lock file, which names no holder. */
   #writeDraft(): void {
     try {
       writeFileSync(this.#draft, this.mine, { flush: true });

@@ -4,7 +4,6 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { NodeSetupError } from '../../../runtime/node/setup-error.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import {
-  namesOnlyBuffers,
   whyNotKept,
   type AttemptResult,
   type Shard,
@@ -14,23 +13,14 @@ import {
 import type { DurableWork } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
 import { CLOSING, DURABLE, HANDLER, WORK } from './context-keys.js';
-import {
-  ClassifiedFailure,
-  failure,
-  resultOfError,
-  resultOfReturnValue,
-  withinShortLimit,
-  withoutTypes,
-} from './function-result.js';
+import { ClassifiedFailure, failure, resultOfError, resultOfReturnValue, withinShortLimit } from './function-result.js';
 import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
 import type { StallTotal } from '../attempt-timer.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
 import { rejectWork, type Executor, type RunningWork } from '../executor.js';
 import { AttemptLogger, type AttemptOutput, type RunLogger } from '../run-logger.js';
-import { withoutSnooze } from './snooze.js';
 import { decodeValue } from '../../values/decode.js';
-import { NEEDS_VERSION_12 } from '../../values/encode.js';
 
 export interface DurableAttempt {
   readonly work: WorkInput & { readonly durable: DurableWork };
@@ -105,11 +95,9 @@ export const FUNCTION_GRACE_MS = 1_000;
 
 /** The node operations that the function executor depends on. */
 export interface FunctionHost {
-  /** Whether the cluster version supports storing values such as Date and Map without losing their types. */
-  keepsTypes(): boolean;
   /**
-   * How the cluster takes results: `opaque` from version 13, and `short` before that and on gossip. A remote worker
-   * always uses `opaque`, and its member converts the result.
+   * How the cluster takes results: `short` on gossip, and otherwise `opaque`. A remote worker always uses `opaque`,
+   * and its member converts the result.
    */
   resultForm?(): 'opaque' | 'short' | undefined;
   resultNotKept(work: WorkInput, reason: string): void;
@@ -126,7 +114,7 @@ export class FunctionExecutor implements Executor {
     private readonly functions: ReadonlyMap<string, TaskFunction>,
     private readonly sinkUrl: string,
     private readonly lamport: () => number,
-    private readonly host: FunctionHost = { keepsTypes: () => true, resultNotKept: () => undefined },
+    private readonly host: FunctionHost = { resultNotKept: () => undefined },
   ) {}
 
   run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat, output?: AttemptOutput): RunningWork {
@@ -139,7 +127,9 @@ export class FunctionExecutor implements Executor {
       const error = `no function ${JSON.stringify(name)} is registered on this node (it has: ${known})`;
       return rejectWork(error, done);
     }
-    const attempt = new FunctionAttempt(name, input, this.#encode, (result) => done(this.#storable(input, result)));
+    const attempt = new FunctionAttempt(name, input, this.#encode, (result) =>
+      done(this.#warnIfNotKept(input, result)),
+    );
     attempt.call(() => found(given, withSignal(this.#contextOf(input, beat, output), attempt)));
     return attempt;
   }
@@ -150,8 +140,7 @@ export class FunctionExecutor implements Executor {
     return form === 'short' ? withinShortLimit(result) : result;
   };
 
-  #storable(input: WorkInput, given: AttemptResult): AttemptResult {
-    const result = this.host.keepsTypes() ? given : withoutSnooze(withoutTypes(given));
+  #warnIfNotKept(input: WorkInput, result: AttemptResult): AttemptResult {
     const reason = result.ok ? whyNotKept(result.value) : undefined;
     if (reason !== undefined) this.host.resultNotKept(input, reason);
     return result;
@@ -159,9 +148,7 @@ export class FunctionExecutor implements Executor {
 
   #reportProgress(given: unknown, beat: Beat): void {
     const { value, types } = encodeProgress(given);
-    if (types === undefined || this.host.keepsTypes()) beat(value, types);
-    else if (namesOnlyBuffers(types)) beat(value);
-    else throw new TypeError(`progress ${NEEDS_VERSION_12}`);
+    beat(value, types);
   }
 
   #contextOf(input: WorkInput, beat: Beat, output: AttemptOutput | undefined): Omit<FunctionContext, 'signal'> {

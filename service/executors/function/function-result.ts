@@ -1,6 +1,6 @@
-import { jsonLength, LIMITS, namesOnlyBuffers, type AttemptResult } from '../../../scheduler/model/index.js';
+import { jsonLength, LIMITS, type AttemptResult } from '../../../scheduler/model/index.js';
 import { thrownDetail, thrownText } from '../../process/user-code.js';
-import { encodeValue, NEEDS_VERSION_12 } from '../../values/encode.js';
+import { encodeValue } from '../../values/encode.js';
 import { formatFailure } from '../executor.js';
 import { adviceOfError } from '../retry-advice.js';
 import { resultOfSnooze } from './snooze.js';
@@ -57,18 +57,12 @@ export function resultOfReturnValue(returned: unknown, isOpaque = false): Attemp
   }
 }
 
-/** Applies the limit of gossip, and of clusters below version 13. */
+/** Applies the limit of gossip. */
 export function withinShortLimit(result: AttemptResult): AttemptResult {
   if (!result.ok) return result;
   const length = jsonLength(result.value) + (result.types === undefined ? 0 : jsonLength(result.types));
   if (length <= LIMITS.shortValueLength) return result;
   return notKept(`the result has ${length} characters of JSON; at most ${LIMITS.shortValueLength} can be stored`);
-}
-
-/** Strips type information from a result, for a cluster with older nodes that cannot read it. */
-export function withoutTypes(result: AttemptResult): AttemptResult {
-  if (!result.ok || result.types === undefined) return result;
-  return namesOnlyBuffers(result.types) ? { ok: true, value: result.value } : notKept(`the result ${NEEDS_VERSION_12}`);
 }
 
 function notKept(reason: string): AttemptResult {

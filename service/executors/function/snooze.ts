@@ -39,11 +39,3 @@ export function resultOfSnooze(value: unknown): AttemptResult | undefined {
     snoozeMs: snoozeMs as number,
   };
 }
-
-/** Converts a snooze to a failed attempt with a retry delay, for clusters below version 12, which have no snooze. */
-export function withoutSnooze(result: AttemptResult): AttemptResult {
-  const { snoozeMs, ...rest } = result;
-  if (snoozeMs === undefined || rest.ok) return result;
-  const error = `${rest.error}, which counts as a failed attempt until every node of the cluster has been upgraded`;
-  return { ...rest, error, retryAfterMs: snoozeMs };
-}

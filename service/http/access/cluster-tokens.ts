@@ -12,7 +12,6 @@ import {
 import { replaceFile } from '../../../runtime/node/durable-files.js';
 import type { RunningNode } from '../../../runtime/node/index.js';
 import { clearTimeout, performance, setTimeout, sleep } from '../../../runtime/node/real-time.js';
-import { VERSION_13 } from '../../../scheduler/model/index.js';
 import { lastPartOf, put } from '../../../scheduler/store/index.js';
 import { StoreReader } from '../../backup/store-reader.js';
 import { askActor, readCoordinator } from '../../client/node-queries.js';
@@ -134,17 +133,8 @@ export class ClusterTokens implements NodePart {
   }
 
   async #manage(node: RunningNode, request: TokenRequest): Promise<ControlReply> {
-    const isTooOld = (): boolean => request.verb !== 'tokens' && node.version < VERSION_13;
-    for (const untilMs = performance.now() + COMMAND_MS; ; await sleep(READ_GAP_MS)) {
-      const isRead = await this.refresh();
-      if (isRead && !isTooOld()) break;
-      if (performance.now() < untilMs && this.#node !== undefined) continue;
-      return failure(
-        isRead
-          ? `tokens in the cluster need cluster version ${VERSION_13}, and it is ${node.version}; upgrade all members`
-          : NO_STORE,
-      );
-    }
+    for (const untilMs = performance.now() + COMMAND_MS; !(await this.refresh()); await sleep(READ_GAP_MS))
+      if (performance.now() >= untilMs || this.#node === undefined) return failure(NO_STORE);
     if (request.verb === 'create-token') return this.#create(node, request);
     if (request.verb === 'revoke-token') return this.#revoke(node, request.name);
     const tokens = [...summariesOf(this.#copy.tokens, 'cluster'), ...summariesOf(this.tokens.listedInFile(), 'file')];

@@ -122,11 +122,10 @@ export const runResponse = executionResponse.extend({
 export const overviewResponse = z.strictObject({
   node: z.string(),
   incarnation: count,
-  version: count.exactOptional(),
+  version: count,
   releases: z
     .array(z.strictObject({ node: z.string(), release: z.string().nullable() }))
-    .exactOptional()
-    .describe('The releases of this node and its connected peers. Null for a release before 0.4.0.'),
+    .describe('The releases of this node and its connected peers. Null if a peer has not named a valid one.'),
   coordinator: z.string(),
   plannerToken: z.int().nullable(),
   role: z.string(),

@@ -5,7 +5,7 @@ import { settledWithin } from '../../client/settled-within.js';
 import type { LogChunk } from '../../run-logs/lines.js';
 
 type AttemptId = Pick<LogChunk, 'executionId' | 'attempt' | 'fencingToken'>;
-/** The name of a token, or a worker's session. Members of 0.4.0 ignore a session in a peer's response. */
+/** The name of a token, or a worker's session. */
 type Holder = string | { readonly session: string };
 
 /** Between one and two times this many attempts are remembered. Each takes at most 1 kB. */

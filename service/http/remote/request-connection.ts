@@ -1,5 +1,6 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import { withInput, type Execution } from '../../../scheduler/model/index.js';
+import { RELEASE } from '../../../runtime/node/transport/handshake.js';
 import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { rowOf } from '../../client/request-table.js';
@@ -126,9 +127,9 @@ export class RequestConnection extends LineConnection {
     const verbs = this.services.verbs();
     if (isSubmission(request)) return this.#submit(request);
     if (request.verb === 'hello') {
-      const { node, coordinator, version = 1 } = verbs.status();
+      const { node, coordinator, version } = verbs.status();
       const { role, namespace } = this.caller;
-      return { ok: true, result: { type: 'hello', node, coordinator, version, role, namespace } };
+      return { ok: true, result: { type: 'hello', node, coordinator, version, release: RELEASE, role, namespace } };
     }
     if (request.verb === 'held-back') {
       const reply = await explainRun((query) => verbs.ask(query), request.executionId);

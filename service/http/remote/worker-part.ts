@@ -11,6 +11,7 @@ import {
   type SessionRequest,
 } from '../../../scheduler/remote/index.js';
 import type { WorkerRequest, WorkerResponse } from '../../../scheduler/remote-client/index.js';
+import { refusalOfOldWorker } from '../../control/old-releases.js';
 import { decodeOpaqueLine, responseEncoderOf, WORKER_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
@@ -77,6 +78,8 @@ export class WorkerPart implements NodePart {
   async #serve(asked: RouteRequest): Promise<Reply> {
     const request = parseWorkerRequest(asked.body);
     if (typeof request === 'string') return plainText(400, request.slice(0, QUOTED_LENGTH));
+    const message = 'offer' in request ? refusalOfOldWorker(asked.headers, request.offer) : undefined;
+    if (message !== undefined) return replyWith({ type: 'refused', code: 'unsupported', message }, asked);
     const outage = this.#client === undefined ? STOPPING : this.findOutage();
     if (outage !== undefined) {
       const refusal = replyWith(unavailable(outage), asked);

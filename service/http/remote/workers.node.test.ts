@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { hashOf, readTokenList, writeTokenList } from '../access/token-list.js';
 import { grantRoles, ServedNode, tokenOf } from '../served-node.fixture.js';
@@ -79,4 +82,35 @@ it("limits the sessions, and revoking a token ends that token's sessions only", 
   writeTokenList(node.file('tokens.json'), tokens);
   expect(await heartbeat()).toMatchObject({ code: 'ended' });
   expect(await send(tokenOf('worker'), { type: 'heartbeat', ...kept })).toMatchObject({ type: 'renewed' });
+});
+
+/** Sends a request with `node:http`, which adds no `user-agent`, as Orrery's own workers do. */
+async function sendBare(headers: object, body: object): Promise<unknown> {
+  const own = { authorization: `Bearer ${tokenOf('worker')}`, 'content-type': 'application/json', ...headers };
+  const sent = httpRequest(new URL('/api/v1/worker', node.url()), { method: 'POST', headers: own });
+  const [response] = (await once(sent.end(JSON.stringify(body)), 'response')) as [IncomingMessage];
+  return json(response);
+}
+
+const OLD_OFFER = { labels: [], queues: [], types: ['function old'] };
+
+it.each([
+  { type: 'open', name: 'old' },
+  { type: 'resume', session: '@old', epoch: 2, attempts: [] },
+])('the $type of a worker before 0.5.0 is refused with the upgrade step', async (request) => {
+  expect(await sendBare({}, { ...request, slots: 1, offer: OLD_OFFER })).toEqual({
+    type: 'refused',
+    code: 'unsupported',
+    message: expect.stringContaining('upgrade the worker'),
+  });
+});
+
+it.each([
+  ['of 0.5.0', { prefer: 'opaque-values' }, OLD_OFFER],
+  ['with a user agent', { 'user-agent': 'mine' }, OLD_OFFER],
+  ['with the offer of the manual', {}, { types: ['function old'], queues: [], labels: [] }],
+])('a worker %s is not refused as old', async (_, headers, offer) => {
+  const response = await sendBare(headers, { type: 'open', name: 'new', slots: 1, offer });
+  expect(response).not.toMatchObject({ code: 'unsupported' });
+  expect(response).toHaveProperty('type');
 });

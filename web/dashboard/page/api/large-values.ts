@@ -1,6 +1,6 @@
 import type { OmittedValue } from '../../../../service/http/api/brief-reply.js';
 import type { Query } from '../location.js';
-import { ApiError, get } from './client.js';
+import { get } from './client.js';
 
 type Fields = Record<string, unknown>;
 
@@ -11,12 +11,9 @@ function valueAt(document: unknown, path: readonly string[]): unknown {
   return path.reduce((value, name) => (value as Fields | undefined)?.[name], document);
 }
 
-/** Gets a document without its large values. During an upgrade, a member of release 0.4.0 may send all of it. */
+/** Gets a document without its large values. */
 export function getBrief<T>(route: string, query: Query = {}): Promise<T> {
-  return get<T>(route, { ...query, brief: 'true' }).catch((error: unknown) => {
-    if (error instanceof ApiError && error.status === 400) return get<T>(route, query);
-    throw error;
-  });
+  return get<T>(route, { ...query, brief: 'true' });
 }
 
 /** Gets a whole document, but downloads its large values only if one of them has changed. */
