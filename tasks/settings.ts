@@ -114,7 +114,7 @@ export const REMOTE_SETTINGS: readonly string[] = [
   'requestTimeoutMs',
 ];
 
-/** Earlier releases ignored a `url`, so a folder or a config takes precedence. */
+/** A folder or a config takes precedence over a `url`. */
 export function isRemote(settings: object): settings is RemoteSettings {
   const { folder, config, url } = settings as Readonly<Record<string, unknown>>;
   return url !== undefined && folder === undefined && config === undefined;

@@ -31,8 +31,7 @@ export abstract class Submittable {
   /**
    * Pauses this task, or this workflow's steps, in the whole cluster until `resume()`. No new attempts start, but
    * running attempts finish. New runs are accepted, and wait. Resolves when the pause is durable. Rejects with
-   * `TaskRejected` below cluster version 12 or with the gossip coordinator. Can also reject with
-   * `SchedulerUnavailable`.
+   * `TaskRejected` with the gossip coordinator. Can also reject with `SchedulerUnavailable`.
    */
   async pause(): Promise<void> {
     await sendRequest(

@@ -34,7 +34,6 @@ export function addRangeOptions(command: Command, event = 'ended'): Command {
     .option('--name <part>', 'only tasks whose id contains this string');
 }
 
-/** Undefined fields are not sent, so older nodes accept a list without the newer filters. */
 export function filterOf(flags: MatchingFlags): Omit<MatchingChange, 'change'> {
   const { task, namespace, name, key, error, attribute: attributes, since: fromMs, until: toMs } = flags;
   const state = flags.state?.toUpperCase() as ExecutionState | undefined;

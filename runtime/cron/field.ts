@@ -34,8 +34,8 @@ export function readItem(text: string, form: FieldForm): FieldItem {
   if (from === undefined) return { values: count(form.min, last, step), isNewer: false };
   const first = readValue(from, form);
   if (to !== undefined) return readRange(first, readEnd(to, form), step, form);
-  // An item such as `70/5` in the minutes field starts past the last value and matches nothing. It is accepted for
-  // compatibility.
+  // An item such as `70/5` in the minutes field starts past the last value and matches nothing. It is accepted,
+  // because a stored schedule can contain it.
   if (stepText !== undefined) return { values: count(first, last, step), isNewer: false };
   return { values: [within(first, from, form)], isNewer: false };
 }

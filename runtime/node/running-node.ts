@@ -26,7 +26,7 @@ export interface RunningNode {
   setPeers(peers: NodeOptions['peers']): void;
   /** Whether the connection to a peer is established. While there is no connection, messages to the peer are queued. */
   isConnectedTo(peer: NodeId): boolean;
-  /** A peer's release of Orrery. Null before 0.4.0, and undefined until the peer is connected and has sent a keep-alive. */
+  /** A peer's release of Orrery. Null if it has named no valid one, and undefined until the peer is connected and has sent a keep-alive. */
   releaseOf?(peer: NodeId): string | null | undefined;
   /** Returns a copy of an actor's state, or undefined if the actor does not exist. */
   stateOf(actorPath: string): unknown;

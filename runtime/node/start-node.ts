@@ -353,8 +353,8 @@ class NodeHost implements RunningNode {
   }
 
   /**
-   * Throws NodeSetupError if the journal was written by a node with another id. This protects data directories from
-   * older releases, which have no `owner.json`.
+   * Throws NodeSetupError if the journal was written by a node with another id. This protects data directories
+   * that have no `owner.json`.
    */
   #checkWriter({ tail }: ObservationJournal): void {
     const { node, dataDirectory } = this.options;

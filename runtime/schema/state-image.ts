@@ -123,7 +123,7 @@ export function stateFromPlain(image: Plain): unknown {
   if (image === null || typeof image !== 'object') return image;
   if (image instanceof Uint8Array) return new Uint8Array(image);
   if (Array.isArray(image)) return (image as readonly Plain[]).map(stateFromPlain);
-  // Release 0.4.0 stored objects with these keys unchanged, so only the exact shape counts as a collection.
+  // A stored image can hold ordinary objects with these keys, so only the exact shape counts as a collection.
   const { $map, $set, $array, items } = image as PlainObject;
   const fields = Object.entries(image);
   if (fields.length === 1 && areEntries($map)) return new Map(entriesFromPlain($map));

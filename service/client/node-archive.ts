@@ -84,7 +84,7 @@ export type WithGaps<T> = T & { readonly gaps?: readonly Gap[] };
 /** Since when, and why, the archive cannot be written. */
 export type ArchiveStall = { readonly sinceMs: number; readonly reason: string };
 
-/** The key of the random id by which an archive knows its store. Since cluster version 13. */
+/** The key of the random id by which an archive knows its store. */
 export const STORE_ID_KEY = 'cluster/id';
 
 /** The archive of a node in this process, as the node's other components see it. */

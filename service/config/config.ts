@@ -101,7 +101,7 @@ const origin = z.string().refine((text) => text === '*' || /^https?:\/\/[^\s/?#@
 const httpSchema = z.strictObject({
   /** The origins that tasks may call. Default: none, so submitters cannot reach arbitrary hosts via the node. */
   allow: z.array(origin).max(1000).default([]),
-  /** Whether to use HTTP_PROXY, HTTPS_PROXY and NO_PROXY. Off by default, because older releases ignore them. */
+  /** Whether to use HTTP_PROXY, HTTPS_PROXY and NO_PROXY. Default false. */
   useEnvProxy: z.boolean().optional(),
   maxOutputBytes: z.int().min(0).max(65_536).default(4096),
 });

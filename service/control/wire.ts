@@ -123,7 +123,7 @@ function fromBase64(text: string): Uint8Array | undefined {
  *
  *     {"kind":"function","name":"mail","input":<marker>{"to":"ada"}<marker>}
  *
- * The marker is whitespace to JSON, so a reader of an earlier release gets the expanded value.
+ * The marker is whitespace to JSON, so a reader that ignores markers gets the expanded value.
  */
 
 /** With this in its `Prefer` header, a client says that it reads markers. */

@@ -5,7 +5,7 @@ const IANA_NAMES = /^(UTC|UCT|GMT|CET|EET|MET|WET|EST|MST|HST|PRC|ROC|ROK)$/i;
 
 /**
  * Returns a warning if a schedule's time zone is an ambiguous abbreviation: Node reads BST as Bangladesh, for example.
- * This is not an error in files, because release 0.1.0 accepted it.
+ * This is only a warning in files, because an error would keep a node with such a file from starting.
  */
 export function timeZoneWarning({ schedule }: Pick<TaskDefinition, 'schedule'>): string | undefined {
   if (schedule.kind !== 'cron') return undefined;

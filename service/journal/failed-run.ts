@@ -64,7 +64,7 @@ function stepsIn(records: readonly JournalRecord[]): { steps: Earlier[]; turns: 
   return { steps: [...steps.values()], turns };
 }
 
-/** Older workers do not list the handled failures. A failure then counts as handled if a later step has started. */
+/** A stored journal may not list the handled failures. A failure then counts as handled if a later step has started. */
 function handledIn(records: readonly JournalRecord[], stop: Stopped | undefined): (step: Earlier) => boolean {
   const kept = new Set(records.flatMap((one) => (one.type === 'earlier' ? (one.outcome ?? []) : [])));
   if (stop?.handled !== undefined && stop.cause !== 'finished') {
@@ -95,7 +95,7 @@ function withLateMarks(records: readonly JournalRecord[], steps: readonly Earlie
   });
 }
 
-/** Workers of release 0.4.0 do not record when a step was called. In doubt, a step counts as late. */
+/** A stored journal may not record when a step was called. In doubt, a step counts as late. */
 function lateByTime(records: readonly JournalRecord[], { id, outcome }: Earlier): Map<string, Origin> {
   const late = new Map<string, Origin>();
   const seen = new Set<string>();

@@ -85,7 +85,7 @@ export type Retried = {
   readonly scope: string;
   /** The number of outcomes that the earlier runs have recorded. */
   readonly turns: number;
-  /** Absent if release 0.4.0 prepared the retry. It may be past a place at which `RetryGuard` would stop it. */
+  /** A stored retry may lack this field. It may then be past a place at which `RetryGuard` would stop it. */
   readonly isChecked?: true;
   /** The turns in which the last two kept random values were drawn, latest first. */
   readonly drawTurns?: readonly number[];
@@ -120,7 +120,7 @@ export type Earlier = {
 export type Patch = { readonly type: 'patch'; readonly name: string; readonly isDeprecated?: true };
 
 /**
- * Released workers ignore a type of record that they do not know, but pause at an unknown patch. So this patch precedes
+ * Workers ignore a type of record that they do not know, but pause at an unknown patch. So this patch precedes
  * the records that must not be ignored. No function can have a patch with a control character in its name.
  */
 export const NEWER_FORMAT: Patch = Object.freeze({ type: 'patch', name: 'needs a newer release of Orrery\n' });

@@ -12,7 +12,7 @@ import type { NodePart } from '../lifecycle/node-part.js';
 type Recorded = {
   readonly founders: readonly string[];
   readonly members: readonly string[];
-  /** Absent if an earlier release wrote the record. */
+  /** A stored record may lack this field. */
   readonly voters?: readonly string[];
 };
 

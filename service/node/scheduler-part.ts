@@ -106,7 +106,7 @@ async function withThreads(
   return withThreadFunctions(functions, config);
 }
 
-/** Warns if commands would run in the data directory. It is not an error, because 0.1.0 configurations rely on it. */
+/** Warns if commands would run in the data directory. */
 export function warnOfShellDirectory(
   { executors: { shell, interpreters }, dataDirectory }: NodeConfig,
   log: Log,

@@ -57,7 +57,7 @@ function lastLines(lines: readonly LogLine[], count: number): readonly LogLine[]
 
 /**
  * The end of the output, as the run's record holds it. It stands in for the log of an HTTP or gRPC call, and for a log
- * that was lost or was never written because the worker ran an older release.
+ * that was lost or that the worker never sent.
  */
 function outputInRecord({ executionId, task, history, result }: Execution): readonly LogLine[] {
   if (task.executor.kind === 'function' || task.executor.kind === 'workflow') return [];

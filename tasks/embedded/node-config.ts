@@ -27,8 +27,8 @@ const SETTINGS: readonly string[] = [
 ];
 
 /**
- * Builds the node's configuration. Earlier releases accepted unknown settings, and any value for `concurrency` and
- * `history`. Such settings are therefore reported as ignored instead of being rejected.
+ * Builds the node's configuration. Unknown settings, and invalid values of `concurrency` and `history`, are reported
+ * as ignored instead of being rejected.
  */
 export function configOf(settings: SchedulerSettings): { config: NodeConfig; ignored: readonly IgnoredSetting[] } {
   const ignored = Object.keys(settings)

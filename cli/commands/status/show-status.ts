@@ -119,7 +119,7 @@ export function describeStatus({ node, coordinator, role, plannerToken, version,
     `coordinated by ${coordinator}`,
     ...(role === '' ? [] : [role]),
     ...(plannerToken === null ? [] : ['active planner']),
-    ...(version === undefined ? [] : [`cluster version ${version}`]),
+    `cluster version ${version}`,
     ...(incarnation > START_COUNT_MAX ? [] : [`started ${incarnation === 1 ? 'once' : `${incarnation} times`}`]),
   ];
   return `${node}: ${parts.join(', ')}`;

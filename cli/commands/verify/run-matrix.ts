@@ -43,8 +43,8 @@ const verifyDocument = z.object({
 
 /**
  * The results of running one batch of seeds in a child process, as stored in the `--resume` file. `ways` holds the
- * fingerprints, keyed by run mode (such as `inline`) and then by seed. `violations` has the same keys, and is missing
- * in files written by older releases.
+ * fingerprints, keyed by run mode (such as `inline`) and then by seed. `violations` has the same keys, but a stored file
+ * may lack it.
  */
 const chunkResult = z.object({
   chunk: z.string(),

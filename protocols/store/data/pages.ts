@@ -81,7 +81,7 @@ export function decodePage({ bytes }: Page): KeyValue[] {
 
 /** Adds a page whose entries are not yet in the store. */
 export function addPage(store: Store, page: Page): void {
-  // Two pages of an earlier release can end in the same key. See `openPage`.
+  // Two stored pages can end in the same key. See `openPage`.
   const clashing = store.pages.get(page.lastKey);
   if (clashing !== undefined) openPage(store, clashing);
   store.pages.set(page.lastKey, page);
@@ -109,7 +109,7 @@ export function openPage(store: Store, page: Page): void {
   const keys = copyString(entries.map(({ key }) => key));
   const size = store.entries.size + keys.length;
   for (const [index, key] of keys.entries()) store.entries.set(key, { ...entries[index]!, key });
-  // Earlier releases accepted keys with lone surrogates. Encoding changes such keys, so the decoded keys may collide or
+  // A stored page can have keys with lone surrogates. Encoding changes such keys, so the decoded keys may collide or
   // be out of order.
   const isSound = store.entries.size === size && keys.every((key, index) => index === 0 || keys[index - 1]! < key);
   if (isSound) addKeys(store.keys, keys);

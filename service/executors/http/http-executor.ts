@@ -105,7 +105,6 @@ async function perform(
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
     const mayHaveHappened = exchange.isConnected;
-    // Do not reword "no answer: " or "answered": older nodes parse these prefixes (see attempt-effect.ts).
     const reason = `${mayHaveHappened ? 'no answer: ' : 'not sent: '}${message || code}`;
     return { ok: false, error: formatFailure(reason, ''), mayHaveHappened, ...adviceOfError(error) };
   }

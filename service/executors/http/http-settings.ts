@@ -7,7 +7,7 @@ export function isAllowed(allow: readonly string[], { origin }: URL): boolean {
   return allow.some((entry) => entry === '*' || originOf(entry) === origin);
 }
 
-/** Allow list entries that can never match. They cause only a warning, because earlier releases accepted them. */
+/** Allow list entries that can never match. They allow nothing, so they cause only a warning. */
 export function unusableEntries(allow: readonly string[]): readonly string[] {
   return allow.filter((entry) => entry !== '*' && (originOf(entry) === undefined || entry.includes('*')));
 }

@@ -180,7 +180,7 @@ class Thread {
     }
   }
 
-  /** Forwards progress. This throws if the cluster version does not support the value's types. */
+  /** Forwards progress. A value that the node rejects ends the call. */
   #forwardProgress({ value, types }: StoredValue): void {
     try {
       this.#call?.context?.progress(decodeValue(value, types));
