@@ -42,7 +42,7 @@ const drawExpression = fc
   .chain((fields) => fc.constantFrom(fields.join(' '), fields.slice(1).join(' ')));
 
 /**
- * The first few matching times according to croner, the library that Orrery's first release used. Returns undefined if
+ * The first few matching times according to croner. Returns undefined if
  * croner rejects the expression.
  */
 function byCroner(text: string): readonly (number | undefined)[] | undefined {
@@ -84,16 +84,12 @@ function days(text: string, count: number, length = 10): readonly string[] {
 }
 
 describe('a cron expression', () => {
-  it("matches the first release's behaviour, and flags newer syntax", () => {
+  it('matches the same times as croner, if croner accepts it', () => {
     fc.assert(
       fc.property(drawExpression, (text) => {
         const known = byCroner(text);
         const cron = read(text);
-        if (known === undefined) expect(cron?.isNewer ?? true).toBe(true);
-        else {
-          expect(cron?.isNewer).toBe(false);
-          expect(chain((afterMs) => cron!.nextLocal(afterMs))).toEqual(known);
-        }
+        if (known !== undefined) expect(chain((afterMs) => cron!.nextLocal(afterMs))).toEqual(known);
       }),
       { numRuns: 3_000 },
     );

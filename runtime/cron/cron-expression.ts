@@ -40,8 +40,6 @@ export class CronExpression {
   #known = { month: -1, firstDay: 0, days: 0 };
   /** Whether the expression matches every hour of the day. */
   readonly isHourly: boolean;
-  /** True if the expression uses syntax that Orrery's first release cannot parse. */
-  readonly isNewer: boolean;
 
   /** @throws CronSyntaxError */
   constructor(text: string) {
@@ -53,13 +51,8 @@ export class CronExpression {
         'it must have 5 fields, 6 with seconds first, or 7 with seconds first and the year last',
       );
     }
-    const [second, minute, hour, day, month, weekday, year] = fields.length === 5 ? ['0', ...fields] : fields;
-    let isNewer = year !== undefined || isQuartz;
-    const valuesOf = (field: string | undefined, form: FieldForm): ReadonlySet<number> => {
-      const items = field!.split(',').map((item) => readItem(item, form));
-      isNewer ||= items.some((item) => item.isNewer);
-      return new Set(items.flatMap(({ values }) => values));
-    };
+    const [second = '', minute = '', hour = '', day = '', month = '', weekday = '', year] =
+      fields.length === 5 ? ['0', ...fields] : fields;
     this.#seconds = nextAllowed(valuesOf(second, SECOND), SECOND);
     this.#minutes = nextAllowed(valuesOf(minute, MINUTE), MINUTE);
     const hours = valuesOf(hour, HOUR);
@@ -67,8 +60,7 @@ export class CronExpression {
     this.isHourly = hours.size === HOUR.size;
     this.#months = valuesOf(month, MONTH);
     this.#years = year === undefined || year === '*' ? undefined : valuesOf(year, YEAR);
-    this.#days = new DayRules(day!, weekday!, isQuartz);
-    this.isNewer = isNewer || this.#days.isNewer;
+    this.#days = new DayRules(day, weekday, isQuartz);
   }
 
   /** The first matching local time after `afterMs`, or undefined if there is none. */
@@ -135,4 +127,8 @@ function nextAllowed(values: ReadonlySet<number>, { size }: FieldForm): NextAllo
   const next = new Int16Array(size + 1).fill(-1);
   for (let value = size - 1; value >= 0; value--) next[value] = values.has(value) ? value : next[value + 1]!;
   return next;
+}
+
+function valuesOf(field: string, form: FieldForm): ReadonlySet<number> {
+  return new Set(field.split(',').flatMap((item) => readItem(item, form)));
 }

@@ -42,7 +42,7 @@ export class DaySet {
 
   #read(text: string): void {
     if (/^[a-z]/i.test(text)) {
-      for (const weekday of readItem(text, WEEKDAY).values) this.#weekdays.add(weekday % 7);
+      for (const weekday of readItem(text, WEEKDAY)) this.#weekdays.add(weekday % 7);
       return;
     }
     const [first = '', last = first, ...rest] = text.split('..');

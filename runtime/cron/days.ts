@@ -39,7 +39,6 @@ export class DayRules {
    * matching one is enough.
    */
   readonly #needsBoth: boolean;
-  isNewer = false;
 
   constructor(day: string, weekday: string, isQuartz: boolean) {
     const hasPlus = weekday.startsWith('+');
@@ -48,8 +47,7 @@ export class DayRules {
     this.#isAnyDay = others.join() === '*';
     this.#isAnyWeekday = weekdays === '*';
     this.#needsBoth = hasPlus || this.#isAnyDay;
-    const items = day.split(',');
-    for (const item of items) this.#readDay(item.toUpperCase(), items.length === 1, isQuartz);
+    for (const item of day.split(',')) this.#readDay(item.toUpperCase(), isQuartz);
     for (const item of weekdays.split(',')) this.#readWeekday(item.toUpperCase());
   }
 
@@ -92,20 +90,17 @@ export class DayRules {
     return found;
   }
 
-  #readDay(item: string, isAlone: boolean, isQuartz: boolean): void {
+  #readDay(item: string, isQuartz: boolean): void {
     const [, beforeLast, suffix] = /^L-(\d{1,2})(W?)$/.exec(item) ?? [];
     const [, nearest] = /^(\d{1,2})W$/.exec(item) ?? [];
-    if (item === 'LW') {
-      this.#nearestBeforeLast.add(0);
-      this.isNewer ||= !isAlone;
-    } else if (item === 'L') this.#beforeLast.add(0);
+    if (item === 'LW') this.#nearestBeforeLast.add(0);
+    else if (item === 'L') this.#beforeLast.add(0);
     else if (beforeLast !== undefined && (suffix === '' || isQuartz)) {
       if (Number(beforeLast) > 30)
         throw new CronSyntaxError(`${DAY.name}: ${item} is before the start of the month; use L-1 to L-30`);
       (suffix === 'W' ? this.#nearestBeforeLast : this.#beforeLast).add(Number(beforeLast));
-      this.isNewer = true;
-    } else if (nearest !== undefined) this.#nearest.add(readItem(nearest, DAY).values[0]!);
-    else this.#take(item, DAY, (day) => this.#days.add(day));
+    } else if (nearest !== undefined) this.#nearest.add(readItem(nearest, DAY)[0]!);
+    else for (const day of readItem(item, DAY)) this.#days.add(day);
   }
 
   #readWeekday(item: string): void {
@@ -114,13 +109,7 @@ export class DayRules {
       throw new CronSyntaxError(`${WEEKDAY.name}: ${item} needs a weekday, as in FRI#2 or FRIL`);
     }
     const times = suffix === undefined ? EVERY_TIME : timesOf(suffix, item);
-    this.#take(value!, WEEKDAY, (weekday) => (this.#weekdays[weekday % 7]! |= times));
-  }
-
-  #take(item: string, form: FieldForm, add: (value: number) => void): void {
-    const { values, isNewer } = readItem(item, form);
-    this.isNewer ||= isNewer;
-    values.forEach(add);
+    for (const weekday of readItem(value!, WEEKDAY)) this.#weekdays[weekday % 7]! |= times;
   }
 }
 

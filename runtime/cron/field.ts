@@ -15,45 +15,38 @@ export interface FieldForm {
   readonly isRound: boolean;
 }
 
-/** The values matched by one item in a comma-separated cron field. */
-export interface FieldItem {
-  readonly values: readonly number[];
-  /** True if the item uses syntax that Orrery's first release cannot parse. */
-  readonly isNewer: boolean;
-}
-
 const ITEM = /^(?:\*|([^-/*]+)(?:-([^-/*]+))?)?(?:\/(\d+))?$/;
 
-/** Parses a value, a star or a range such as `1-5` or `22-2`. Each can be followed by a slash and a step. */
-export function readItem(text: string, form: FieldForm): FieldItem {
+/** Returns the values that an item of a field matches: a value, a star or a range such as `22-2`, with an optional step. */
+export function readItem(text: string, form: FieldForm): readonly number[] {
   const match = text === '' ? null : ITEM.exec(text);
   if (match === null) throw new CronSyntaxError(`${form.name}: ${JSON.stringify(text)} is not a value, range or step`);
   const [, from, to, stepText] = match;
   const last = form.min + form.size - 1;
   const step = stepText === undefined ? 1 : readStep(stepText, form);
-  if (from === undefined) return { values: count(form.min, last, step), isNewer: false };
+  if (from === undefined) return count(form.min, last, step);
   const first = readValue(from, form);
   if (to !== undefined) return readRange(first, readEnd(to, form), step, form);
   // An item such as `70/5` in the minutes field starts past the last value and matches nothing. It is accepted,
   // because a stored schedule can contain it.
-  if (stepText !== undefined) return { values: count(first, last, step), isNewer: false };
-  return { values: [within(first, from, form)], isNewer: false };
+  if (stepText !== undefined) return count(first, last, step);
+  return [within(first, from, form)];
 }
 
-function readRange(first: number, end: number, step: number, form: FieldForm): FieldItem {
+function readRange(first: number, end: number, step: number, form: FieldForm): readonly number[] {
   if (first <= end) {
     // A range with a step may end beyond the field's last value, as in `0-60/7`. But every value that it produces must
     // be valid.
     const values = count(first, end, step);
     within(values.at(-1)!, String(end), form);
-    return { values, isNewer: false };
+    return values;
   }
   within(first, String(first), form);
   if (!form.isRound) throw new CronSyntaxError(`${form.name}: ${first}-${end} ends before it starts`);
   const { min, size } = form;
   const start = first - min >= size ? first - size : first;
   const length = start <= end ? end - start : end - start + size;
-  return { values: count(start, start + length, step).map((value) => ((value - min) % size) + min), isNewer: true };
+  return count(start, start + length, step).map((value) => ((value - min) % size) + min);
 }
 
 function readStep(text: string, { name, size }: FieldForm): number {

@@ -55,7 +55,7 @@ function findLayoutProblem(fields: readonly string[]): string | undefined {
 function weekdaysFromQuartz(field: string): string {
   if (field === '*') return field;
   if (field === 'L') return SATURDAY;
-  const cronNumbersOf = (item: string): readonly number[] => readItem(item, QUARTZ_WEEKDAY).values.map((n) => n - 1);
+  const cronNumbersOf = (item: string): readonly number[] => readItem(item, QUARTZ_WEEKDAY).map((n) => n - 1);
   const [, weekday, suffix] = /^(\d+|[A-Z]{3})(L|#\d+)$/.exec(field) ?? [];
   if (weekday !== undefined) {
     if (/^#0*[1-5]$|^L$/.test(suffix!)) return `${cronNumbersOf(weekday).join()}${suffix}`;

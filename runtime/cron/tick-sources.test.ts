@@ -63,7 +63,7 @@ describe('an expression', () => {
     fc.assert(
       fc.property(dayNumber, fc.nat(1439), offsets, (day, minute, offset) => {
         const time = new Date(day * DAY_MS + minute * 60_000).toISOString().slice(0, 16);
-        const [source] = readTickSources(`@at ${time}${offset}`).sources;
+        const [source] = readTickSources(`@at ${time}${offset}`);
         const atMs = Date.parse(`${time}${offset === '' ? 'Z' : offset}`);
         if (source?.kind === 'instant') expect([offset !== '', source.atMs]).toEqual([true, atMs]);
         else if (source?.kind === 'local')
@@ -74,9 +74,8 @@ describe('an expression', () => {
   });
 
   it('can combine several sources, and rejects intervals that are out of range', () => {
-    const { sources, isNewer } = readTickSources('0 9 * * MON | @every 90m | @daily');
+    const sources = readTickSources('0 9 * * MON | @every 90m | @daily');
     expect(sources.map(({ kind }) => kind)).toEqual(['local', 'interval', 'local']);
-    expect([isNewer, readTickSources('0 9 * * MON').isNewer]).toEqual([true, false]);
     for (const text of ['@every 999ms', '@every 367d', '@every', '@sometimes', Array(33).fill('@daily').join('|')]) {
       expect(
         isRefused(() => readTickSources(text)),

@@ -18,12 +18,6 @@ export type TickSource =
   | { readonly kind: 'interval'; readonly everyMs: number }
   | { readonly kind: 'instant'; readonly atMs: number };
 
-export interface TickSources {
-  readonly sources: readonly TickSource[];
-  /** True if the expression uses syntax that Orrery's first release cannot parse. */
-  readonly isNewer: boolean;
-}
-
 const LONGEST_EXPRESSION = 256;
 const MOST_EXPRESSIONS = 32;
 const SHORTEST_INTERVAL_MS = 1000;
@@ -44,27 +38,21 @@ const NICKNAMES: Readonly<Record<string, string>> = Object.freeze({
  * or several of these separated by `|`. `@manual` has no sources.
  * @throws CronSyntaxError
  */
-export function readTickSources(text: string): TickSources {
-  if (text === MANUAL) return { sources: [], isNewer: true };
+export function readTickSources(text: string): readonly TickSource[] {
+  if (text === MANUAL) return [];
   const expressions = text.split('|');
   if (expressions.length > MOST_EXPRESSIONS) {
     throw new CronSyntaxError(`it has ${expressions.length} expressions; at most ${MOST_EXPRESSIONS} are allowed`);
   }
-  const read = expressions.map(readExpression);
-  return {
-    sources: read.map(({ source }) => source),
-    isNewer: read.length > 1 || read.some(({ isNewer }) => isNewer),
-  };
+  return expressions.map(readExpression);
 }
 
-function readExpression(expression: string): { readonly source: TickSource; readonly isNewer: boolean } {
+function readExpression(expression: string): TickSource {
   const text = expression.trim();
   if (text.length > LONGEST_EXPRESSION) {
     throw new CronSyntaxError(`it is longer than ${LONGEST_EXPRESSION} characters`);
   }
-  if (text.startsWith('@')) return { source: readWord(text), isNewer: true };
-  const cron = new CronExpression(text);
-  return { source: localSource(cron), isNewer: cron.isNewer };
+  return text.startsWith('@') ? readWord(text) : localSource(new CronExpression(text));
 }
 
 function localSource(cron: CronExpression): TickSource {

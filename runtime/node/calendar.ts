@@ -2,7 +2,7 @@ import { LAST_YEAR } from '../cron/cron-expression.js';
 import { CronSyntaxError } from '../cron/cron-syntax-error.js';
 import { MANUAL } from '../cron/crontab.js';
 import { DaySet } from '../cron/day-set.js';
-import { readTickSources, type TickSource, type TickSources } from '../cron/tick-sources.js';
+import { readTickSources, type TickSource } from '../cron/tick-sources.js';
 import type { Calendar, TickRules } from '../ports.js';
 import { ZoneClock } from './zone-clock.js';
 import { nextInZone } from './zone-ticks.js';
@@ -28,10 +28,11 @@ const NO_RULES: TickRules = Object.freeze({});
  * controls what happens to times that daylight saving changes skip or repeat.
  */
 export function createCalendar(): Calendar {
-  const expressions = new Map<string, TickSources>();
+  const expressions = new Map<string, readonly TickSource[]>();
   const zones = new Map<string, ZoneClock>();
   const days = new WeakMap<TickRules, DayFilter>();
-  const sourcesOf = (text: string): TickSources => recall(expressions, text, EXPRESSIONS_KEPT, readTickSources);
+  const sourcesOf = (text: string): readonly TickSource[] =>
+    recall(expressions, text, EXPRESSIONS_KEPT, readTickSources);
   const zoneOf = (name: string): ZoneClock => recall(zones, name, ZONES_KEPT, (timeZone) => new ZoneClock(timeZone));
   const filterOf = (rules: TickRules): DayFilter => {
     const filter = days.get(rules) ?? readDays(rules);
@@ -41,7 +42,7 @@ export function createCalendar(): Calendar {
   const nextTick: Calendar['nextTick'] = (cron, timeZone, afterWallMs, rules = NO_RULES) => {
     if (rules.isDisabled === true) return undefined;
     const zone = zoneOf(timeZone);
-    const { sources } = sourcesOf(cron);
+    const sources = sourcesOf(cron);
     if (rules.onlyDays === undefined && rules.exceptDays === undefined) {
       return nextOfAll(sources, zone, afterWallMs, rules);
     }
@@ -116,11 +117,11 @@ function validateZone(timeZone: string, zoneOf: (name: string) => ZoneClock): st
   }
 }
 
-function validateExpression(text: string, sourcesOf: (text: string) => TickSources): string | undefined {
+function validateExpression(text: string, sourcesOf: (text: string) => readonly TickSource[]): string | undefined {
   const quoted = JSON.stringify(text.length > LONGEST_QUOTE ? `${text.slice(0, LONGEST_QUOTE)}...` : text);
   const isSilent = (source: TickSource): boolean => source.kind === 'local' && source.nextLocal(-1) === undefined;
   return describeError(`cron expression ${quoted}`, () =>
-    sourcesOf(text).sources.some(isSilent) ? 'names a date that never occurs' : undefined,
+    sourcesOf(text).some(isSilent) ? 'names a date that never occurs' : undefined,
   );
 }
 

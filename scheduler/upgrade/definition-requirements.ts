@@ -1,5 +1,4 @@
 import { hasQuartzSyntax } from '../../runtime/cron/quartz.js';
-import { readTickSources } from '../../runtime/cron/tick-sources.js';
 import { t } from '../../runtime/schema/schema.js';
 import { isRouted } from '../model/routing/route-class.js';
 import { VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
@@ -64,8 +63,7 @@ export function neededVersion(task: TaskDefinition): number {
   if (someExecutor(task, setsUpProcess) || idleReasonOf(task.schedule) !== undefined) return VERSION_12;
   if (expression !== undefined && (hasQuartzSyntax(expression) || COMPOUND_INTERVAL.test(expression)))
     return VERSION_12;
-  const hasNewerCron = expression !== undefined && readTickSources(expression).isNewer;
-  return hasNewerCron || isRouted(task) || firstReleaseType.check(task, '') !== undefined ? VERSION_11 : 1;
+  return isRouted(task) || firstReleaseType.check(task, '') !== undefined ? VERSION_11 : 1;
 }
 
 /**

@@ -32,7 +32,7 @@ export function convertTimes(times: string, note: (message: string) => void): Ti
           .join(),
       );
   const crontab = fields.join(' ');
-  const [source] = readTickSources(readCrontabLine(crontab)!.cron).sources;
+  const [source] = readTickSources(readCrontabLine(crontab)!.cron);
   assert(source?.kind === 'local', 'time fields and nicknames are local times');
   if (source.nextLocal(-1) === undefined) {
     note('this date never occurs, so the job is a manual task');
