@@ -13,7 +13,7 @@ function quotedMessages(page: string): string[] {
 }
 
 test('every message that the reference quotes is in the source', () => {
-  const source = ['runtime', 'scheduler', 'service', 'testing/clock']
+  const source = ['runtime', 'scheduler', 'service', 'tasks', 'testing/clock']
     .flatMap((top) => readdirSync(top, { recursive: true, encoding: 'utf8' }).map((path) => join(top, path)))
     .filter((path) => /(?<!\.test|\.fixture)\.ts$/.test(path))
     .map((path) => readFileSync(path, 'utf8'))

@@ -15,12 +15,11 @@ it('describes a node in one line', () => {
   expect(describeStatus(status)).toBe(
     'n2: coordinated by raft, leader, active planner, cluster version 14, started 3 times',
   );
-  const { version: _version, ...old } = status;
-  expect(describeStatus({ ...old, role: '', plannerToken: null, incarnation: 1 })).toBe(
-    'n2: coordinated by raft, started once',
+  expect(describeStatus({ ...status, role: '', plannerToken: null, incarnation: 1 })).toBe(
+    'n2: coordinated by raft, cluster version 14, started once',
   );
-  expect(describeStatus({ ...old, plannerToken: null, incarnation: 1_797_886_653 })).toBe(
-    'n2: coordinated by raft, leader',
+  expect(describeStatus({ ...status, plannerToken: null, incarnation: 1_797_886_653 })).toBe(
+    'n2: coordinated by raft, leader, cluster version 14',
   );
 });
 
