@@ -4,6 +4,7 @@
  * @module orrery/scheduler
  */
 export { schedulerActors } from './program.js';
+export type { ClusterNodes } from './upgrade/upgrader.js';
 export { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from './options.js';
 export {
   SCHEDULER_ACTOR,

@@ -57,7 +57,7 @@ export type SchedulerObservation =
   /**
    * A run was reclaimed from a lost worker. The event is `execution-taken-back` if the cluster has a dispatcher, and
    * `execution-reaped` (from the planner) if workers claim runs themselves. `state` is FAILED if there will be no
-   * retry, and otherwise PENDING. Journals written by 0.1.0 have no `state`.
+   * retry, and otherwise PENDING. An old journal may lack it.
    */
   | ({ readonly type: 'execution-reaped' | 'execution-taken-back'; readonly state?: ExecutionState } & AttemptId &
       FencedWrite &
@@ -108,8 +108,10 @@ export type SchedulerObservation =
    * engine may be older.
    */
   | { readonly type: 'schedule-not-understood'; readonly taskId: string; readonly reason: string }
-  /** The whole cluster has reached this version and can use its features. Each member also emits this on startup. */
+  /** The whole cluster has reached this version and can use its features. A member also emits this when its scheduler starts. */
   | { readonly type: 'version-reached'; readonly version: number }
+  /** A migration has scanned the store. It scans again for the `left` records that it could not convert yet. */
+  | { readonly type: 'records-migrated'; readonly migration: string; readonly converted: number; readonly left: number }
   /** The upgrade to `version` is waiting for `nodes` (comma-separated), which are down or do not support it yet. */
   | { readonly type: 'version-waits'; readonly version: number; readonly nodes: string }
   /** The store has more than `recordsMax` records, so this node's auditor drops its cache and tries again later. */
@@ -342,6 +344,8 @@ export const observed = Object.freeze({
   scheduleNotUnderstood: (taskId: string, reason: string) =>
     observation({ type: 'schedule-not-understood', taskId, reason }),
   versionReached: (version: number) => observation({ type: 'version-reached', version }),
+  recordsMigrated: (migration: string, { converted, left }: { readonly converted: number; readonly left: number }) =>
+    observation({ type: 'records-migrated', migration, converted, left }),
   versionWaits: (version: number, nodes: string) => observation({ type: 'version-waits', version, nodes }),
   auditPaused: (recordsMax: number) => observation({ type: 'audit-paused', recordsMax }),
   retentionWaits: (revision?: number) =>

@@ -23,8 +23,8 @@ export type SchedulerOptions = {
   /** The labels, queues and task types that this node's worker accepts. Default: any task without a routing rule. */
   readonly offer?: Offer;
   /**
-   * If true, an elected dispatcher assigns runs once the cluster is past version 1. If false, workers always claim
-   * runs. Must be false if the coordinator's transactions are not linearizable, and the same on all nodes.
+   * If true, an elected dispatcher assigns runs. If false, workers claim runs.
+   * Must be false if the coordinator's transactions are not linearizable, and the same on all nodes.
    */
   readonly assigns: boolean;
   /**

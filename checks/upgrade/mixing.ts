@@ -1,9 +1,6 @@
-import { replicasAreEqual } from '../../props/lease-replicated/replicas.js';
-import { beaconOf } from '../../props/upgrade/beacon.js';
 import type { Program } from '../../runtime/actor/actor.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
-import { NEWEST_VERSION } from '../../scheduler/model/index.js';
-import type { Monitor, Scenario } from '../../sim/index.js';
+import type { Scenario } from '../../sim/index.js';
 
 /** The faults to inject in addition to switching builds. The ordinary scenarios cover the remaining faults. */
 export const OTHER_FAULTS = Object.freeze([
@@ -53,25 +50,4 @@ function capVersion(version: number, program: Program): Program {
     if (typeof newestVersion !== 'number') return program(node, params);
     return program(node, { ...settings, newestVersion: Math.min(version, newestVersion) });
   };
-}
-
-/**
- * The property `replicas-are-equal` reads the memory of each replica, which has a different layout in the first
- * release. This function makes the property compare only the replicas that run the current build.
- */
-export function compareOnlyNewReplicas(mixed: Scenario): Scenario {
-  const beacon = beaconOf(NEWEST_VERSION);
-  const marked = CHANGED_PROGRAMS.map(currentProgramName).flatMap((name): [string, Program][] => {
-    const program = mixed.programs[name];
-    return program === undefined ? [] : [[name, (node, params) => [...program(node, params), beacon]]];
-  });
-  const compareNewNodes = (): Monitor => ({
-    end(end) {
-      const nodes = end.nodes.filter((node) => end.state(node, beacon.name) !== undefined);
-      return replicasAreEqual().end?.({ ...end, nodes });
-    },
-  });
-  const always = { ...mixed.properties.always, 'replicas-are-equal': compareNewNodes };
-  const programs = { ...mixed.programs, ...Object.fromEntries(marked) };
-  return { ...mixed, programs, properties: { ...mixed.properties, always } };
 }

@@ -1,5 +1,5 @@
 /**
- * The built-in scenarios on a cluster that mixes two builds. `OTHER_BUILD` is the path of a built clone at another commit:
+ * The built-in scenarios on a cluster that mixes two builds. `OTHER_BUILD` is the path of a built clone of the last release, or of a later commit:
  *
  *     OTHER_BUILD=../released npx orrery hunt 'dist/checks/upgrade/scenarios.js#schedulerRaft' --seeds 1..500
  */
@@ -10,9 +10,10 @@ import { builtInReference } from '../../props/built-in-scenarios.js';
 import { featuresOn } from '../../props/scenarios/scheduler/features.js';
 import type { Scenario } from '../../sim/index.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
-import { compareOnlyNewReplicas, mixing } from './mixing.js';
+import { mixing } from './mixing.js';
 import { upgrading } from './upgrading.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
+import { OLDEST_VERSION } from '../../scheduler/model/index.js';
 
 const clone = process.env['OTHER_BUILD'];
 if (clone === undefined)
@@ -27,16 +28,13 @@ async function importFromOther<Module>(...paths: readonly string[]): Promise<Mod
   return file === undefined ? undefined : ((await import(pathToFileURL(file).href)) as Module);
 }
 
-const versions = await importFromOther<{ readonly NEWEST_VERSION: number }>(
-  'scheduler/model/cluster-versions',
-  'scheduler/upgrade/versions',
-);
-// The first release has no cluster versions, which counts as version 1.
-const otherVersion = versions?.NEWEST_VERSION ?? 1;
+const versions = await importFromOther<{ readonly NEWEST_VERSION: number }>('scheduler/model/cluster-versions');
+const otherVersion = versions?.NEWEST_VERSION ?? 0;
+if (otherVersion < OLDEST_VERSION) throw new Error(`${clone} is not built, or is older than the last release`);
 
 const otherScenarios = await importFromOther<{ readonly builtInReference: typeof builtInReference }>(
   'props/built-in-scenarios',
-  'cli/built-in-scenarios',
+  'testing/built-in-scenarios',
 );
 
 async function mixWithOtherBuild(builtIn: string, vary = (scenario: Scenario) => scenario): Promise<Scenario> {
@@ -47,7 +45,7 @@ async function mixWithOtherBuild(builtIn: string, vary = (scenario: Scenario) =>
 }
 
 async function upgradeOf(builtIn: string, vary?: (scenario: Scenario) => Scenario): Promise<Scenario> {
-  return upgrading(await mixWithOtherBuild(builtIn, vary), otherVersion);
+  return upgrading(await mixWithOtherBuild(builtIn, vary));
 }
 
 /**
@@ -71,8 +69,7 @@ function withShortHistory(scenario: Scenario): Scenario {
 
 export const raft = await mixWithOtherBuild('raft');
 export const lease = await mixWithOtherBuild('lease');
-const replicated = await mixWithOtherBuild('lease-replicated');
-export const leaseReplicated = otherVersion === 1 ? compareOnlyNewReplicas(replicated) : replicated;
+export const leaseReplicated = await mixWithOtherBuild('lease-replicated');
 export const gossip = await mixWithOtherBuild('gossip');
 export const schedulerRaft = await upgradeOf('scheduler-raft', withShortHistory);
 export const schedulerLease = await upgradeOf('scheduler-lease', withOneDown);

@@ -1,7 +1,7 @@
 import { observationReader, type ObservedRecord } from '../../runtime/actor/observation.js';
 import { isTerminal, type ExecutionChanged, type SchedulerObservation, type WorkInput } from '../../scheduler/index.js';
 import type { AttemptReported } from '../../scheduler/observations.js';
-import { NEWEST_VERSION, runIdOf, type AttemptResult } from '../../scheduler/model/index.js';
+import { runIdOf, type AttemptResult } from '../../scheduler/model/index.js';
 import type { Observer, Setup } from '../../sim/index.js';
 import type { LifecycleObservation } from '../../sim/world/host/node-recorder.js';
 import type { WorkObservation } from './workloads/instrumented.js';
@@ -75,8 +75,8 @@ export class RunLog implements Observer {
    * reported by any node. `max - min` is an upper bound on the clock error.
    */
   readonly clockOffsetMs = { min: Infinity, max: -Infinity };
-  /** When each member first and last reported that the cluster had reached the newest version. */
-  readonly #upgradedMs = new Map<string, { readonly first: number; readonly last: number }>();
+  /** When each member's scheduler last started. */
+  readonly #startedMs = new Map<string, number>();
   readonly #runs = new Map<string, LoggedRun>();
   readonly #pauses: { readonly node: string; readonly fromMs: number; toMs: number }[] = [];
   readonly #running = new Map<string, Work>();
@@ -90,10 +90,8 @@ export class RunLog implements Observer {
     if (fact?.type === 'cluster-time') {
       this.clockOffsetMs.min = Math.min(this.clockOffsetMs.min, fact.clusterMs - atMs);
       this.clockOffsetMs.max = Math.max(this.clockOffsetMs.max, fact.clusterMs - atMs);
-    } else if (fact?.type === 'version-reached') {
-      if (fact.version === NEWEST_VERSION)
-        this.#upgradedMs.set(node, { first: this.#upgradedMs.get(node)?.first ?? atMs, last: atMs });
-    } else if (fact?.type === 'execution-changed') this.#addState({ seenMs: atMs, ...fact });
+    } else if (fact?.type === 'version-reached') this.#startedMs.set(node, atMs);
+    else if (fact?.type === 'execution-changed') this.#addState({ seenMs: atMs, ...fact });
     else if (fact?.type === 'attempt-reported') {
       const { works } = this.#runOf(fact.executionId);
       const isRemote = fact.worker !== undefined;
@@ -147,10 +145,10 @@ export class RunLog implements Observer {
     );
   }
 
-  /** Returns the simulated time by which all members knew that the cluster had reached the newest version. A member learns it again after each restart. */
-  newestVersionMs({ nodes }: Setup, report: 'first' | 'last' = 'last'): number {
+  /** Returns the simulated time at which a member's scheduler last started, or Infinity if one never did. */
+  allStartedMs({ nodes }: Setup): number {
     return Math.max(
-      ...nodes.filter(({ role }) => role === 'server').map(({ id }) => this.#upgradedMs.get(id)?.[report] ?? Infinity),
+      ...nodes.filter(({ role }) => role === 'server').map(({ id }) => this.#startedMs.get(id) ?? Infinity),
     );
   }
 

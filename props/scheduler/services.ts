@@ -1,6 +1,4 @@
 import type { Monitor, Properties } from '../../sim/properties/property.js';
-import { VERSION_11 } from '../../scheduler/model/index.js';
-import { withExemptions } from '../exemptions.js';
 import { watching } from '../watching.js';
 import { leastTrueMs } from './limits/rates.js';
 import { POOL, SERVICE, UNHEALTHY_URL, STEADY } from './workloads/instances.js';
@@ -84,26 +82,17 @@ const choicesFollowRegistrations = ofEachOperation((operation, { operations }) =
   });
 });
 
-/**
- * After the faults are healed, instances that keep renewing are healthy, and instances that stopped renewing are gone.
- * A new cluster has no registry until it raises its version, and that needs every member.
- */
+/** After the faults are healed, instances that keep renewing are healthy, and instances that stopped renewing are gone. */
 function registrySettles(): Monitor {
   let last = 'nothing was listed';
-  let hasRegistry = false;
-  return withExemptions((excuses) => ({
-    ...watching(['operator-answered', 'version-reached'], (fact) => {
-      if (fact.type === 'version-reached') hasRegistry ||= fact.version >= VERSION_11;
-      else if (fact.answer.type === 'instances' && isOfService(fact.request))
-        last = fact.answer.instances.map(({ instance, health }) => `${instance} is ${health}`).join(', ');
+  return {
+    ...watching(['operator-answered'], ({ request, answer }) => {
+      if (answer.type === 'instances' && isOfService(request))
+        last = answer.instances.map(({ instance, health }) => `${instance} is ${health}`).join(', ');
       return undefined;
     }),
-    end({ setup, core }) {
-      const isMemberLost = setup.nodes.some(({ id, program }) => program === 'member' && !core.includes(id));
-      if (excuses('member lost before the first upgrade', isMemberLost && !hasRegistry)) return undefined;
-      return last === `${STEADY} is healthy` ? undefined : `final registry state: ${last || 'no instances'}`;
-    },
-  }));
+    end: () => (last === `${STEADY} is healthy` ? undefined : `final registry state: ${last || 'no instances'}`),
+  };
 }
 
 /** Adds properties about the service registry. */

@@ -57,9 +57,11 @@ export interface NodeOptions {
    * Default false.
    */
   readonly allowPlaintext?: boolean;
+  /** The oldest cluster version that the actors understand. Peers that use an older one are refused. Default 1. */
+  readonly oldestVersion?: number;
   /**
-   * The newest cluster version that the actors understand. Default 1. Every cluster starts at version 1, and
-   * `RunningNode.raiseVersion` raises it.
+   * The newest cluster version that the actors understand. Default: `oldestVersion`. A node starts at `oldestVersion`,
+   * and `RunningNode.raiseVersion` raises it.
    */
   readonly newestVersion?: number;
   /** Network limits and timeouts. Omitted fields come from `DEFAULT_LIMITS`. */

@@ -137,7 +137,8 @@ class NodeHost implements RunningNode {
       }),
     );
     releases.push(() => this.#transport.close());
-    this.#storedVersion = new StoredVersion(options.dataDirectory, options.newestVersion ?? FIRST_VERSION);
+    const { oldestVersion = FIRST_VERSION, newestVersion = oldestVersion } = options;
+    this.#storedVersion = new StoredVersion(options.dataDirectory, oldestVersion, newestVersion);
     this.#journal = this.#openJournal(calendar.zoneDataVersion);
     this.#disk = openDirectoryDisk(join(options.dataDirectory, 'log'));
     // The disk's last callbacks may still send messages and emit observations, so the journal and the transport are
@@ -407,9 +408,11 @@ class NodeHost implements RunningNode {
         return stored().current;
       },
       get acceptsSchema() {
-        return { from: stored().current, to: stored().newest };
+        return { from: stored().current, to: stored().newest, oldest: stored().oldest };
       },
-      heardSchema: (version) => this.raiseVersion(version),
+      heardSchema: (version) => {
+        if (version > stored().current) this.raiseVersion(version);
+      },
       condition: (peer) => this.options.condition?.(peer) ?? '',
     };
   }

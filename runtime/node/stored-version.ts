@@ -5,7 +5,7 @@ import { NodeSetupError } from './setup-error.js';
 
 const VERSION_FILE = 'cluster-version.json';
 const FORMAT = 1;
-/** The version that every node starts with. Builds that predate versions always use it. */
+/** The version of a node that has not stored one. */
 export const FIRST_VERSION = 1;
 
 /**
@@ -13,27 +13,30 @@ export const FIRST_VERSION = 1;
  * has been raised, nodes with an older version are always rejected.
  */
 export class StoredVersion {
-  #current: number;
+  #stored: number;
 
   /**
    * The directory must be locked. Throws NodeSetupError if the stored version is greater than `newest` or the file
    * cannot be read.
+   * @param oldest The oldest version that this build understands. The node uses it without storing it, so that a start
+   * by mistake does not keep an older build from using the directory.
    * @param newest The newest version that this build understands.
    */
   constructor(
     private readonly directory: string,
+    readonly oldest: number,
     readonly newest: number,
   ) {
-    this.#current = readVersion(join(directory, VERSION_FILE));
-    if (this.#current <= newest) return;
+    this.#stored = readVersion(join(directory, VERSION_FILE));
+    if (this.#stored <= newest) return;
     throw new NodeSetupError(
-      `the cluster of ${directory} has been upgraded to version ${this.#current}, and this node understands ${newest} at most; ` +
+      `the cluster of ${directory} has been upgraded to version ${this.#stored}, and this node understands ${newest} at most; ` +
         `run the same release as the other nodes, without stayAtVersion`,
     );
   }
 
   get current(): number {
-    return this.#current;
+    return Math.max(this.#stored, this.oldest);
   }
 
   /**
@@ -44,9 +47,9 @@ export class StoredVersion {
     if (version > this.newest) {
       throw new RangeError(`version ${version} is beyond ${this.newest}, the newest that this node understands`);
     }
-    if (version <= this.#current) return false;
+    if (version <= this.#stored) return false;
     replaceFile(join(this.directory, VERSION_FILE), versionText(version));
-    this.#current = version;
+    this.#stored = version;
     return true;
   }
 }

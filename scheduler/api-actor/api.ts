@@ -9,7 +9,6 @@ import { ROLLOUT_CONTROLLER_ACTOR } from '../requests/rollouts.js';
 import { REGISTRY_ACTOR } from '../requests/services.js';
 import { LOOKUPS_MAX } from '../store/find-execution.js';
 import { followPausedTasks } from '../store/paused-tasks.js';
-import { followVersion } from '../upgrade/cluster-version.js';
 import { copyJournal, journalCopied, retryKeyRead } from './durable/retry-from-step.js';
 import { admissionSettled } from './submit/admission.js';
 import { changeTask, listPausedTasks, pauseSettled } from './pauses.js';
@@ -18,7 +17,7 @@ import { readBack, resultOfWrite, scheduleReadBack } from './schedules/read-back
 import { listWorkers, workersSettled } from './workers.js';
 import { followDispatcher } from '../dispatcher/reservation/protocol.js';
 import { askForSlots, slotsAnswered, slotsTimedOut } from '../dispatcher/reservation/api-side.js';
-import { forwardTo, noteVersion } from './version-gate.js';
+import { forwardTo } from './needs-dispatcher.js';
 import { backfill, backfillSettled } from './schedules/backfill.js';
 import { cancel, NO_SUCH_RUN, runSettled, show } from './executions.js';
 import { noSchedule, unlessIdIsOverlong } from './overlong-ids.js';
@@ -59,10 +58,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     options,
     store: newStoreClient(options.store),
     epochMs: null,
-    startedMs: 0,
-    version: { seen: 0, sinceMs: 0 },
     slotLines: new Map(),
-    duplicates: new Map(),
     intake: { waiting: [], inFlight: { bytes: 0 }, isMakingRoom: false, hasWritten: false },
     admissions: new Map(),
     orderLines: new Map(),
@@ -72,10 +68,8 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     given: { count: 0, token: 0 },
   }),
   start(context, state) {
-    state.startedMs = context.nowMs();
     askForTime(context);
     if (!state.options.assigns) return;
-    followVersion(context, state.store);
     followDispatcher(context, state.store);
     followPausedTasks(context, state.store);
   },
@@ -146,8 +140,9 @@ function onceTimeIsKnown<Request>(handle: Handler<Request>): Handler<Request> {
 }
 
 function onStore(context: ApiContext, state: ApiState, event: StoreEvent<ApiContinuation>): void {
-  if (event.kind === 'changed') (event.mirror === SPACE_MIRROR ? spaceRequestChanged : noteVersion)(context, state);
-  else if (state.options.assigns || !scheduleReadBack(context, event.settled)) resume(context, state, event.settled);
+  if (event.kind === 'changed') {
+    if (event.mirror === SPACE_MIRROR) spaceRequestChanged(context, state);
+  } else if (state.options.assigns || !scheduleReadBack(context, event.settled)) resume(context, state, event.settled);
   admitWaiting(context, state);
 }
 

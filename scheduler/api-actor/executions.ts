@@ -1,6 +1,5 @@
 import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { cancelPlaced } from '../upgrade/cluster-version.js';
 import { cancelled } from '../model/execution/execution.js';
 import { expiringKeyIn, readSuccessor } from '../store/expiring-key.js';
 import { findExecution, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-execution.js';
@@ -17,6 +16,7 @@ import type { ExecutionContinuation } from './continuations.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
 import { attachInput, inputAmong, readInput } from '../store/inputs.js';
 import { expandedRun } from '../model/values/opaque.js';
+import { cancelPlaced } from '../store/end-run.js';
 
 export const NO_SUCH_RUN = 'there is no such execution';
 

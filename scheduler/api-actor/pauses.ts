@@ -3,20 +3,17 @@ import { readStore, transact, type Completed, type Transaction } from '../../pro
 import { FULL_ID_FORM, isFullTaskId, isIn, qualified } from '../model/namespaces/names.js';
 import { KEYS, lastPartOf, pausedTaskKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
-import { VERSION_12 } from '../model/cluster-versions.js';
 import { LIST_LIMIT, type RequestOf } from '../requests/messages.js';
 import type { ApiContext, ApiState } from './state.js';
 import { callerOf, reject, respond } from '../requests/responses.js';
 import { entriesIn } from '../store/pages.js';
-import { isBlockedByVersion, needsDispatcher } from './version-gate.js';
+import { needsDispatcher } from './needs-dispatcher.js';
 import type { Change, PauseContinuation } from './continuations.js';
 
 export function changeTask(context: ApiContext, state: ApiState, { name, change }: Change): void {
   const caller = callerOf(context);
   if (!isFullTaskId(name)) return reject(context, caller, `name: use ${FULL_ID_FORM}`);
-  const subject = `cannot ${change} ${name}: this`;
-  if (!state.options.assigns) return reject(context, caller, needsDispatcher(subject));
-  if (isBlockedByVersion(context, state, caller, VERSION_12, subject)) return;
+  if (!state.options.assigns) return reject(context, caller, needsDispatcher(`cannot ${change} ${name}: this`));
   const key = pausedTaskKey(name);
   const transaction: Transaction =
     change === 'pause'

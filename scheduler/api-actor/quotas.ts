@@ -4,13 +4,12 @@ import { isNamespace, NAMESPACE_FORM } from '../model/namespaces/names.js';
 import { validateQuota, quotaIn } from '../model/namespaces/quota.js';
 import { KEYS, lastPartOf, quotaKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
-import { VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
 import { countOpen } from './submit/admission.js';
 import type { ApiContext, ApiState } from './state.js';
 import { callerOf, reject, respond } from '../requests/responses.js';
 import type { RequestOf } from '../requests/messages.js';
 import { entriesIn } from '../store/pages.js';
-import { isBlockedByVersion, needsDispatcher } from './version-gate.js';
+import { needsDispatcher } from './needs-dispatcher.js';
 import type { Named, QuotaContinuation } from './continuations.js';
 
 /** Quotas per page. Each needs one count operation, and a read allows at most 128 operations. */
@@ -20,8 +19,6 @@ export function setQuota(context: ApiContext, state: ApiState, { namespace, quot
   const reason = validateRequest(state, namespace) ?? validateQuota(quota);
   const caller = { submissionId: '', ...callerOf(context) };
   if (reason !== undefined) return reject(context, caller, reason);
-  if (isBlockedByVersion(context, state, caller, VERSION_11, 'a quota')) return;
-  if (quota.weight !== undefined && isBlockedByVersion(context, state, caller, VERSION_12, 'quota.weight')) return;
   const key = quotaKey(namespace);
   const change: Operation = Object.keys(quota).length === 0 ? { kind: 'delete', key } : put(key, quota);
   const request: QuotaContinuation = { kind: 'quota', step: 'set', namespace, quota, replyTo: context.replyTo() };

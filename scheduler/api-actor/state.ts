@@ -82,10 +82,6 @@ export interface SignalLine {
 export interface ApiState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient<ApiContinuation>;
-  /** Monotonic time at which the actor started. */
-  startedMs: number;
-  /** The last cluster version seen (0 for none), and the monotonic time at which it was first seen. */
-  readonly version: { seen: number; sinceMs: number };
   /** The submissions that are waiting for the dispatcher to reserve a worker slot, by priority. */
   readonly slotLines: Map<number, SlotLine<CreateContinuation>>;
   readonly intake: Intake;
@@ -97,8 +93,6 @@ export interface ApiState extends KnowsTime {
   readonly debounceLines: Map<string, CreateContinuation[]>;
   /** By run id. */
   readonly signalLines: Map<string, SignalLine>;
-  /** Duplicate requests, grouped by submission. They wait until the original request has been written to the store. */
-  readonly duplicates: Map<string, CreateContinuation[]>;
   /**
    * One transaction can create several runs. This counter gives each a different fencing token. See `Placed.position`.
    */

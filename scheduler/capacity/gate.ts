@@ -1,9 +1,7 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { readStore, type StoreClient, type StoreContext } from '../../protocols/recipes/client/client.js';
 import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
-import { VERSION_14 } from '../model/cluster-versions.js';
 import { KEYS } from '../store/keys.js';
-import { hasReached } from '../upgrade/cluster-version.js';
 
 /*
  * The store accepts every write. Each actor that adds a user's bytes asks this gate first, before the work that
@@ -30,14 +28,14 @@ export type Level = keyof typeof LEVELS;
 /** Other actors write too, so one actor's writes in flight may take only this share of the capacity. */
 export const IN_FLIGHT_SHARE = 1 / 8;
 
-/** Infinity below cluster version 14, and if the store does not report its size. */
+/** Infinity if the store does not report its size. */
 export function capacityOf(store: StoreClient): number {
-  return store.usage !== null && hasReached(store, VERSION_14) ? store.usage.maxBytes : Infinity;
+  return store.usage?.maxBytes ?? Infinity;
 }
 
 export function hasRoom(store: StoreClient, level: Level): boolean {
   const { usage } = store;
-  return usage === null || usage.bytes < LEVELS[level] * usage.maxBytes || !hasReached(store, VERSION_14);
+  return usage === null || usage.bytes < LEVELS[level] * usage.maxBytes;
 }
 
 /** How much an actor may still send. This visits all its requests in flight, so call it once for a batch of writes. */

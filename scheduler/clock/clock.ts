@@ -32,8 +32,6 @@ import { put } from '../store/operations.js';
 import { clockType, decode } from '../model/execution/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { clusterTimeUsers, timeRequests, type RevisionUpdate, type TimeUpdate } from './cluster-time-user.js';
-import { VERSION_14 } from '../model/cluster-versions.js';
-import { followVersion, hasReached, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import type { SchedulerOptions } from '../options.js';
 
 const clockTimers = messages('clock', { 'publish-now': {}, 'check-for-sleep': {} });
@@ -109,7 +107,7 @@ function publish(context: ClockContext, state: ClockState): void {
   settle(context, state);
   // Stop retrying any earlier write of this node's clock, because its value is out of date.
   forgetRequests(context, state.store);
-  const record = hasReached(state.store, VERSION_14) ? { wallMs, incarnation: context.incarnation } : { wallMs };
+  const record = { wallMs, incarnation: context.incarnation };
   const transaction = { compare: [], then: [put(clockKey(context.node), record)], else: [] };
   transact(context, state.store, transaction, { kind: 'publish' });
   notePublished(state.time, wallMs, context.nowMs());
@@ -156,9 +154,6 @@ function onStore(context: ClockContext, state: ClockState, event: StoreEvent): v
   if (event.kind !== 'changed' || event.mirror !== MIRROR) return;
   for (const { key, before, after } of event.changes) {
     const node = lastPartOf(key);
-    // Only a dispatcher on another member needs this node's incarnation, which is a format of version 14.
-    if (node !== context.node && state.options.assigns && !state.store.mirrors.has(VERSION_MIRROR))
-      followVersion(context, state.store);
     const published = after === undefined ? undefined : decode(clockType, after);
     if (published === undefined) continue;
     if (node === context.node) recordOwnReading(state.time, published.value.wallMs);

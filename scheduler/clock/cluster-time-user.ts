@@ -8,10 +8,9 @@ export const CLOCK_ACTOR = 'clock';
 export function clusterTimeUsers(assigns: boolean): readonly string[] {
   return [
     'planner',
-    'worker',
     'scheduler',
     'auditor',
-    ...(assigns ? ['dispatcher', 'runner', 'sessions', 'conductor', 'retention'] : []),
+    ...(assigns ? ['dispatcher', 'runner', 'sessions', 'conductor', 'retention'] : ['worker']),
   ];
 }
 

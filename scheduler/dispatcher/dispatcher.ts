@@ -10,7 +10,6 @@ import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import { followPausedTasks } from '../store/paused-tasks.js';
-import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import { assignmentSettled, dispatch, forgetShown, retryOutdated } from './assign/dispatch.js';
 import { pausesChanged } from './assign/gates.js';
 import { noteWorkerChanges, reclaimSettled, SHORT_LEASES_MIRROR } from './assign/reclaim.js';
@@ -21,9 +20,8 @@ import { breakersRead, breakersStored, storeBreakers } from './breakers/stored-b
 import { countShown, mayStartLater } from './limits/limits.js';
 import { ORDER_MIRROR, orderKeysChanged, orderQueueRead } from './limits/order-keys.js';
 import { QUOTAS_MIRROR, quotasChanged } from './limits/quotas.js';
-import { baselineSettled, followRates, RATES_MIRROR, retryBaseline } from './limits/stored-rates.js';
+import { followRates, RATES_MIRROR, ratesChanged } from './limits/stored-rates.js';
 import { dispatcherMessages, type Continuation, type DispatcherContext, type DispatcherMessage } from './messages.js';
-import { continueMigration, migrationEnded, migrationRead, runMigrated } from './migrate-claims.js';
 import { correctionPageRead, noteStoredAt, readCorrectionPage, resumeCorrection } from './queues/clock-correction.js';
 import { releaseQueues } from './queues/heads.js';
 import { CHECK_TIMER, checkSoon, LATE_CHECK_TIMER, runPeriodicChecks, sleepUntilNextCheck } from './periodic-checks.js';
@@ -53,12 +51,12 @@ const election = leaderElection<DispatcherState, DispatcherContext>({
     SHORT_LEASES_MIRROR,
     LOANS_MIRROR,
   ],
-  timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'place', 'leader-record', 'queues', ROOM_TIMER],
+  timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'leader-record', 'queues', ROOM_TIMER],
   onElected,
   onStepDown(context, state, ended) {
     reservation.refuseAll(context, ended.reservations);
     queues.endWatch(context, ended.queues);
-    assert(state.store.mirrors.size === 1, 'only the mirror of the cluster version outlives a term');
+    assert(state.store.mirrors.size === 0, 'no mirror outlives a term');
   },
 });
 
@@ -72,7 +70,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
     init: (options: SchedulerOptions & Plain): DispatcherState => newDispatcherState(options),
     start(context, state) {
       askForTime(context);
-      followVersion(context, state.store);
+      election.join(context, state);
     },
     on: {
       ...store,
@@ -89,10 +87,8 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         probeAnswered(context, state, probeId, session);
         fillSlots(context, state);
       }),
-      'write-rate-baseline': asLeader(retryBaseline),
       'store-breakers': asLeader(storeBreakers),
       'poll-room': asLeader(pollRoom),
-      'place-next': asLeader(continueMigration),
       'read-ahead': asLeader(readCorrectionPage),
 
       'reserve-slots'(context, state, request) {
@@ -163,7 +159,6 @@ function onElected(context: DispatcherContext, candidate: DispatcherState, elect
   followRates(context, state);
   queues.watchQueues(context, state);
   checkSoon(context, state);
-  continueMigration(context, state);
   resumeCorrection(context, state);
 }
 
@@ -171,7 +166,6 @@ function timeChanged(context: DispatcherContext, state: DispatcherState, epochMs
   const formerEpochMs = state.epochMs;
   state.epochMs = epochMs;
   state.lowestEpochMs = Math.min(state.lowestEpochMs, epochMs);
-  if (isLeader(state)) followRates(context, state);
   if (formerEpochMs !== null) noteStoredAt(context, state, Math.floor(context.nowMs() + formerEpochMs));
   if (!isLeader(state)) return;
   dispatch(context, state);
@@ -208,25 +202,24 @@ function fillSlotsSoon(context: DispatcherContext, state: LeaderState): void {
 }
 
 function onStore(context: DispatcherContext, state: DispatcherState, event: StoreEvent<Continuation>): void {
-  if (isLeader(state)) {
-    // Every copy of an assignment is conditional on this term, so ending the term stops a delayed copy.
-    if (event.kind === 'settled' && mayStartLater(state, event.settled)) return election.rejoin(context, state);
-    if (event.kind === 'settled') onSettled(context, state, event.settled);
-    else onChanged(context, state, event.mirror, event.changes);
-    checkSoon(context, state);
-  } else if (isAssigning(state.store)) election.join(context, state);
+  if (!isLeader(state)) return;
+  // Every copy of an assignment is conditional on this term, so ending the term stops a delayed copy.
+  if (event.kind === 'settled' && mayStartLater(state, event.settled)) return election.rejoin(context, state);
+  if (event.kind === 'settled') onSettled(context, state, event.settled);
+  else onChanged(context, state, event.mirror, event.changes);
+  checkSoon(context, state);
 }
 
 function onChanged(context: DispatcherContext, state: LeaderState, mirror: string, changes: readonly Change[]): void {
   const { leadership } = state;
-  if ((mirror === MIRRORS.workers || mirror === VERSION_MIRROR) && changes.length > 0) updateRoster(state);
+  if (mirror === MIRRORS.workers && changes.length > 0) updateRoster(state);
   if (mirror === MIRRORS.workers) retryOutdated(context, state);
   if (mirror === MIRRORS.workers) noteWorkerChanges(leadership.reclaims, changes);
   if (mirror === MIRRORS.pausedTasks) pausesChanged(leadership.queues, changes);
   if (mirror === QUOTAS_MIRROR) quotasChanged(leadership.queues, changes);
   if (mirror === LOANS_MIRROR) loansChanged(context, state, changes);
   if (mirror === ORDER_MIRROR) orderKeysChanged(state, changes);
-  if (mirror === RATES_MIRROR || mirror === VERSION_MIRROR) followRates(context, state);
+  if (mirror === RATES_MIRROR) ratesChanged(state);
   if (mirror === CLOCKS_MIRROR) clocksChanged(context, state, changes);
   if (mirror === MIRRORS.work) {
     countHeld(leadership.roster, changes);
@@ -266,18 +259,10 @@ function onSettled(context: DispatcherContext, state: LeaderState, settled: Sett
       return breakersStored(context, state, continuation.open, settled);
     case 'read-ahead':
       return correctionPageRead(context, state, continuation.reading, settled);
-    case 'write-rate-baseline':
-      return baselineSettled(context, settled);
     case 'write-leader-record':
       leaderRecordSettled(context, state, settled);
       if (settled.kind === 'done') reservation.serveRequests(context, state);
       return;
-    case 'read-migration':
-      return migrationRead(context, state, continuation, settled);
-    case 'migrate-run':
-      return runMigrated(context, state, settled, continuation.lost);
-    case 'end-migration':
-      return migrationEnded(state, settled);
     case 'expire-rate':
     case 'refile':
       return;

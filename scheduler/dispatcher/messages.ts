@@ -13,11 +13,9 @@ const dispatcherTimers = messages('dispatcher', {
   'resign-now': {},
   'take-back-now': {},
   'campaign-now': {},
-  'place-next': {},
   'read-ahead': {},
   'write-leader-record': {},
   'store-breakers': {},
-  'write-rate-baseline': {},
   'watch-queues': {},
   'poll-room': {},
   'release-limit': { limitKey: t.string },
@@ -42,11 +40,9 @@ export type Continuation =
   | QueueContinuation
   | OutcomeContinuation
   | RoomContinuation
-  | MigrationReadContinuation
-  | { readonly kind: 'migrate-run'; readonly lost?: LostAttempt }
   | { readonly kind: 'read-ahead'; readonly reading: Reading }
   | { readonly kind: 'store-breakers'; readonly open: readonly string[] }
-  | { readonly kind: 'read-breakers' | 'write-leader-record' | 'write-rate-baseline' | 'end-migration' }
+  | { readonly kind: 'read-breakers' | 'write-leader-record' }
   | { readonly kind: 'expire-rate' | 'refile' };
 
 /** `queue` is the queue that the run was taken from, or '' for none. */
@@ -75,11 +71,4 @@ export type OutcomeContinuation = {
   readonly snoozes?: number;
   readonly limitKey: string;
   readonly triesLeft: number;
-};
-
-/** `sequence` identifies the read, so that duplicate responses can be ignored. */
-export type MigrationReadContinuation = {
-  readonly kind: 'read-migration';
-  readonly of: 'marker' | 'awaited' | 'page';
-  readonly sequence: number;
 };

@@ -10,7 +10,6 @@ import { newBreakers, type Breakers } from './breakers/circuits.js';
 import { newCounts, type Counts } from './limits/counts.js';
 import type { OrderKeys } from './limits/order-keys.js';
 import { newRates, type Rates } from './limits/pace.js';
-import { newMigration, type Migration } from './migrate-claims.js';
 import type { ClockCheck, ClockCorrection } from './queues/clock-correction.js';
 import { newQueues, type Queues } from './queues/heads.js';
 import { newReservations, type LastRequests, type Reservations } from './reservation/state.js';
@@ -37,7 +36,6 @@ export interface DispatcherLeadership extends Leadership {
   readonly rates: Rates;
   readonly breakers: Breakers;
   readonly budgets: Budgets;
-  readonly migration: Migration;
   readonly ledger: Ledger;
 }
 
@@ -52,8 +50,6 @@ export interface DispatcherState extends BaseState {
   readonly rollbacks: KnownRollbacks;
   readonly lastRequests: LastRequests;
   clockCorrection: ClockCorrection | null;
-  /** Whether the migration from claims to assignment is known to be complete. Owned by `migrate-claims.ts`. */
-  isMigrated: boolean;
 }
 
 export interface LeaderState extends DispatcherState {
@@ -75,7 +71,6 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     rollbacks: new Map(),
     lastRequests: new Map(),
     clockCorrection: null,
-    isMigrated: false,
   };
 }
 
@@ -95,7 +90,6 @@ export function startLeadership(state: DispatcherState, elected: Leadership, now
     rates: newRates(),
     breakers: newBreakers(),
     budgets: newBudgets(nowMs),
-    migration: newMigration(),
     ledger: newLedger(),
   };
   return Object.assign(state, { leadership });

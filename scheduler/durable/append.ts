@@ -41,8 +41,6 @@ const RECORD_BYTES = LIMITS.valueBytes + 8_192;
 
 interface Circumstances {
   readonly nowMs: number;
-  readonly isVersion13: boolean;
-  readonly isVersion14: boolean;
   /** The first position that may be free in the queues of the children's order keys. */
   readonly positionMs: number;
   /** The size of the journals of the run and its ancestors. */
@@ -56,13 +54,13 @@ interface Circumstances {
 export function appendTransaction(
   assignment: StoredPlaced,
   append: Append,
-  { nowMs, isVersion13, isVersion14, positionMs, heldBytes }: Circumstances,
+  { nowMs, positionMs, heldBytes }: Circumstances,
 ): Transaction | string {
   const { execution } = assignment.value;
   const { executionId, at, records, consume = [], children = [], cancel = [] } = append;
   const packed = packedText(records, DURABLE_LIMITS.appendLength);
-  const fits = packed !== undefined || (isVersion13 && records.length === 1 && plainSizeBytes(records) <= RECORD_BYTES);
-  const error = validateRecords(append, fits) ?? validateChanges(execution, append, isVersion14);
+  const fits = packed !== undefined || (records.length === 1 && plainSizeBytes(records) <= RECORD_BYTES);
+  const error = validateRecords(append, fits) ?? validateChanges(execution, append);
   if (error !== undefined) return error;
   const [open, key] = [openKey(executionId), journalKey(executionId, at)];
   const compare = [isUnchanged(open, assignment.revision), isAbsent(key)];
@@ -72,24 +70,27 @@ export function appendTransaction(
   for (const id of consume) {
     if (id === CANCEL_MESSAGE) continue;
     then.push({ kind: 'delete', key: inboxKey(executionId, id) });
-    if (isVersion13) then.push({ kind: 'delete', key: listed + id.slice(TIME_DIGITS + 1) });
+    then.push({ kind: 'delete', key: listed + id.slice(TIME_DIGITS + 1) });
     if (execution.task.dedupeWhileOpen === true)
       then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
   }
   const positions = new Map<string, number>();
   for (const { step, task, retryOf } of children) {
     const queue = orderQueueOf(task);
-    let child = newChild(execution, step, isVersion13 ? withOpaqueInput(task) : task, nowMs);
-    if (isVersion13) child = retryOf === undefined ? withStableKeys(child) : { ...child, retryOf };
-    if (isVersion14) child = withAncestry(child, execution, heldBytes);
+    const created = newChild(execution, step, withOpaqueInput(task), nowMs);
+    let child = withAncestry(
+      retryOf === undefined ? withStableKeys(created) : { ...created, retryOf },
+      execution,
+      heldBytes,
+    );
     if (queue !== undefined) {
       child = { ...child, notBeforeMs: positions.get(queue) ?? positionMs };
       positions.set(queue, child.notBeforeMs + 1);
     }
     const keys = idKeys(child.executionId);
     compare.push(isAbsent(keys.open), isAbsent(keys.done));
-    then.push(...putInPlace(child, 1, 0, 'packed'));
-    if (isVersion13) then.push(put(listed + hashOf(child.executionId), child.executionId));
+    then.push(...putInPlace(child, 1, 0));
+    then.push(put(listed + hashOf(child.executionId), child.executionId));
     reads.push(readKey(keys.open), readKey(keys.done));
   }
   for (const queue of positions.keys()) {
@@ -144,11 +145,7 @@ function validateRecords({ at, records }: Append, isKnownToFit: boolean): string
   return isKnownToFit ? undefined : validateLength('records', jsonLength(records), appendLength);
 }
 
-function validateChanges(
-  parent: Execution,
-  { consume = [], children = [], cancel = [] }: Append,
-  isVersion14: boolean,
-): string | undefined {
+function validateChanges(parent: Execution, { consume = [], children = [], cancel = [] }: Append): string | undefined {
   const { appendChanges, childrenLength, stepLength } = DURABLE_LIMITS;
   const count = consume.length + children.length + cancel.length;
   if (count === 0) return undefined;
@@ -163,7 +160,7 @@ function validateChanges(
         : validateChild(parent.executionId, parent.task.orderKey, task);
     if (error !== undefined) return `the child of step ${JSON.stringify(step.slice(0, 100))} is invalid: ${error}`;
   }
-  if (isVersion14 && children.length === 1) return undefined;
+  if (children.length === 1) return undefined;
   return validateLength('children', jsonLength(children), childrenLength);
 }
 

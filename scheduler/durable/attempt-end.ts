@@ -17,7 +17,7 @@ import { runIdOf, tickGenerationOf } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
 import { snoozed } from '../model/execution/snooze.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
-import { functionCall } from '../model/values/input-types.js';
+import { functionCall } from '../model/values/function-call.js';
 import { withOpaqueInput } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import { shortened } from '../model/workflow/steps.js';
@@ -29,8 +29,6 @@ import { workTypeOf } from '../model/routing/offer.js';
 
 export const NEEDS_DISPATCHER =
   'a durable function needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd';
-export const NEEDS_VERSION_12 =
-  'a durable function needs cluster version 12; upgrade all nodes, and run them without stayAtVersion';
 
 /** The run's next state after an attempt in which its durable function did not return. */
 export function afterDurableEnd(
@@ -44,7 +42,7 @@ export function afterDurableEnd(
   const run =
     before.task.durable === true ? withoutLastStep(before) : { ...before, task: { ...before.task, durable: true } };
   const failed = (detail: string): Execution =>
-    withEffect(attemptFailed(run, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true, true);
+    withEffect(attemptFailed(run, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true);
   switch (end.kind) {
     case 'suspended':
       return suspended(run, atMs, end.untilMs ?? Infinity, reason);
@@ -66,7 +64,7 @@ export function afterDurableEnd(
   }
 }
 
-/** Adds the fields of cluster version 13 to the result of `afterDurableEnd`. */
+/** Adds the hints for the next attempt, the circuit breaker and the retry budget to the result of `afterDurableEnd`. */
 export function withHints(before: Execution, given: Execution, end: DurableEnd): Execution {
   const after = 'lastStep' in end ? { ...given, lastStep: end.lastStep } : given;
   if (after.state !== 'PENDING') return after;

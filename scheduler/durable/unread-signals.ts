@@ -14,7 +14,7 @@ import { foundIn } from '../store/operations.js';
  * conductor repeats the submission, as if it had arrived a moment later. Any other unread signal is reported.
  */
 
-/** A submission that has only signalled an existing run. Since cluster version 13. */
+/** A submission that has only signalled an existing run. */
 const joinedSubmissionType = t.object({ task: taskDefinitionType, signal: signalType });
 
 /** What to do next about the messages of a run that has ended. */

@@ -13,7 +13,6 @@ import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { clusterMs, type KnowsTime } from '../clock/cluster-time-user.js';
-import { VERSION_13 } from '../model/cluster-versions.js';
 import { urgent, waitOf, woken } from '../model/durable/durable-run.js';
 import { cancelled } from '../model/execution/execution.js';
 import { isSnoozing } from '../model/execution/snooze.js';
@@ -26,11 +25,11 @@ import { deleteJournalAndInbox } from '../store/journal.js';
 import { inboxPrefix, childrenPrefix, doneKey, inboxKey, KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
 import { decodePlaced, rewriteWaiting } from '../store/places.js';
-import { cancelPlaced, hasReached } from '../upgrade/cluster-version.js';
 import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import { announcementType, decode, type Announcement, type Execution } from '../model/execution/records.js';
 import { entriesIn, nextAction, readUnread } from './unread-signals.js';
 import { afterMessages } from '../capacity/runs.js';
+import { cancelPlaced } from '../store/end-run.js';
 
 /*
  * The conductor's part in durable runs: it processes the wake markers (see `store/inbox.ts`). For each marked run it
@@ -280,7 +279,7 @@ function changeOf(
     const reason = 'cancelled by its parent';
     return cancelPlaced(state, before, cancelled(run, nowMs, reason), { reason });
   }
-  if (isFor(wake, CANCEL_MESSAGE) && isSnoozing(run) && hasReached(state.store, VERSION_13))
+  if (isFor(wake, CANCEL_MESSAGE) && isSnoozing(run))
     return rewriteWaiting(before, urgent(woken(run, Math.min(nowMs, run.notBeforeMs))));
   const after = waitOf(run) !== undefined && run.notBeforeMs > nowMs ? woken(run, nowMs) : run;
   return after === before.value.execution ? NOTHING : rewriteWaiting(before, after);

@@ -11,8 +11,6 @@ export interface FieldOptions<T> {
   readonly atLeast?: string;
   /** The name in a definitions file. Default: the stored name without `Ms`. */
   readonly fileName?: string;
-  /** The cluster version that a task needs if it has this field. */
-  readonly since?: number;
 }
 
 /** One entry of `FIELDS`. `min` and `max` bound a number, a duration in milliseconds, or the length of a string. */
@@ -90,13 +88,6 @@ export function fileNameOf(group: FieldGroup, name: string): string {
 
 export function fileNames(group: FieldGroup): readonly string[] {
   return Object.keys(group).map((name) => fileNameOf(group, name));
-}
-
-/** The lowest cluster version that can store these values. */
-export function versionForFields(group: FieldGroup, values: object): number {
-  let version = 1;
-  for (const name in group) if (name in values) version = Math.max(version, group[name]!.since ?? 1);
-  return version;
 }
 
 /** Returns `name: reason` if the value is out of range. */

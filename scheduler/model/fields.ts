@@ -1,4 +1,3 @@
-import { VERSION_12 } from './cluster-versions.js';
 import { boolean, choice, duration, integer, string } from './field-spec.js';
 import { LIMITS, ROLLOUT_LIMITS } from './limits.js';
 
@@ -48,21 +47,17 @@ export const FIELDS = {
   },
   task: {
     dedupeForMs: duration('How long the dedupe key is held.', 1, LIMITS.delayMs),
-    dedupeWhileOpen: boolean('Releases the dedupe key when its run ends.', { implied: false, since: VERSION_12 }),
+    dedupeWhileOpen: boolean('Releases the dedupe key when its run ends.', { implied: false }),
     priority: integer('Due runs with a higher priority start first.', 1, LIMITS.priority, {
       implied: DEFAULT_PRIORITY,
     }),
     fairnessWeight: integer('Fairness keys get starts in proportion to their weights.', 1, LIMITS.weight, {
       implied: 1,
-      since: VERSION_12,
     }),
     debounceMs: duration(
       'Runs the last submission with a key once none has followed for this long.',
       1,
       LIMITS.delayMs,
-      {
-        since: VERSION_12,
-      },
     ),
     debounceMaxWaitMs: duration(
       'A debounced run is due at most this long after its first submission.',

@@ -1,11 +1,4 @@
-export {
-  NEWEST_VERSION,
-  releaseVersionOf,
-  VERSION_11,
-  VERSION_12,
-  VERSION_13,
-  VERSION_14,
-} from './cluster-versions.js';
+export { NEWEST_VERSION, OLDEST_VERSION } from './cluster-versions.js';
 export { wasGivenBack } from './execution/attempt-effect.js';
 export { isTerminal, reasonOf } from './execution/execution.js';
 export { awaitsRetry } from './execution/hand-over.js';
@@ -132,13 +125,12 @@ export {
   withInput,
   type Measure,
 } from './values/opaque.js';
-export { functionCall } from './values/input-types.js';
+export { functionCall } from './values/function-call.js';
 export { findNotKept, whyNotKept } from './values/not-kept.js';
 export {
   hasBytes,
   jsonLength,
   ABSENT_INPUT,
-  namesOnlyBuffers,
   storedValue,
   typesAt,
   type StoredValue,
@@ -146,14 +138,7 @@ export {
   type ValueTypes,
 } from './values/value-types.js';
 export { namedWorkOf, workNameOf, type NamedWork } from './work-names.js';
-export {
-  RUNNER_ACTOR,
-  runnerAnswers,
-  WORKER_ACTOR,
-  type ClaimsLeft,
-  type RunnerAnswer,
-  type RunnerRequest,
-} from './worker-messages.js';
+export { RUNNER_ACTOR, runnerAnswers, WORKER_ACTOR, type RunnerAnswer, type RunnerRequest } from './worker-messages.js';
 export { ONE_OPERATOR, type Comparison, type Condition } from './workflow/condition.js';
 export { fannedOut, fannedStepOf, workflowOf, type FanOut } from './workflow/fan-out.js';
 export { notStarted, type Branch, type Shard, type StepEnd, type StepRun, type StepState } from './workflow/steps.js';

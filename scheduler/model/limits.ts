@@ -15,7 +15,7 @@ export const LIMITS = Object.freeze({
   inputBytes: 900_000,
   /** The size of a function's result, a durable step's result and a signal. They are measured like an input. */
   valueBytes: 900_000,
-  /** The JSON length of a result or a signal on gossip, and below cluster version 13. */
+  /** The JSON length of a result on gossip, and of a signal that does not count as long. */
   shortValueLength: 65_536,
   stepsPerWorkflow: 100,
   /** The nesting depth of workflows, including the outermost one. */

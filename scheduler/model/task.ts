@@ -174,15 +174,14 @@ export const taskDefinitionType = t.object({
   /** Values that a rollout uses to choose a version. */
   attributes: t.optional(t.record(t.string)),
   rollout: t.optional(rolloutType),
-  /** While runs wait for slots, the fairness keys of a namespace take turns. Since cluster version 12. */
+  /** While runs wait for slots, the fairness keys of a namespace take turns. */
   fairnessKey: t.optional(t.string),
-  /** The runs of a namespace with the same order key run one at a time, in order. Since cluster version 12. */
+  /** The runs of a namespace with the same order key run one at a time, in order. */
   orderKey: t.optional(t.string),
   limit: t.optional(startLimitType),
   route: t.optional(routeType),
-  /** Since cluster version 12. */
   onFailure: t.optional(notificationType),
-  /** The task's function is a durable function. If this is absent, the first attempt sets it. Since cluster version 12. */
+  /** The task's function is a durable function. If this is absent, the first attempt sets it. */
   durable: t.optional(t.bool),
 });
 export type TaskDefinition = Infer<typeof taskDefinitionType>;

@@ -23,19 +23,17 @@ export const runnerRequests = messages('runner-request', {
   drain: {},
   /** Sets the number of slots, unless the runner is draining. Running attempts continue. Reply: `runner-figures`. */
   'offer-slots': { slots: t.int },
-  /** This node's claiming worker (`WORKER_ACTOR`) reports how many slots it still uses. No reply. */
-  'slots-claimed': { count: t.int },
   /** Publishes the labels, queues and task types to accept. Running attempts continue. Reply: `runner-figures`. */
   'offer-work': { offer: offerType },
   /** A standalone node has gained peers, so its attempts now depend on the worker's lease. Reply: `runner-figures`. */
   'peers-added': {},
   /** Requests the worker's statistics. Reply: `runner-figures`. */
   'tell-figures': {},
-  /** A liveness probe from the dispatcher, since cluster version 12. The runner sends back `probe-answered`. */
+  /** A liveness probe from the dispatcher. The runner sends back `probe-answered`. */
   probe: { probeId: t.string },
   /** Requests the worker's peak slot usage. Reply: `runner-load`. */
   'tell-load': {},
-  /** Progress from a running attempt. Sent only when every node can read stored progress. No reply. */
+  /** Progress from a running attempt. No reply. */
   progress: { executionId: t.string, token: t.int, value: t.plain, types: t.optional(t.plain) },
   /** Calls from the attempts of durable runs. The runner sends `journal-replies` to the sender as they complete. */
   'journal-calls': { calls: t.array(journalCallType) },
@@ -69,12 +67,3 @@ export const runnerAnswers = messages('runner-answer', {
   'runner-load': { busySlots: t.int, timeMs: t.int },
 });
 export type RunnerAnswer<Type> = Extract<MessageOf<typeof runnerAnswers>, { type: Type }>;
-
-/** The claiming worker's reply to `drain`. */
-export type ClaimsLeft = {
-  readonly type: 'claims-left';
-  /** The number of claimed attempts whose outcome is not stored yet. */
-  readonly count: number;
-  /** Whether the node also runs the `runner` actor, which may still have attempts assigned by the dispatcher. */
-  readonly hasRunner: boolean;
-};

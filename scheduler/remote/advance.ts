@@ -9,8 +9,6 @@ import { dropSession } from './lifecycle.js';
 import { answerReports, takeDeferredResults } from './reports.js';
 import { sessionContext } from './session-context.js';
 import { refOf, respond, type Session, type SessionsContext, type SessionsState } from './state.js';
-import { VERSION_13, VERSION_14 } from '../model/cluster-versions.js';
-import { hasReached } from '../upgrade/cluster-version.js';
 
 /** Call after anything has happened to a session. Sends the writes and the responses that are now due. */
 export function advance(context: SessionsContext, state: SessionsState, session: Session): void {
@@ -26,9 +24,8 @@ export function advance(context: SessionsContext, state: SessionsState, session:
   if (session.outbox.commands.length > 0) answerPoll(context, session);
   if (session.connecting !== null && session.progressReads === 0 && (!session.runner.isDraining || isQuiet(session))) {
     const { member, leaseMs } = session.record;
-    const renewal = hasReached(state.store, VERSION_13) && { isRenewed: session.isRenewed };
-    const offer = hasReached(state.store, VERSION_14) && { offersOutcomes: true };
-    respond(context, session.connecting, { type: 'session', ...refOf(session), member, leaseMs, ...renewal, ...offer });
+    const flags = { isRenewed: session.isRenewed, offersOutcomes: true };
+    respond(context, session.connecting, { type: 'session', ...refOf(session), member, leaseMs, ...flags });
     session.connecting = null;
     expectPoll(context, session);
   }

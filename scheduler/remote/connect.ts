@@ -215,7 +215,7 @@ function newSessionId(random: Random, name: string, owner: string): string {
   return `${REMOTE_PREFIX}${name}-${unique}${ownerHash(unique, owner)}`;
 }
 
-/** Whether a worker is a session of this token. A session that an earlier release opened may belong to any token. */
+/** Whether a worker is a session of this token. A stored session id without a hash may belong to any token. */
 export function isSessionOf(worker: string, owner: string): boolean {
   const suffix = worker.slice(worker.lastIndexOf('-') + 1);
   const hash = suffix.slice(RANDOM_LENGTH);

@@ -5,7 +5,6 @@ import type { Offer } from '../model/routing/offer.js';
 import type { SchedulerObservation } from '../observations.js';
 import { KEYS, REMOTE_WORK_PREFIX, sessionKey } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
-import { VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import { newRunnerState, WORK_MIRROR, type RunnerState } from '../worker/assigned/state.js';
 import {
   cancelSessionTimer,
@@ -126,8 +125,7 @@ export function dropSession(
   state.sessions.delete(session.session);
   state.inheriting.delete(session.session);
   if (state.sessions.size > 0) return;
-  for (const name of [...state.store.mirrors.keys()])
-    if (name !== VERSION_MIRROR) closeMirror(context, state.store, name);
+  for (const name of [...state.store.mirrors.keys()]) closeMirror(context, state.store, name);
 }
 
 /** The waiting requests are told to resume. If the session has ended, the worker learns that from the store. */

@@ -27,9 +27,7 @@ import {
   type SessionsContext,
   type SessionsState,
 } from './state.js';
-import { VERSION_13 } from '../model/cluster-versions.js';
-import { hasReached } from '../upgrade/cluster-version.js';
-import { bytesOfValue, expandedValue, formOf, opaqueValue } from '../model/values/opaque.js';
+import { bytesOfValue, formOf, opaqueValue } from '../model/values/opaque.js';
 
 /** Passes a worker's progress and results to its attempts. Results for other attempts change nothing. */
 export function report(
@@ -105,17 +103,7 @@ export function takeDeferredResults(context: SessionsContext, session: Session):
 }
 
 function takeResult(context: RunnerContext, { runner }: Session, attempt: AssignedAttempt, result: RemoteResult): void {
-  finishAttempt(context, runner, attempt, attemptResultOf(result, hasReached(runner.store, VERSION_13)));
-}
-
-/** Below cluster version 14, the member that holds the session may not know opaque results. */
-export function withExpandedResults(request: WorkerRequest): WorkerRequest {
-  if (request.type !== 'report') return request;
-  const results = request.results.map((result) => {
-    const { value = null, types, ...rest } = result;
-    return formOf(types) === undefined ? result : { ...rest, ...expandedValue(storedValue(value, types)) };
-  });
-  return { ...request, results };
+  finishAttempt(context, runner, attempt, attemptResultOf(result));
 }
 
 /** The worker forgets an attempt when it gets the response, so the response must wait until the result is stored. */
@@ -145,7 +133,7 @@ function takeProgress(context: RunnerContext, session: Session, progress: Remote
 }
 
 /** A worker in another language may not enforce the limits that the executors do. */
-function attemptResultOf(result: RemoteResult, keepsLargeValues: boolean): AttemptResult {
+function attemptResultOf(result: RemoteResult): AttemptResult {
   const {
     executionId: _id,
     fencingToken: _token,
@@ -167,9 +155,8 @@ function attemptResultOf(result: RemoteResult, keepsLargeValues: boolean): Attem
     ...(last?.types !== undefined && { progressTypes: last.types }),
   };
   if (!ok) return { ok, error: 'the worker gave no reason', mayHaveHappened: true, ...common };
-  const kept = keepsLargeValues ? opaqueResult(value, types) : withinLimit(value, types, LIMITS.shortValueLength);
-  const limit = keepsLargeValues ? `${LIMITS.valueBytes} bytes` : `${LIMITS.shortValueLength} characters of JSON`;
-  const notKept = `the result has more than ${limit}, or more than ${LIMITS.storedDepth} levels`;
+  const kept = opaqueResult(value, types);
+  const notKept = `the result has more than ${LIMITS.valueBytes} bytes, or more than ${LIMITS.storedDepth} levels`;
   return { ok, ...common, ...(kept ?? { value: { notKept } }) };
 }
 

@@ -1,13 +1,11 @@
 import { addressOf, isNodeId, type Address } from '../../runtime/actor/address.js';
-import { VERSION_12, VERSION_14 } from '../model/cluster-versions.js';
 import { SESSIONS_ACTOR } from '../model/worker-messages.js';
 import type { WorkerRequest } from '../remote-client/protocol.js';
-import { hasReached, isVersionKnown, knownVersion } from '../upgrade/cluster-version.js';
 import { advance } from './advance.js';
 import { markAbsent, poll } from './commands.js';
 import { connect, endedMessage, isOwner } from './connect.js';
 import { endOverdueAttempts, heartbeat } from './heartbeats.js';
-import { report, withExpandedResults } from './reports.js';
+import { report } from './reports.js';
 import { responseTimeoutMs, type SessionRequest } from './requests.js';
 import { askTag, findSession, refuse, type SessionsContext, type SessionsState } from './state.js';
 import { validateRequest } from './validation.js';
@@ -24,20 +22,17 @@ export function routeRequest(
   state: SessionsState,
   message: MessageOfType<'worker-request'>,
 ): void {
-  const { type: _type, request: given, ...token } = message;
+  const { type: _type, request, ...token } = message;
   const replyTo = context.replyTo();
-  const error = validateRequest(given);
+  const error = validateRequest(request);
   if (error !== undefined) return refuse(context, replyTo, 'invalid', error);
   if (!state.options.assigns) return refuse(context, replyTo, 'unsupported', NO_DISPATCHER);
-  // A new cluster also starts at an older version, so the worker should retry.
-  if (!hasReached(state.store, VERSION_12)) return refuse(context, replyTo, 'unavailable', whyTooOld(context, state));
-  const request = hasReached(state.store, VERSION_14) ? given : withExpandedResults(given);
   if (request.type === 'open' || request.type === 'resume')
     return connect(context, state, { ...token, replyTo }, request);
   const { member } = request;
   if (member !== context.node) {
     const tag = askTag.make({ for: 'forward', replyTo, member });
-    return void context.ask(sessionsOn(member), { ...message, request }, { timeoutMs: forwardTimeoutMs(request), tag });
+    return void context.ask(sessionsOn(member), message, { timeoutMs: forwardTimeoutMs(request), tag });
   }
   const session = findSession(state, request);
   if (session === undefined || session.connecting !== null || !isOwner(session.record, token)) {
@@ -65,8 +60,7 @@ export function pollAbandoned(
   message: MessageOfType<'poll-abandoned'>,
 ): void {
   if (message.member !== context.node) {
-    if (isNodeId(message.member) && hasReached(state.store, VERSION_12))
-      context.send(sessionsOn(message.member), message);
+    if (isNodeId(message.member)) context.send(sessionsOn(message.member), message);
     return;
   }
   const session = findSession(state, message);
@@ -98,9 +92,4 @@ function sessionsOn(member: string): Address<SessionRequest> {
 /** Shorter than the caller's timeout, so that the caller learns which member did not respond. */
 function forwardTimeoutMs(request: WorkerRequest): number {
   return responseTimeoutMs(request) - 1_000;
-}
-
-function whyTooOld({ node }: SessionsContext, { store }: SessionsState): string {
-  if (!isVersionKnown(store)) return `${node} cannot reach the cluster's store`;
-  return `remote workers need cluster version ${VERSION_12}, and this cluster is at version ${knownVersion(store)}; upgrade all of its members`;
 }

@@ -1,14 +1,11 @@
 import type { Observation } from '../../runtime/actor/observation.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { VERSION_14 } from '../model/cluster-versions.js';
 import type { WorkInput } from '../model/executors/work.js';
 import type { SchedulerObservation } from '../observations.js';
 import type { WorkerCommand } from '../remote-client/protocol.js';
-import { hasReached } from '../upgrade/cluster-version.js';
 import type { RunnerContext } from '../worker/assigned/state.js';
 import { queueStop } from './commands.js';
 import { askTag, cancelSessionTimer, refOf, setSessionTimer, type Session, type SessionsContext } from './state.js';
-import { withExpandedInput } from '../model/values/opaque.js';
 
 /**
  * Returns the context in which the assigned worker's code runs for one session. Work becomes commands for the remote
@@ -40,9 +37,7 @@ export function sessionContext(context: SessionsContext, session: Session, answe
     // The fencing token serves as the work id, because an adopted attempt has no other.
     startWork(_kind, input) {
       const work = input as WorkInput;
-      // The poll may have come through another member, and an older one would not expand the input for its worker.
-      const mayBeOpaque = hasReached(session.runner.store, VERSION_14);
-      session.outbox.commands.push(startCommand(mayBeOpaque ? work : withExpandedInput(work)));
+      session.outbox.commands.push(startCommand(work));
       return work.fencingToken;
     },
     abortWork: (token) => queueStop(session, 'abort', token),

@@ -11,7 +11,6 @@ import type { SchedulerOptions } from '../options.js';
 import type { WorkerResponse } from '../remote-client/protocol.js';
 import { workerOfKey } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
-import { followVersion } from '../upgrade/cluster-version.js';
 import {
   assignmentsChanged,
   attemptHandlers,
@@ -59,7 +58,6 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
     if (!state.options.assigns) return;
     state.incarnation = context.uniqueId();
     askForTime(context);
-    followVersion(context, state.store);
   },
   on: {
     ...store,

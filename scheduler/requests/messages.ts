@@ -167,7 +167,7 @@ export const schedulerRequests = messages('scheduler-request', {
     inputTypes: t.optional(t.plain),
     /** The run as the node's archive has it. It is used if the store no longer has the run. */
     archived: t.optional(executionType),
-    /** A durable run keeps its recorded results and idempotency keys. Since cluster version 13. */
+    /** A durable run keeps its recorded results and idempotency keys. */
     fromFailedStep: t.optional(t.bool),
     /** See the response `journal-needed`. */
     hasJournal: t.optional(t.bool),
@@ -195,7 +195,7 @@ export const schedulerAnswers = messages('scheduler-answer', {
   },
   /**
    * If `awaitsVersion` is set, the request can succeed once the cluster has reached that version. `awaitsRoom` marks a
-   * schedule that a full store has refused, from cluster version 14.
+   * schedule that a full store has refused.
    */
   rejected: {
     submissionId: t.string,
@@ -215,7 +215,7 @@ export const schedulerAnswers = messages('scheduler-answer', {
    * because it is being compensated or its record is unreadable.
    */
   'not-cancelled': { executionId: t.string, reason: t.string, isOpen: t.optional(t.bool) },
-  /** For a run in the queue of an order key, `waitsFor` is the run that holds the key. Since cluster version 12. */
+  /** For a run in the queue of an order key, `waitsFor` is the run that holds the key. */
   shown: { execution: t.nullable(executionType), waitsFor: t.optional(t.string) },
   /** If `next` is set, pass it as `before` to get the next page. */
   listed: {

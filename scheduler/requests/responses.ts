@@ -61,11 +61,11 @@ export function rejectSubmission(
   context: Responder,
   caller: Submitter,
   reason: string,
-  { awaitsVersion, isOverQuota }: { readonly awaitsVersion?: number; readonly isOverQuota?: true } = {},
+  { isOverQuota }: { readonly isOverQuota?: true } = {},
 ): void {
   const { submissionId } = caller;
   context.observe(observed.taskRejected(submissionId.slice(0, 128), reason, isOverQuota));
-  respond(context, caller, { type: 'rejected', submissionId, reason, ...(awaitsVersion && { awaitsVersion }) });
+  respond(context, caller, { type: 'rejected', submissionId, reason });
 }
 
 /** Reports a failed store request. A submission that the store refused is rejected, because a retry would not help. */

@@ -35,16 +35,12 @@ export interface FinishedRuns extends Totals {
   readonly entries: Map<string, IndexEntry>;
   /** The `sagas` whose own end is not listed yet. This only saves requests, because the store checks each removal. */
   readonly openSagas: Set<string>;
-  /** The revision of each run that this leader has listed after its end, by the key of its entry. */
-  readonly endRevisions: Map<string, number>;
   /** The revision at which the last run ended. */
   newestRevision: number;
   /** The size of the runs that have ended since the last pass. */
   addedBytes: number;
   /** The number of runs that have ended since the last selection. */
   addedCount: number;
-  /** Set once a scan has added the missing runs to the index. */
-  isComplete?: boolean;
 }
 
 export function noFinishedRuns(): FinishedRuns {
@@ -54,7 +50,6 @@ export function noFinishedRuns(): FinishedRuns {
     keys: emptyKeys(),
     entries: new Map(),
     openSagas: new Set(),
-    endRevisions: new Map(),
     newestRevision: 0,
     addedBytes: 0,
     addedCount: 0,
@@ -70,7 +65,7 @@ export function applyChange(runs: FinishedRuns, { key, after }: Change): void {
     for (const id of before.sagas) runs.openSagas.delete(id);
     removeKey(runs.keys, key);
   }
-  if (after === undefined) return void runs.endRevisions.delete(key);
+  if (after === undefined) return;
   const ended = endedRunsIn(after);
   const listed = indexEntryOf(after, ended);
   for (const id of listed.sagas) runs.openSagas.add(id);
@@ -78,15 +73,10 @@ export function applyChange(runs: FinishedRuns, { key, after }: Change): void {
   addTotals(runs, listed, 1);
   runs.entries.set(key, listed);
   addKey(runs.keys, key);
-  runs.newestRevision = Math.max(runs.newestRevision, endRevisionOf(runs, after));
+  runs.newestRevision = Math.max(runs.newestRevision, after.createRevision);
   if (before !== undefined) return;
   runs.addedBytes += listed.bytes;
   runs.addedCount += listed.count;
-}
-
-/** An archive has the runs of an index entry once it has reached this revision. */
-export function endRevisionOf({ endRevisions }: FinishedRuns, { key, createRevision }: KeyValue): number {
-  return endRevisions.get(key) ?? createRevision;
 }
 
 export function addTotals(sum: Totals, part: Totals, sign: 1 | -1): void {

@@ -47,7 +47,6 @@ export function operationsOf(
   removal: Removal,
   records: ReadonlyMap<string, KeyValue>,
   options: SchedulerOptions,
-  clusterVersion: number,
   nowMs: number,
 ): readonly Operation[] {
   const { entry, action } = removal;
@@ -58,13 +57,13 @@ export function operationsOf(
       others.push(run);
       continue;
     }
-    const { compare, then, lines } = changesOf(removal, [run], records, options, clusterVersion);
+    const { compare, then, lines } = changesOf(removal, [run], records, options);
     const key = endedKey(Math.max(Math.floor(nowMs), finishedMsOf(entry.key) + 1), run.executionId);
     compare.push(hasWorkflowEnded(run.executionId));
     then.push(...lines.map((line) => put(key, line)));
     ofSteps.push({ kind: 'txn', compare, then, else: [put(key, lineOf(run))] });
   }
-  const { compare, then, lines } = changesOf(removal, others, records, options, clusterVersion);
+  const { compare, then, lines } = changesOf(removal, others, records, options);
   const unlist: Operation = { kind: 'delete', key: entry.key };
   if (isDeleted || others.length === 0)
     return [{ kind: 'txn', compare, then: [unlist, ...then], else: [unlist] }, ...ofSteps];
@@ -78,12 +77,11 @@ function changesOf(
   runs: readonly EndedRun[],
   records: ReadonlyMap<string, KeyValue>,
   options: SchedulerOptions,
-  clusterVersion: number,
 ): { compare: Compare[]; then: Operation[]; lines: string[] } {
   const { entry, action } = removal;
   const staysListed = action === 'shrink' || action === 'offload';
   const stubOf = (run: Execution): Execution =>
-    staysListed ? receiptOf(run, options, clusterVersion) : rememberedKey(run, options.dedupeKeyMs);
+    staysListed ? receiptOf(run, options) : rememberedKey(run, options.dedupeKeyMs);
   const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
   for (const run of runs) {
     const { executionId } = run;

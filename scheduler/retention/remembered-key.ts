@@ -1,6 +1,5 @@
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
-import { releaseVersionOf, VERSION_14 } from '../model/cluster-versions.js';
 import { reasonOf } from '../model/execution/execution.js';
 import { dedupedExecutionId, runIdOf, submittedExecutionId, taskIdOf } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
@@ -14,8 +13,8 @@ import { storedValue, typedResult } from '../model/values/value-types.js';
  * `retentionLeastMs` always leaves such a record, called its receipt, because its submission may still be resent.
  */
 
-/** Nodes of release 0.1.0 delete a record this long after its run has ended. */
-const OLD_BUILDS_KEEP_MS = 86_400_000;
+/** A marker has no field for its expiry. It expires this long after its `finishedMs`, which is set accordingly. */
+const EXPIRY_OFFSET_MS = 86_400_000;
 
 /** The prefix of submission ids that are derived from a definition. The same id is submitted again at every restart. */
 const DEFINITION = 'definition-';
@@ -64,7 +63,7 @@ export function rememberedKey(run: Execution, keepMs: number): Execution {
     claim: null,
     history: [],
     result: hadResult ? { notKept: 'the run has expired' } : null,
-    finishedMs: finishedMs + keepMs - OLD_BUILDS_KEEP_MS,
+    finishedMs: finishedMs + keepMs - EXPIRY_OFFSET_MS,
   };
 }
 
@@ -74,11 +73,11 @@ const REASON_LENGTH = RECEIPT_RESULT_BYTES / 2;
 const REASON_START_LENGTH = 80;
 
 /** A caller may not have asked for the outcome yet, so a receipt keeps a small result or a short failure reason. */
-export function receiptOf(run: Execution, options: SchedulerOptions, clusterVersion: number): Execution {
+export function receiptOf(run: Execution, options: SchedulerOptions): Execution {
   const { executionId, result, resultTypes, steps } = run;
   const isKept = steps === undefined && bytesOfValue(storedValue(result, resultTypes)) <= RECEIPT_RESULT_BYTES;
   const kept = isKept ? typedResult(result, resultTypes) : { result: { notKept: 'the store needed the space' } };
-  const reason = releaseVersionOf(clusterVersion) >= VERSION_14 ? shortReasonOf(run) : undefined;
+  const reason = shortReasonOf(run);
   const marker = rememberedKey(run, rememberedForMs(executionId, options));
   return Object.assign(marker, kept, reason === undefined ? {} : { reason });
 }
@@ -112,7 +111,7 @@ export function isRecentReceipt(
   if (measuredMs >= nowMs - options.retentionLeastMs) return true;
   const endedMs = forgottenMs(record) - rememberedForMs(record.executionId, options);
   // A marker that was written under a longer `dedupeKeyMs` seems to have ended days from now.
-  return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + OLD_BUILDS_KEEP_MS / 2;
+  return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + EXPIRY_OFFSET_MS / 2;
 }
 
 export function isRememberedKey({ createdMs }: Execution): boolean {
@@ -120,5 +119,5 @@ export function isRememberedKey({ createdMs }: Execution): boolean {
 }
 
 export function forgottenMs({ finishedMs }: Execution): number {
-  return finishedMs + OLD_BUILDS_KEEP_MS;
+  return finishedMs + EXPIRY_OFFSET_MS;
 }

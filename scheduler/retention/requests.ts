@@ -8,7 +8,7 @@ export const RETENTION_ACTOR = 'retention';
 /** The value of a request for accepted runs that wait for room. A request for submissions is empty. */
 export const FOR_RUNS = 'runs';
 
-/** Asks retention to remove the finished runs that keep open runs waiting. Since cluster version 14. */
+/** Asks retention to remove the finished runs that keep open runs waiting. */
 export function requestRoom(): Transaction {
   return { compare: [isAbsent(KEYS.spaceWanted)], then: [put(KEYS.spaceWanted, FOR_RUNS)], else: [] };
 }

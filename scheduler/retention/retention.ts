@@ -43,12 +43,12 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     'store-revision': (context, state, { revision }) => noteRevision(state, revision, context.nowMs()),
     'follow-index': (context, state, { guard }) => followIndex(context, state, guard),
     'trim-now': startPass,
-    'remove-old'(context, state, { guard, nowMs, includesRollouts = false, readsIndex = false, remindsPlanner }) {
+    'remove-old'(context, state, { guard, nowMs, remindsPlanner }) {
       const isIdle = state.rounds.size === 0 && state.trim.pass === null;
       if (remindsPlanner === true) startReminder(context, state, isIdle ? RECORDS.length : 0);
-      const cleanup = { guard, nowMs, startedMs: context.nowMs(), includesRollouts };
+      const cleanup = { guard, nowMs, startedMs: context.nowMs() };
       state.epochMs = nowMs - cleanup.startedMs;
-      if (readsIndex && state.options.assigns) {
+      if (state.options.assigns) {
         state.trim.cleanup = cleanup;
         followIndex(context, state, guard);
       } else scan(context, state, 'executions', cleanup);

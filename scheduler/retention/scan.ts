@@ -30,38 +30,27 @@ import {
   type ScanContinuation,
 } from './state.js';
 import { oldestOf } from './finished-runs.js';
-import { clusterMs } from '../clock/cluster-time-user.js';
-import { isMuchUnlisted, listingOf, snapshotIndex } from './unlisted-runs.js';
 
 /*
- * A scan reads a group of records page by page, and deletes the ones that have expired. From cluster version 12, finished
- * runs are removed through their index (`trim.ts`), and their scan only has to find dedupe markers and unlisted runs.
+ * A scan reads a group of records page by page, and deletes the ones that have expired. With a dispatcher, finished runs are
+ * removed through their index (`trim.ts`), and their scan only has to find dedupe markers.
  */
 
 const OTHER_PREFIXES = Object.freeze([KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts]);
 /** Under heavy load, retention tolerates this fraction of excess finished runs before it starts an extra scan. */
 const SURPLUS_UNDER_LOAD = 1 / 4;
-/**
- * The finished runs themselves are read at least this often. A node that had not yet seen cluster version 12 may have
- * ended a run without listing it in the index.
- */
+/** The finished runs themselves are read at least this often, so that a run without an index entry expires too. */
 const SCAN_EVERY_MS = 3_600_000;
 /** With this many times `retentionCount`, the cluster is busy, and a scan would read mostly runs that must stay. */
 const BUSY_FACTOR = 4;
 
-type RoundStart = Cleanup & Pick<Round, 'of' | 'listedFromRevision' | 'archive'>;
+type RoundStart = Cleanup & Pick<Round, 'of' | 'archive'>;
 
 /** Starts a scan. If one is already running, it continues with the new guard. */
-export function scan(
-  context: RetentionContext,
-  state: RetentionState,
-  of: Records,
-  cleanup: Cleanup,
-  listedFromRevision = Infinity,
-): void {
+export function scan(context: RetentionContext, state: RetentionState, of: Records, cleanup: Cleanup): void {
   const round = state.rounds.get(of);
   const archive = of === 'executions' && state.options.hasArchive === true ? 'unasked' : 'none';
-  if (round === undefined) startRound(context, state, { ...cleanup, of, archive, listedFromRevision }, 0);
+  if (round === undefined) startRound(context, state, { ...cleanup, of, archive }, 0);
   else round.guard = cleanup.guard;
 }
 
@@ -72,7 +61,7 @@ export function scanIfDue(context: RetentionContext, state: RetentionState, clea
   const isBusy = count > BUSY_FACTOR * Math.max(options.retentionCount, DEFAULT_SCHEDULER_OPTIONS.retentionCount);
   if (trim.hasNewMarkers || (!isBusy && isScanDue(state, cleanup))) {
     trim.hasNewMarkers &&= state.rounds.has('executions');
-    return scan(context, state, 'executions', cleanup, lowestListedRevision(state));
+    return scan(context, state, 'executions', cleanup);
   }
   // Runs beyond the count or size limit are deleted as soon as they are old enough.
   const hasExcess =
@@ -81,23 +70,6 @@ export function scanIfDue(context: RetentionContext, state: RetentionState, clea
   const oldestExpiryMs = (oldestOf(trim.runs)?.finishedMs ?? Infinity) + options.retentionMs;
   const expiryMs = hasExcess ? cleanup.nowMs : Math.min(oldestExpiryMs, lastScan?.dueMs ?? 0);
   scanFinished(context, state, cleanup.startedMs + expiryMs - cleanup.nowMs);
-}
-
-/** A store that may be filled with unlisted runs cannot wait for the next cleanup. Each leader does this scan once. */
-export function scanForUnlisted(context: RetentionContext, state: RetentionState): void {
-  const { guard, runs } = state.trim;
-  if (guard === null || state.epochMs === null || state.rounds.has('executions')) return;
-  if (runs.isComplete === true || !isMuchUnlisted(state)) return;
-  const cleanup = { guard, nowMs: clusterMs(context, state), startedMs: context.nowMs(), includesRollouts: true };
-  state.reminder.scansLeft++;
-  scan(context, state, 'executions', cleanup, lowestListedRevision(state));
-}
-
-function lowestListedRevision({ trim }: RetentionState): number {
-  return [...trim.runs.entries.values()].reduce(
-    (lowest, { entry }) => Math.min(lowest, entry.createRevision),
-    Infinity,
-  );
 }
 
 export function resumeScan(context: RetentionContext, state: RetentionState): void {
@@ -109,17 +81,14 @@ export function resumeScan(context: RetentionContext, state: RetentionState): vo
 }
 
 function startRound(context: RetentionContext, state: RetentionState, start: RoundStart, keysMs: number): void {
-  const { of, guard, nowMs, startedMs, includesRollouts, listedFromRevision } = start;
-  const others = OTHER_PREFIXES.filter((prefix) => includesRollouts || prefix !== KEYS.rollouts);
-  const reading = startScan(of === 'others' ? others : [KEYS.doneExecutions]);
-  const index = { listedFromRevision, scanDueMs: Infinity };
-  const rollouts = { includesRollouts, scheduledRollouts: new Set<string>() };
+  const { of, guard, nowMs, startedMs } = start;
+  const reading = startScan(of === 'others' ? OTHER_PREFIXES : [KEYS.doneExecutions]);
   const { retentionMs, retentionLeastMs } = state.options;
   const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
   const kept = { executionsMs: newAgeSample(), keysMs: newAgeSample() };
   const from = { executionsMs, keysMs };
   const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
-  const changing = { changes: [], removesRuns: false, transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
+  const changing = { changes: [], transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
   const round: Round = {
     of,
     guard,
@@ -129,9 +98,8 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
     expiryMs: Infinity,
     from,
     reading,
-    ...index,
-    ...(of === 'executions' && isMuchUnlisted(state) ? { listed: snapshotIndex(state) } : {}),
-    ...rollouts,
+    scanDueMs: Infinity,
+    scheduledRollouts: new Set(),
     ...pace,
     ...changing,
     kept,
@@ -145,7 +113,7 @@ function proceed(context: RetentionContext, state: RetentionState, round: Round)
   const { changes, reading } = round;
   if (reading !== undefined && !fillsBatch(changes)) return readAfterPause(context, state, round);
   if (changes.length === 0) return endRound(context, state, round);
-  if (round.archive === 'unasked' && round.removesRuns) return askArchive(context, round);
+  if (round.archive === 'unasked') return askArchive(context, round);
   round.waitsSinceMs = context.nowMs();
   do changeBatch(context, state, round);
   while (fillsBatch(changes) && round.transactionsInFlight < round.transactionsMax);
@@ -166,8 +134,7 @@ function changeBatch(context: RetentionContext, state: RetentionState, round: Ro
   const limit = batchLimit(context, batchLength(changes));
   const then = changes.splice(0, Math.min(limit, flatUpTo < 0 ? Infinity : Math.max(flatUpTo, 1)));
   const [inner] = then;
-  // `includesRollouts` stands for cluster version 12.
-  const noted = round.archive === 'ready' && round.includesRollouts ? [put(KEYS.pruned, state.pruned)] : [];
+  const noted = round.archive === 'ready' && state.options.assigns ? [put(KEYS.pruned, state.pruned)] : [];
   if (flatUpTo === 0 && inner?.kind === 'txn') {
     const removal = { compare: [guard, ...inner.compare], then: [...inner.then, ...noted], else: [] };
     return transact(context, state.store, removal, { kind: 'removal', of });
@@ -201,7 +168,6 @@ function endRound(context: RetentionContext, state: RetentionState, round: Round
   state.rounds.delete(of);
   const finish = (expiryMs: number): void => scanFinished(context, state, round.startedMs + expiryMs - nowMs);
   if (of !== 'executions') return finish(round.expiryMs);
-  if (round.listed !== undefined) state.trim.runs.isComplete = true;
   const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
   const { executionsMs: executions, keysMs: keys } = kept;
   state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
@@ -260,10 +226,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   proceed(context, state, round);
 }
 
-/**
- * Returns an operation that deletes or shrinks a finished run's record, if it has expired, or that lists the run in the
- * index. Unreadable records are kept.
- */
+/** Returns an operation that deletes or shrinks a finished run's record, if it has expired. Unreadable records are kept. */
 function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { options } = state;
   const { key } = entry;
@@ -284,9 +247,7 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
   if (left !== undefined)
     noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
-  else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
-  if (left === execution) return round.listed && listingOf(state, round.listed, entry, execution);
-  round.removesRuns = true;
+  if (left === execution) return undefined;
   if (!isRememberedKey(execution)) notePruned(state, entry.modRevision, execution.finishedMs);
   const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
   const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);

@@ -25,8 +25,7 @@ const MEASURE_AFTER_SHARE = 1 / 32;
 
 /**
  * Chooses the runs to remove, oldest first.
- * @param usage Null below cluster version 13. No run is then replaced with a receipt, which an older node might delete
- * too early.
+ * @param usage Null until the store has reported its size. No run is then replaced with a receipt.
  * @param expiredMs The runs that ended before this time have reached the age limit.
  * @param measuredMsOf Returns when an entry's runs ended, measured with the monotonic clock (cluster time). Their age
  * counts from that time if it is later than `finishedMs`.

@@ -27,14 +27,10 @@ export const retentionRequests = messages('retention-request', {
   'remove-old': {
     guard: compareType,
     nowMs: t.int,
-    /** Set from cluster version 12 on, because older nodes cannot read a rollout record that is marked as idle. */
-    includesRollouts: t.optional(t.bool),
-    /** Set from cluster version 12 on, when finished runs are listed in an index. See `store/ended-runs.ts`. */
-    readsIndex: t.optional(t.bool),
     /** Set by a planner that sleeps until it is reminded. See `reminder.ts`. */
     remindsPlanner: t.optional(t.bool),
   },
-  /** Sent by a new leader from cluster version 12. Retention then removes finished runs as soon as they are in excess. */
+  /** Sent by a new leader. Retention then removes finished runs as soon as they are in excess. */
   'follow-index': { guard: compareType },
   /**
    * The response of this node's archive to the observation `retention-waits`, with the same `revision`. `isArchived` is
@@ -71,9 +67,6 @@ export const ARCHIVE_TIMEOUT_MS = 30_000;
  */
 type Bounds = { readonly executionsMs: number; readonly keysMs: number };
 
-/** The runs that the index listed at one revision. */
-export type IndexSnapshot = { readonly revision: number; readonly ids: Set<string> };
-
 /** One scan through a group of records. */
 export type Round = {
   readonly of: Records;
@@ -83,15 +76,8 @@ export type Round = {
   readonly startedMs: number;
   /** When the first of the records that were kept expires (cluster time). */
   expiryMs: number;
-  readonly includesRollouts: boolean;
   /** A round asks the node's archive before its first deletion. `none`: there is no archive, or no finished run. */
   archive: 'none' | 'unasked' | 'asked' | 'ready';
-  /** A scan that only lists runs does not wait for the archive. */
-  removesRuns: boolean;
-  /** The lowest revision among the index entries that are kept. A run that ended before it is not in the index. */
-  readonly listedFromRevision: number;
-  /** Set if this scan adds the missing runs to the index. */
-  readonly listed?: IndexSnapshot;
   /** When the runs themselves must be read again (cluster time), because the index does not cover some record. */
   scanDueMs: number;
   /** The rollouts that a schedule refers to. All schedules are read before the first rollout. */
@@ -124,7 +110,7 @@ export function measuredMsIn(round: Round, ages: RevisionAges, revision: number)
 }
 
 /** What a periodic cleanup passes on to its scans. */
-export type Cleanup = Pick<Round, 'guard' | 'nowMs' | 'startedMs' | 'includesRollouts'>;
+export type Cleanup = Pick<Round, 'guard' | 'nowMs' | 'startedMs'>;
 
 /** One pass over the oldest entries of the index of finished runs. */
 export interface Pass {

@@ -1,5 +1,4 @@
 import {
-  clusterVersionOf,
   type Compare,
   type KeyValue,
   type Operation,
@@ -21,11 +20,11 @@ import { observed } from '../observations.js';
 import { endedRunsIn } from '../store/ended-runs.js';
 import { doneKey, finishedMsOf, KEYS } from '../store/keys.js';
 import { foundIn, put } from '../store/operations.js';
-import { applyChange, endRevisionOf, noFinishedRuns } from './finished-runs.js';
+import { applyChange, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
 import { noteRevision, noteWrite, writtenMsOf } from './revision-ages.js';
-import { notePruned, scanForUnlisted, scanIfDue } from './scan.js';
+import { notePruned, scanIfDue } from './scan.js';
 import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
 import {
   ARCHIVE_TIMEOUT_MS,
@@ -115,7 +114,6 @@ function planPass(context: RetentionContext, state: RetentionState, pauseMs: num
   const { options, store, trim } = state;
   if (trim.cleanup !== null || isSpaceWanted(state) || isUsageStale(trim.runs, store.usage))
     return startPass(context, state);
-  scanForUnlisted(context, state);
   const isWanted =
     hasExcess(trim.runs, options, store.usage) || (triesArchive && canOffload(trim.runs, options, store.usage));
   if (isWanted && !context.hasTimer(PASS_TIMER)) context.setTimer(PASS_TIMER, pauseMs, { type: 'trim-now' });
@@ -167,12 +165,11 @@ function select(
   pass.requestRevision = openRequestRevision(state);
   pass.makesRoom = pass.requestRevision > 0;
   const measuredMsOf = (entry: KeyValue): number =>
-    nowMs + writtenMsOf(state.ages, endRevisionOf(trim.runs, entry)) - context.nowMs();
+    nowMs + writtenMsOf(state.ages, entry.createRevision) - context.nowMs();
   pass.removals = selectRemovals(trim.runs, options, usageOf(state), { nowMs, expiredMs }, measuredMsOf).reverse();
   trim.runs.addedCount = 0;
   const needsArchive =
-    options.hasArchive === true &&
-    pass.removals.some(({ entry }) => endRevisionOf(trim.runs, entry) > trim.archivedRevision);
+    options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
   if (!needsArchive) return proceed(context, state, pass);
   pass.awaitedRevision = trim.runs.newestRevision;
   context.observe(observed.retentionWaits(pass.awaitedRevision));
@@ -224,7 +221,7 @@ function proceed(context: RetentionContext, state: RetentionState, pass: Pass): 
 
 function dropsHistory(state: RetentionState, removals: readonly Removal[]): boolean {
   const { trim } = state;
-  const isUnarchived = ({ entry }: Removal): boolean => endRevisionOf(trim.runs, entry) > trim.archivedRevision;
+  const isUnarchived = ({ entry }: Removal): boolean => entry.createRevision > trim.archivedRevision;
   return bytesToFree(trim.runs, usageOf(state)) > 0 && removals.some(isUnarchived);
 }
 
@@ -246,9 +243,6 @@ function sendBatch(context: RetentionContext, state: RetentionState, pass: Pass)
       state.trim.hasNewMarkers ||= removal.action === 'mark';
     }
   }
-  // The format of a receipt depends on the cluster version, which retention does not watch.
-  if (reads.length > 0 && batch.some(({ action }) => action === 'shrink' || action === 'offload'))
-    reads.push({ kind: 'get', key: KEYS.clusterVersion });
   pass.batchesInFlight++;
   if (reads.length === 0) write(context, state, pass, batch, []);
   else readStore(context, state.store, reads, { kind: 'runs', batch });
@@ -263,9 +257,8 @@ function write(
 ): void {
   const records = new Map(results.flatMap((result) => foundIn(result) ?? []).map((record) => [record.key, record]));
   const nowMs = clusterMs(context, state);
-  const version = clusterVersionOf(records.get(KEYS.clusterVersion)?.value ?? null);
-  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, version, nowMs));
-  for (const { entry } of batch) notePruned(state, endRevisionOf(state.trim.runs, entry), finishedMsOf(entry.key));
+  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, nowMs));
+  for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
   commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);
 }
 

@@ -12,7 +12,7 @@ const rolloutRecordType = t.object({
   standing: rolloutStatusType,
   /** The id of the last batch of outcomes from each node. */
   batches: t.array(t.object({ node: t.string, id: t.string })),
-  /** Set by retention from cluster version 12 on. The record has not changed since this time. */
+  /** Set by retention. The record has not changed since this time. */
   idleSinceMs: t.optional(t.int),
 });
 type RolloutRecord = Infer<typeof rolloutRecordType>;

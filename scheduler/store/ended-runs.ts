@@ -11,11 +11,12 @@ import { detachedBytesOf } from './inputs.js';
 import { withKeptBytes } from './workflow-events.js';
 
 /*
- * From cluster version 12, the transaction that ends a run also lists it in an index that is ordered by end time. Runs
- * that are reported together share one entry, whose key has the latest of their end times. An entry has one line for
- * each run: its size in bytes, a space, and its id. The size of a durable run includes its journal, and ends in `j`.
- * From version 13, the size of a run with a detached input includes that input, and ends in `i` (after any `j`).
- * From version 14, a final `u` marks a workflow step whose `undo` may read its result from this run.
+ * The transaction that ends a run also lists it in an index that is ordered by end time. Runs that are reported together
+ * share one entry, whose key has the latest of their end times. An entry has one line for each run, such as
+ * `412j order~7`: its size in bytes, its flags, a space, and its id. The flags are, in this order:
+ * - `j`: the run is durable, and its size includes its journal
+ * - `i`: the run has a detached input, and its size includes that input
+ * - `u`: the run is a workflow step whose `undo` may read its result from this run
  *
  * Retention reads this index instead of the runs. A reader that must see every finished run should use the entries'
  * revisions as its cursor, because a late report adds an entry below the last key.
@@ -43,11 +44,11 @@ export function isNeededForUndo({ canBeUndone, task, result, resultTypes }: Exec
 export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended });
 
 /** Extends the transaction that stores `after`, so that it lists the run in the index if the run has ended. */
-export function withEndListed(transaction: Transaction, after: Execution, marksSteps = false): Transaction {
+export function withEndListed(transaction: Transaction, after: Execution): Transaction {
   if (!isTerminal(after.state)) return transaction;
   const { executionId, finishedMs } = after;
   const run = endedRunOf(after);
-  const isForUndo = marksSteps && isNeededForUndo(after);
+  const isForUndo = isNeededForUndo(after);
   const line = lineOf(isForUndo ? { ...run, isForUndo } : run);
   const then = isForUndo ? withKeptBytes(transaction.then, after) : transaction.then;
   const entry = put(endedKey(finishedMs, executionId), line);

@@ -14,7 +14,7 @@ const expiringKeyType = t.object({
   whileOpen: t.optional(t.bool),
   /** The run was signalled before it was known to be durable. Its inbox is deleted together with this record. */
   hasInbox: t.optional(t.bool),
-  /** The id under which a journal was prepared. It is deleted unless that run exists. Since cluster version 13. */
+  /** The id under which a journal was prepared. It is deleted unless that run exists. */
   preparedFor: t.optional(t.string),
 });
 export type ExpiringKey = Infer<typeof expiringKeyType>;

@@ -27,8 +27,6 @@ export const KEYS = Object.freeze({
   loans: 'scheduler-loans/',
   /** The ids of the runs that others wait for, because they have spent the reserve. Only status reads it. */
   reserveHolders: 'scheduler-reserve',
-  /** The run that may continue on an older worker although the store is full. See `worker/assigned/stalls.ts`. */
-  stalledHolder: 'scheduler-stalled',
   /** How far retention has deleted finished runs. See `pruned-runs.ts`. */
   pruned: 'scheduler-pruned',
   claims: 'scheduler/claims/',
@@ -48,6 +46,8 @@ export const KEYS = Object.freeze({
   openBreakers: 'scheduler/open-breakers',
   /** The time at which a run last started under each rate limit. */
   rates: 'scheduler/rates/',
+  /** A last start that counts for every rate limit. See `upgrade/migrations/rate-baseline.ts`. */
+  rateBaseline: 'scheduler/rates/-',
   /** The names of the tasks that are paused. */
   pausedTasks: 'scheduler/paused/',
   /** The statistics of each rollout's versions. */
@@ -82,13 +82,14 @@ export const KEYS = Object.freeze({
   wakes: 'scheduler/workflows/news/!wake/',
   /** The journal and the inbox of each durable run. They are outside `all`, so that its watchers do not copy them. */
   durable: 'scheduler-durable/',
-  /** A permanent marker. It is written once all open runs have been migrated to the dispatcher's key layout. */
+  /** The markers of two finished migrations. See `upgrade/migrations/`. */
   allAssigned: 'scheduler/all-assigned',
+  allListed: 'cluster/all-listed',
   /** The members' wall clocks. */
   clocks: 'scheduler/clocks/',
   /** Cluster-wide keys that do not belong to the scheduler. */
   cluster: 'cluster/',
-  /** The cluster version. If the key is absent, the version is 1. */
+  /** The cluster version. */
   clusterVersion: CLUSTER_VERSION_KEY,
   /** The newest version that each member supports. */
   understoodVersions: 'cluster/understands/',

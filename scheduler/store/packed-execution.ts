@@ -2,7 +2,7 @@ import { packedText, plainEqual } from '../../protocols/store/index.js';
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
 import type { Attempt, Execution } from '../model/execution/records.js';
-import { functionCall } from '../model/values/input-types.js';
+import { functionCall } from '../model/values/function-call.js';
 import { storedValue } from '../model/values/value-types.js';
 import { formOf, inputOf } from '../model/values/opaque.js';
 
@@ -11,7 +11,7 @@ import { formOf, inputOf } from '../model/values/opaque.js';
  * This is a stored format, so it must not change even if task defaults do. New optional fields need no change here,
  * because they are stored by name.
  *
- * From cluster version 13, a second and a third line may hold the JSON text of an opaque input and result. The array
+ * A second and a third line may hold the JSON text of an opaque input and result. The array
  * then has null in their place. This saves escaping them.
  */
 
@@ -56,7 +56,7 @@ type AttemptRow = [
   endedMs: number,
   outcome: string,
   detail: string,
-  /** The optional fields of `Attempt`, by name. Stored from cluster version 12, and omitted if there are none. */
+  /** The optional fields of `Attempt`, by name. Omitted if there are none. */
   extra?: PlainObject,
 ];
 /** A packed run. Times other than `createdMs` are stored relative to it, which makes them shorter. */

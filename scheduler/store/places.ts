@@ -52,12 +52,9 @@ export const placedType = t.object({
 });
 export type Placed = Infer<typeof placedType>;
 
-/** How a run is encoded. A record keeps its encoding when it is rewritten, so no cluster needs a migration. */
-export type RecordForm = 'fields' | 'packed';
+export type StoredPlaced = Stored<Placed>;
 
-export type StoredPlaced = Stored<Placed> & { readonly form: RecordForm };
-
-/** Points from a run id to the run's current key. The packed encoding is just that key without the trailing run id. */
+/** An index entry is the run's current key without the trailing run id. A stored entry can also have this form. */
 export const indexEntryType = t.object({ at: t.string });
 
 /** An upper bound (exclusive) on the number of transactions that are batched into one revision. */
@@ -68,8 +65,7 @@ export function decodePlaced(entry: KeyValue): StoredPlaced | undefined {
   const { key, value } = entry;
   const isPacked = typeof value === 'string';
   const found = decode<Placed>(placedType, entry, isPacked ? (unpackExecution(lastPartOf(key), value) ?? null) : value);
-  if (found === undefined || !isProcessable(found.value.execution)) return undefined;
-  return { value: found.value, revision: found.revision, form: isPacked ? 'packed' : 'fields' };
+  return found !== undefined && isProcessable(found.value.execution) ? found : undefined;
 }
 
 /** The fencing token of an attempt. Tokens are unique and increase with each attempt. */
@@ -82,13 +78,11 @@ export function revisionOfToken(token: number): number {
   return Math.floor(token / POSITIONS);
 }
 
-/** Builds a claim, which names the attempt's worker. Set `isTokenRead` only if all nodes can read `dispatcherToken`. */
+/** Builds a claim, which names the attempt's worker. A retry budget counts only the claims of the current dispatcher. */
 export function claimOf(
   { worker, session, token }: { readonly worker: string; readonly session: string; readonly token: number },
   claimedMs: number,
-  isTokenRead = true,
 ): Claim {
-  if (!isTokenRead) return { worker, session, leaseId: '', claimedMs };
   return { worker, session, leaseId: '', claimedMs, dispatcherToken: token };
 }
 
@@ -126,18 +120,18 @@ function roomSuffixOf(run: Execution): string {
 }
 
 /** Creates a run unless an open or finished run has the same id. */
-export function placeNew(execution: Execution, form: RecordForm): Transaction {
-  return { ...createExecution(execution), then: putInPlace(execution, 1, 0, form) };
+export function placeNew(execution: Execution): Transaction {
+  return { ...createExecution(execution), then: putInPlace(execution, 1, 0) };
 }
 
-/** Like `placeNew`, for a run that is assigned on creation. The record is always packed. */
+/** Like `placeNew`, for a run that is assigned on creation. */
 export function placeClaimed(
   execution: Execution,
   claim: Claim,
   position: number,
   { open, done }: IdKeys,
 ): Pick<Transaction, 'compare' | 'then'> {
-  const then = putInPlace(claimed(execution, claim), 2, position, 'packed', open);
+  const then = putInPlace(claimed(execution, claim), 2, position, open);
   return { compare: [isAbsent(open), isAbsent(done)], then };
 }
 
@@ -151,7 +145,6 @@ export function moveOn(
   position = 0,
   further: readonly Compare[] = [],
 ): Transaction {
-  const { form } = before;
   const { execution, writes } = before.value;
   const keys = idKeys(execution.executionId);
   const compare = [isUnchanged(keys.open, before.revision), ...further];
@@ -159,12 +152,12 @@ export function moveOn(
   const replaced = deleteReplacedInput(execution, after);
   // A running workflow is rewritten whenever a step changes. Its key stays the same, and `writes` is not incremented.
   if (after.state === execution.state) {
-    return { compare, then: [...putInPlace(after, writes, position, form, keys.open), ...replaced], else: otherwise };
+    return { compare, then: [...putInPlace(after, writes, position, keys.open), ...replaced], else: otherwise };
   }
   const leave: Operation = { kind: 'delete', key: placeOf(execution) };
   const arrive = isTerminal(after.state)
-    ? [...end(after, form, keys), ...repayLoans(execution)]
-    : putInPlace(after, writes + 1, position, form, keys.open);
+    ? [...putEnded(after, keys), ...repayLoans(execution)]
+    : putInPlace(after, writes + 1, position, keys.open);
   return { compare, then: [leave, ...arrive, ...replaced], else: otherwise };
 }
 
@@ -202,57 +195,35 @@ export function rewriteWaiting(before: StoredPlaced, after: Execution, ...guards
   return key === placeOf(after) ? move : { ...move, then: [{ kind: 'delete', key }, ...move.then] };
 }
 
-/**
- * Migrates a run from the old key layout, in which workers claim runs, to the dispatcher's layout. `version` is the old
- * key's write count.
- */
-export function placeClaimable(
-  before: Stored<Execution>,
-  version: number,
-  after: Execution,
-  further: readonly Compare[] = [],
-): Transaction {
-  const { executionId } = after;
-  const writes = after === before.value ? version : version + 1;
-  return {
-    compare: [isUnchanged(openKey(executionId), before.revision), ...further],
-    then: isTerminal(after.state) ? end(after, 'fields') : putInPlace(after, writes, 0, 'fields'),
-    else: [],
-  };
-}
-
 export function putInPlace(
   execution: Execution,
   writes: number,
   position: number,
-  form: RecordForm,
   open = openKey(execution.executionId),
 ): readonly Operation[] {
   const detached = detachInput(execution);
-  if (detached !== undefined) return [...putInPlace(detached.run, writes, position, form, open), detached.write];
+  if (detached !== undefined) return [...putInPlace(detached.run, writes, position, open), detached.write];
   const { executionId } = execution;
   const at = placeOf(execution);
-  const packed = form === 'packed' ? packExecution(execution, writes, position) : undefined;
-  const placed: Placed | string = packed ?? { execution, writes, position };
-  const indexEntry = form === 'packed' ? at.slice(0, -executionId.length) : { at };
-  return [put(at, placed), put(open, indexEntry)];
+  const placed: Placed | string = packExecution(execution, writes, position) ?? { execution, writes, position };
+  return [put(at, placed), put(open, at.slice(0, -executionId.length))];
 }
 
-function end(after: Execution, form: RecordForm, { open, done } = idKeys(after.executionId)): readonly Operation[] {
-  const packed = form === 'packed' ? packExecution(after) : undefined;
+/** The writes that store a finished run, and that everything which waits for its end depends on. */
+export function putEnded(after: Execution, { open, done } = idKeys(after.executionId)): readonly Operation[] {
   const notification = notificationOf(after);
   return [
     { kind: 'delete', key: open },
-    put(done, packed ?? after),
+    put(done, packExecution(after) ?? after),
     ...eventsOnEnd(after),
     ...(after.holdsOrderKey === true ? unlockOrderKey(after.task) : []),
     ...messagesOnEnd(after),
     ...dropLeftProgress(after),
-    ...(notification === undefined ? [] : putInPlace(notification, 1, 0, form)),
+    ...(notification === undefined ? [] : putInPlace(notification, 1, 0)),
   ];
 }
 
-/** The key that an index entry points to. Undefined if the entry holds the run itself, as in the old key layout. */
+/** The key that an index entry points to. Undefined if the entry holds the run itself, as it does without a dispatcher. */
 export function placeIn({ key, value }: Pick<KeyValue, 'key' | 'value'>): string | undefined {
   if (typeof value === 'string') return isPlace(value) ? value + lastPartOf(key) : undefined;
   return indexEntryType.check(value, 'sign') === undefined ? (value as Infer<typeof indexEntryType>).at : undefined;

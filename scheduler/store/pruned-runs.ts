@@ -4,7 +4,7 @@ import { decode } from '../model/execution/records.js';
 
 /**
  * The highest revision and the latest end time among the finished runs that retention has deleted. An archive whose
- * cursor is behind this record may have missed runs. Since cluster version 12.
+ * cursor is behind this record may have missed runs.
  */
 const prunedRunsType = t.object({ revision: t.int, endedMs: t.int });
 export type PrunedRuns = Infer<typeof prunedRunsType>;

@@ -5,11 +5,11 @@ import { idleReasonOf, isSame, isSameTask, type CronSchedule, type TaskDefinitio
 import type { Cursor } from '../model/execution/records.js';
 
 const SUBMISSIONS_REMEMBERED = 32;
-/** The year 3000, used as the start time of a schedule that must not fire. Older builds handle this correctly too. */
+/** The year 3000, used as the start time of a schedule that must not fire. */
 export const NEVER_MS = 32_503_680_000_000;
 /**
- * Markers for a removed or paused schedule. They are stored among its submission ids, because older builds would reject
- * a new field. Real ids start with a letter or digit, so they cannot collide with a marker.
+ * Markers for a removed or paused schedule. They are stored among its submission ids.
+ * Real ids start with a letter or digit, so they cannot collide with a marker.
  */
 const ENDED = '=ended';
 const PAUSED = '=paused';
@@ -183,7 +183,7 @@ export function stoppedGenerations(cursor: Cursor): StoppedGenerations {
 }
 
 /**
- * Whether the schedule was removed. The marker must come last: an older release re-adds a schedule by appending an id.
+ * Whether the schedule was removed. A stored schedule that was added again can have an id after the marker.
  */
 export function isEnded({ submissions }: Cursor): boolean {
   return submissions.at(-1) === ENDED;

@@ -81,18 +81,12 @@ function fromLastExpiredTick<R extends TickRange>(calendar: Calendar, range: R, 
 
 /**
  * Call with a schedule that has just been changed, paused or removed. Skips superseded ticks from before `oldestMs`.
- * @param mayShortenBackfill True from cluster version 14. Older auditors expect every tick of a backfill.
  */
-export function withoutExpiredTicks(
-  calendar: Calendar,
-  changed: Cursor,
-  oldestMs: number,
-  mayShortenBackfill: boolean,
-): Cursor {
+export function withoutExpiredTicks(calendar: Calendar, changed: Cursor, oldestMs: number): Cursor {
   if (validateTimetables(changed, calendar) !== undefined) return changed;
   const { replaced, backfill } = changed;
   const shortened = { ...changed, replaced: replaced && fromLastExpiredTick(calendar, replaced, oldestMs) };
-  if (backfill === undefined || !mayShortenBackfill || !isEnded(changed)) return shortened;
+  if (backfill === undefined || !isEnded(changed)) return shortened;
   const rest = fromLastExpiredTick(calendar, backfill, oldestMs);
   // An operator's backfill records every tick. Only a backfill after an outage can exceed this limit.
   const isWhole = rest === backfill || countBackfillTicks(calendar, backfill) <= BACKFILL_TICKS_MAX;

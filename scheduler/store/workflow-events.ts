@@ -13,7 +13,7 @@ import { expandedResult } from '../model/values/opaque.js';
 
 /** An event stays in the store until the conductor has processed it, so a crash cannot lose it. */
 export const workflowEventType = t.variants({
-  /** Written in the transaction that ends a step. `keptBytes` stay in the store for its `undo` (cluster version 14). */
+  /** Written in the transaction that ends a step. `keptBytes` stay in the store for its `undo`. */
   'step-ended': { end: stepEndType, endedMs: t.int, keptBytes: t.optional(t.int) },
   /** Written when a workflow run ends while some steps are still open. The conductor then cancels those steps. */
   'run-ended': { open: t.array(t.string) },

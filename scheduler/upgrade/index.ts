@@ -1,3 +1,2 @@
-export { lagsBehind } from './cluster-version.js';
-export { findFieldNeedingOrder } from './definition-requirements.js';
-export { storeUpgrader, upgrader, UPGRADER_ACTOR, type UpgraderParams } from './upgrader.js';
+export { UPGRADER_ACTOR } from './after-upgrade.js';
+export { storeUpgrader, type ClusterNodes } from './upgrader.js';

@@ -1,21 +1,34 @@
 import { actor, type Actor, type Question } from '../../runtime/actor/actor.js';
-import { addressOf, nodeOf, type NodeId } from '../../runtime/actor/address.js';
+import { addressOf, nodeOf, type Address, type NodeId } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
-import { combineMessages, messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
-import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
+import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
+import { clusterVersionOf, coordinatorAnswers } from '../../protocols/coordinator/index.js';
 import { observed } from '../observations.js';
-import { newStoreClient, storeTimers, transact, type StoreClient } from '../../protocols/recipes/client/client.js';
+import {
+  newStoreClient,
+  readStore,
+  storeTimers,
+  transact,
+  type Settled,
+  type StoreClient,
+} from '../../protocols/recipes/client/client.js';
 import { KEYS, understoodVersionKey } from '../store/keys.js';
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
-import { isAbsent, isUnchanged, put } from '../store/operations.js';
-import { decode } from '../model/execution/records.js';
+import { isUnchanged, put } from '../store/operations.js';
+import { entriesIn } from '../store/pages.js';
+import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
-
-/** The path of the upgrader actor. Every node runs one, and it reports the node's newest supported cluster version. */
-export const UPGRADER_ACTOR = 'upgrader';
+import { readinessRequests, UPGRADER_ACTOR, type StoreReady } from './after-upgrade.js';
+import {
+  isMigrated,
+  migrate,
+  migrationSettled,
+  type Migrating,
+  type MigrationContinuation,
+} from './migrations/migrate.js';
 
 const versionMessages = messages('upgrade', {
-  /** Sent to every node just before the version is raised. Builds without version support do not reply. */
+  /** Sent to every node just before the version is raised. */
   'tell-version': {},
   'newest-version': { version: t.int },
 });
@@ -24,25 +37,34 @@ const upgraderMessages = combineMessages(
   versionMessages,
   messages('upgrader-news', {
     'review-version': {},
+    'migrate-now': {},
     /** The current list of nodes that run the scheduler, as known to this process. */
     'members-changed': { members: t.array(t.string) },
   }),
+  readinessRequests,
   storeTimers,
   coordinatorAnswers,
 );
 type UpgraderMessage = MessageOf<typeof upgraderMessages>;
 type UpgraderContext = Context<UpgraderMessage>;
 
-const versionType = t.object({ version: t.int });
-type Version = Infer<typeof versionType>;
-
-export type UpgraderParams = {
-  /** The newest cluster version that this build supports. */
+/** The nodes that must agree on the cluster version. */
+export type ClusterNodes = {
+  /** The newest cluster version that this node supports. */
   readonly newest: number;
   /** The initial list of nodes that run the scheduler. */
   readonly members: readonly NodeId[];
   /** The nodes that hold the store but do not run the scheduler. */
   readonly stores: readonly NodeId[];
+};
+
+export type UpgraderParams = ClusterNodes & {
+  /** The local actors that wait for `store-ready`. */
+  readonly actors: readonly string[];
+  /** Only the dispatcher's key layout has migrations. */
+  readonly hasDispatcher: boolean;
+  /** True if the store is only this node's replica, as on gossip. */
+  readonly isReplica: boolean;
 };
 
 /** The final check before the cluster version is raised: every node is asked which version it supports. */
@@ -52,34 +74,51 @@ interface Round {
   readonly left: Set<NodeId>;
 }
 
-interface UpgraderState {
+type Continuation = MigrationContinuation | { readonly kind: 'probe' | 'found' | 'announce' | 'raise' };
+
+interface UpgraderState extends Migrating {
   readonly params: UpgraderParams;
   members: readonly NodeId[];
-  readonly store: StoreClient;
+  readonly store: StoreClient<Continuation>;
+  /** What a store without a version has turned out to be. A `new` store is about to get its version. */
+  unversioned: 'unknown' | 'probing' | 'new' | 'old';
+  phase: 'waiting' | 'migrating' | 'ready';
   /** The cluster version in this node's last `version-reached` event. Initially 0. */
   reached: number;
+  isAnnouncing: boolean;
   round: Round | null;
   /** The nodes that were blocking the next version at the last report. */
   waitsFor: string;
 }
 
 const MIRROR = 'versions';
-const CONTINUATION = Object.freeze({ announce: 'announce', step: 'step' });
+const ROUND_TAG = 'round';
 const REVIEW_MS = 5_000;
+const RETRY_MS = 500;
 const RESPONSE_TIMEOUT_MS = 2_000;
 
 /**
- * Raises the cluster version, in one step, to the newest version that all nodes support. Each member publishes its
- * newest version in the store, but that record is stale if the node has since been downgraded. So the member whose name
- * sorts first asks every node directly, and then raises the version with a conditional transaction. A failed upgrade is
- * retried at the next periodic check.
+ * Prepares the store, and then lets the scheduler's other actors start:
+ *
+ * 1. An empty store gets this node's newest version. A store below `OLDEST_VERSION` must first be raised.
+ * 2. The migrations convert old records.
+ * 3. The actors get `store-ready`.
+ *
+ * It also raises the cluster version, in one step, to the newest version that all nodes support. Each member publishes
+ * its newest version in the store, but that record is stale if the node has since been rolled back. So the member whose
+ * name sorts first asks every node directly, and then raises the version with a conditional transaction.
  */
 export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = actor(upgraderMessages, {
   init: (params: UpgraderParams): UpgraderState => ({
     params,
     members: params.members,
     store: newStoreClient(),
+    unversioned: 'unknown',
+    phase: 'waiting',
+    missingMarkers: params.hasDispatcher ? null : [],
+    scan: null,
     reached: 0,
+    isAnnouncing: false,
     round: null,
     waitsFor: '',
   }),
@@ -88,14 +127,19 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
     reviewLater(context);
   },
   on: {
-    ...storeHandlers<UpgraderState, UpgraderContext>(onStore, reviewLater),
+    ...storeHandlers<UpgraderState, UpgraderContext>(onStore, (context) => reviewLater(context)),
+    'await-store'(context, { phase }) {
+      if (phase === 'ready') context.send(context.sender as Address<StoreReady>, { type: 'store-ready' });
+    },
+    'migrate-now': migrate,
     'tell-version': (context, { params }) => context.reply({ type: 'newest-version', version: params.newest }),
     'newest-version'(context, state, { version }) {
       if (state.round === null) return;
       const node = nodeOf(context.sender);
-      if (version <= state.reached) return waitFor(context, state, [node]);
+      if (version < nextVersion(state)) return waitFor(context, state, [node]);
       state.round.version = Math.min(state.round.version, version);
-      if (state.round.left.delete(node) && state.round.left.size === 0) takeStep(context, state, state.round.version);
+      if (state.round.left.delete(node) && state.round.left.size === 0)
+        writeVersion(context, state, state.round.version, 'raise');
     },
     'members-changed'(context, state, { members }) {
       state.members = members;
@@ -109,7 +153,7 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
   },
   signals: {
     askTimedOut(context, state, question: Question) {
-      if (question.tag === CONTINUATION.step) {
+      if (question.tag === ROUND_TAG) {
         if (state.round !== null) waitFor(context, state, [...state.round.left]);
       } else storeTimedOut(context, state, question, onStore);
     },
@@ -120,10 +164,10 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
  * The upgrader of a store-only node. It only reports the node's newest supported cluster version. The node learns the
  * current version from handshakes with its peers.
  */
-export const storeUpgrader: Actor<UpgraderParams, MessageOf<typeof versionMessages>, UpgraderParams> = actor(
+export const storeUpgrader: Actor<ClusterNodes, MessageOf<typeof versionMessages>, ClusterNodes> = actor(
   versionMessages,
   {
-    init: (params: UpgraderParams) => params,
+    init: (params: ClusterNodes) => params,
     on: {
       'tell-version': (context, { newest }) => context.reply({ type: 'newest-version', version: newest }),
       'newest-version': () => undefined,
@@ -131,8 +175,8 @@ export const storeUpgrader: Actor<UpgraderParams, MessageOf<typeof versionMessag
   },
 );
 
-function reviewLater(context: UpgraderContext): void {
-  context.setTimer('review', REVIEW_MS, { type: 'review-version' });
+function reviewLater(context: UpgraderContext, delayMs = REVIEW_MS): void {
+  context.setTimer('review', delayMs, { type: 'review-version' });
 }
 
 function isUpToDate({ node }: UpgraderContext, state: UpgraderState): boolean {
@@ -140,43 +184,101 @@ function isUpToDate({ node }: UpgraderContext, state: UpgraderState): boolean {
   return state.reached >= newest && versionAt(state, understoodVersionKey(node)) === newest;
 }
 
-function onStore(context: UpgraderContext, state: UpgraderState, event: StoreEvent): void {
-  if (event.kind === 'changed') review(context, state);
-  // All nodes have replied, so this failure comes from the write that raises the version. The next check starts over.
-  else if (event.settled.kind !== 'done' && state.round?.left.size === 0) state.round = null;
+function onStore(context: UpgraderContext, state: UpgraderState, event: StoreEvent<Continuation>): void {
+  if (event.kind === 'changed') return review(context, state);
+  const { settled } = event;
+  const { kind } = settled.continuation;
+  if (kind === 'probe' || kind === 'found') foundingSettled(context, state, settled);
+  else if (kind === 'announce') state.isAnnouncing = false;
+  // If the write failed, the next review starts over.
+  else if (kind === 'raise') state.round = null;
+  else {
+    migrationSettled(context, state, { ...settled, continuation: { kind } });
+    if (isMigrated(state)) review(context, state);
+  }
 }
 
-/** Reports the cluster version, announces this node's newest version, and starts an upgrade if one is possible. */
+/** Takes whichever step is possible. It is safe to call at any time. */
 function review(context: UpgraderContext, state: UpgraderState): void {
-  const { params, store } = state;
-  if (!isFilled(store, MIRROR)) return;
-  const reached = versionAt(state, KEYS.clusterVersion) ?? 1;
-  if (reached > state.reached) {
-    state.reached = reached;
-    state.round = null;
-    context.observe(observed.versionReached(reached));
+  if (!isFilled(state.store, MIRROR)) return;
+  const version = versionAt(state, KEYS.clusterVersion);
+  if (version === undefined && state.unversioned !== 'old') return probe(context, state);
+  if (version !== undefined && version >= OLDEST_VERSION) adopt(context, state, version);
+  if (versionAt(state, understoodVersionKey(context.node)) !== state.params.newest) announce(context, state);
+  else if (nextVersion(state) <= state.params.newest && state.round === null) startRound(context, state);
+}
+
+/** Finds out whether a store without a version is empty, or is older than cluster versions. */
+function probe(context: UpgraderContext, state: UpgraderState): void {
+  if (state.unversioned !== 'unknown') return;
+  state.unversioned = 'probing';
+  const reads = [
+    { kind: 'get', key: KEYS.clusterVersion },
+    { kind: 'range', prefix: KEYS.all, limit: 1 },
+  ] as const;
+  readStore(context, state.store, reads, { kind: 'probe' });
+}
+
+function foundingSettled(context: UpgraderContext, state: UpgraderState, settled: Settled<Continuation>): void {
+  if (settled.kind === 'failed') {
+    state.unversioned = 'unknown';
+    return reviewLater(context, RETRY_MS);
   }
-  const ownKey = understoodVersionKey(context.node);
-  if (versionAt(state, ownKey) !== params.newest) {
-    const announcement = { compare: [], then: [put(ownKey, { version: params.newest })], else: [] };
-    if (store.pending.size === 0) transact(context, store, announcement, { upgrade: CONTINUATION.announce });
-    return;
+  if (settled.continuation.kind === 'found') return;
+  const [first] = entriesIn(settled.results).entries;
+  // If the probe has found a version, another member has just written it, and the watch will deliver it.
+  state.unversioned = first === undefined || first.key === KEYS.clusterVersion ? 'new' : 'old';
+  if (first !== undefined) return review(context, state);
+  // An empty replica does not prove that the cluster is new, and a higher version would shut out older members.
+  const { isReplica, newest } = state.params;
+  const version = isReplica && state.members.some((member) => member !== context.node) ? OLDEST_VERSION : newest;
+  writeVersion(context, state, version, 'found');
+}
+
+/** Migrates the store, releases the waiting actors, and reports each new version. */
+function adopt(context: UpgraderContext, state: UpgraderState, version: number): void {
+  const { actors, newest } = state.params;
+  if (state.phase === 'waiting' && version <= newest) {
+    state.phase = 'migrating';
+    migrate(context, state);
   }
-  if (reached >= params.newest || state.round !== null) return;
-  const announcedBy = (member: NodeId): number => versionAt(state, understoodVersionKey(member)) ?? 1;
-  const behind = state.members.filter((member) => announcedBy(member) <= reached);
+  if (state.phase === 'migrating') {
+    if (!isMigrated(state)) return;
+    state.phase = 'ready';
+    for (const name of actors) context.send(addressOf<StoreReady>(context.node, name), { type: 'store-ready' });
+  }
+  if (version <= state.reached) return;
+  state.reached = version;
+  context.observe(observed.versionReached(version));
+}
+
+function announce(context: UpgraderContext, state: UpgraderState): void {
+  if (state.isAnnouncing) return;
+  state.isAnnouncing = true;
+  const write = put(understoodVersionKey(context.node), { version: state.params.newest });
+  transact(context, state.store, { compare: [], then: [write], else: [] }, { kind: 'announce' });
+}
+
+/** The lowest version that the store can be raised to. */
+function nextVersion(state: UpgraderState): number {
+  return Math.max((versionAt(state, KEYS.clusterVersion) ?? 0) + 1, OLDEST_VERSION);
+}
+
+function startRound(context: UpgraderContext, state: UpgraderState): void {
+  const members = [...new Set([context.node, ...state.members])];
+  const announcedBy = (member: NodeId): number => versionAt(state, understoodVersionKey(member)) ?? 0;
+  const behind = members.filter((member) => announcedBy(member) < nextVersion(state));
   if (behind.length > 0) return waitFor(context, state, behind);
-  if ([...state.members].sort()[0] !== context.node) return;
-  askAll(context, state, Math.min(...state.members.map(announcedBy)));
+  if (members.toSorted()[0] === context.node) askAll(context, state, Math.min(...members.map(announcedBy)));
 }
 
 function askAll(context: UpgraderContext, state: UpgraderState, version: number): void {
   const others = [...state.members, ...state.params.stores].filter((node) => node !== context.node);
-  if (others.length === 0) return takeStep(context, state, version);
   state.round = { version, left: new Set(others) };
+  if (others.length === 0) return writeVersion(context, state, version, 'raise');
   for (const node of others) {
     const address = addressOf<MessageOf<typeof versionMessages>>(node, UPGRADER_ACTOR);
-    context.ask(address, { type: 'tell-version' }, { timeoutMs: RESPONSE_TIMEOUT_MS, tag: CONTINUATION.step });
+    context.ask(address, { type: 'tell-version' }, { timeoutMs: RESPONSE_TIMEOUT_MS, tag: ROUND_TAG });
   }
 }
 
@@ -186,18 +288,21 @@ function waitFor(context: UpgraderContext, state: UpgraderState, nodes: readonly
   const waitsFor = [...nodes].sort().join(', ');
   if (waitsFor === state.waitsFor) return;
   state.waitsFor = waitsFor;
-  context.observe(observed.versionWaits(state.reached + 1, waitsFor));
+  context.observe(observed.versionWaits(nextVersion(state), waitsFor));
 }
 
-function takeStep(context: UpgraderContext, state: UpgraderState, version: number): void {
+function writeVersion(context: UpgraderContext, state: UpgraderState, version: number, kind: 'found' | 'raise'): void {
   const before = entriesOf(state.store, MIRROR).get(KEYS.clusterVersion);
-  const isAsBefore =
-    before === undefined ? isAbsent(KEYS.clusterVersion) : isUnchanged(KEYS.clusterVersion, before.modRevision);
-  const step = { compare: [isAsBefore], then: [put(KEYS.clusterVersion, { version })], else: [] };
-  transact(context, state.store, step, { upgrade: CONTINUATION.step });
+  // Another member may have been faster, and the version must never go down.
+  if (before !== undefined && (kind === 'found' || clusterVersionOf(before.value) >= version)) {
+    state.round = null;
+    return;
+  }
+  const compare = [isUnchanged(KEYS.clusterVersion, before?.modRevision ?? 0)];
+  transact(context, state.store, { compare, then: [put(KEYS.clusterVersion, { version })], else: [] }, { kind });
 }
 
 function versionAt({ store }: UpgraderState, key: string): number | undefined {
   const entry = entriesOf(store, MIRROR).get(key);
-  return entry === undefined ? undefined : decode<Version>(versionType, entry)?.value.version;
+  return entry && clusterVersionOf(entry.value);
 }

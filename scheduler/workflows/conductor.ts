@@ -10,7 +10,6 @@ import { KEYS, lastPartOf } from '../store/keys.js';
 import { runIdOf } from '../model/execution/ids.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
 import { decodePlaced } from '../store/places.js';
-import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { onCancelResponse, removeEvent, addEvent } from './cleanup.js';
 import { moveSettled, reviewRuns } from './review-runs.js';
 import { nextDeadlineMsOf } from './progress.js';
@@ -56,7 +55,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
   init: (options: SchedulerOptions & Plain): ConductorState => newConductorState(options),
   start(context, state) {
     askForTime(context);
-    followVersion(context, state.store);
+    election.join(context, state);
   },
   on: {
     ...storeHandlers<ConductorState, ConductorContext>(onStore, reviewIfLeader),
@@ -119,10 +118,7 @@ function onStepDown(_context: ConductorContext, state: ConductorState): void {
 }
 
 function onStore(context: ConductorContext, state: ConductorState, event: StoreEvent<ConductorContinuation>): void {
-  if (state.leadership === null) {
-    if (isAssigning(state.store)) election.join(context, state);
-    return;
-  }
+  if (state.leadership === null) return;
   if (event.kind === 'settled') {
     const { continuation } = event.settled;
     if (continuation.kind === 'wake') return wakeSettled(context, state, continuation, event.settled);

@@ -34,9 +34,9 @@ import {
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { isTerminal } from '../model/execution/execution.js';
-import { listingEnd } from '../upgrade/cluster-version.js';
 import { capacityOf } from '../capacity/gate.js';
 import { StoreRoom } from './store-room.js';
+import { listingEnd } from '../store/end-run.js';
 
 /**
  * After a rejected transaction, wait this long before checking the workflow run again. The caches can then catch up.
@@ -150,7 +150,7 @@ function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
  * events. It commits only if the conductor is still the leader and the workflow run is unchanged.
  */
 function moveTransaction(
-  { store, leadership: { guard } }: LeaderState,
+  { leadership: { guard } }: LeaderState,
   before: StoredPlaced,
   { run, started }: Progress,
   events: readonly KeyValue[],
@@ -160,8 +160,8 @@ function moveTransaction(
   return {
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
-      ...listingEnd(store, run, moveOn(before, run)).then,
-      ...started.flatMap((execution) => putInPlace(execution, 1, 0, before.form)),
+      ...listingEnd(run, moveOn(before, run)).then,
+      ...started.flatMap((execution) => putInPlace(execution, 1, 0)),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],

@@ -22,6 +22,7 @@ import { httpServerSchema } from './http-config.js';
 import { MEMBERS_FILE, membersOf } from './topology.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
 import { DEFAULT_ABORT_GRACE_MS } from './executor-defaults.js';
+import { OLDEST_VERSION } from '../../scheduler/model/index.js';
 
 const MAX_CONFIG_BYTES = 256 * 1024;
 
@@ -143,7 +144,12 @@ export const configSchema = z.strictObject({
   coordinatorOptions: z.unknown().optional(),
   dataDirectory: z.string().min(1),
   /** Caps the cluster's data format version, so that an upgrade can be rolled back. One node's cap applies to all. */
-  stayAtVersion: z.int().min(1).optional(),
+  stayAtVersion: z
+    .int()
+    .min(OLDEST_VERSION, {
+      error: `must be at least ${OLDEST_VERSION}. Remove it, and upgrade a cluster below that version with a full stop`,
+    })
+    .optional(),
   /** The HTTP server. Off by default. */
   http: httpServerSchema.optional(),
   /** Definitions that are submitted once, when the node starts. */

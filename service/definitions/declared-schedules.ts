@@ -4,7 +4,7 @@ import type { SchedulerReply } from '../client/scheduler-client.js';
 import { createHash } from 'node:crypto';
 import { declaredId, executionIdOf, isSameTask } from '../../scheduler/model/index.js';
 import { changedFields } from '../../scheduler/definitions/index.js';
-import { findFieldNeedingOrder } from '../../scheduler/upgrade/index.js';
+import { findFieldNeedingDispatcher } from '../../scheduler/definitions/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';
 import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
@@ -83,7 +83,7 @@ function changesOf(
   const changes = tasks.flatMap((task): readonly DeclaredChange[] => {
     const before = known.get(task.id);
     const taskId = task.id;
-    const rejected = coordinator === 'gossip' ? findFieldNeedingOrder(task) : undefined;
+    const rejected = coordinator === 'gossip' ? findFieldNeedingDispatcher(task) : undefined;
     if (rejected !== undefined) return [{ taskId, change: 'reject', fields: [rejected] }];
     if (task.schedule.kind !== 'cron') {
       if (before !== undefined) return [{ taskId, change: 'run', fields: [] }];

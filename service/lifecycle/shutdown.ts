@@ -1,5 +1,5 @@
 import type { RunningNode } from '../../runtime/node/index.js';
-import { RUNNER_ACTOR, type RunnerAnswer, WORKER_ACTOR, type ClaimsLeft } from '../../scheduler/model/index.js';
+import { RUNNER_ACTOR, type RunnerAnswer, WORKER_ACTOR } from '../../scheduler/model/index.js';
 import { performance, sleep as wait } from '../../runtime/node/real-time.js';
 import { askActor } from '../client/node-queries.js';
 import type { Farewell } from '../../protocols/coordinator/index.js';
@@ -23,14 +23,11 @@ export async function drainRunner(node: RunningNode, graceMs: number, halted?: A
 
 /** Stops accepting work, and returns the number of remaining attempts. Undefined if the worker does not respond. */
 export async function stopAcceptingWork(node: RunningNode): Promise<Left | undefined> {
-  const claimed = await askActor(node, WORKER_ACTOR, { type: 'drain' });
-  if (claimed?.type !== 'claims-left') return claimed && { count: 0, isClosed: true };
-  const { count, hasRunner } = claimed as ClaimsLeft;
-  if (!hasRunner) return { count, isClosed: true };
-  const given = await askActor(node, RUNNER_ACTOR, { type: 'drain' });
-  if (given?.type !== 'attempts-left') return given && { count, isClosed: true };
-  const left = given as RunnerAnswer<'attempts-left'>;
-  return { count: count + left.count, isClosed: left.isClosed };
+  const response = await askActor(node, node.stateOf(RUNNER_ACTOR, () => true) ? RUNNER_ACTOR : WORKER_ACTOR, {
+    type: 'drain',
+  });
+  if (response?.type !== 'attempts-left') return response && { count: 0, isClosed: true };
+  return response as RunnerAnswer<'attempts-left'>;
 }
 
 /** The timeout for announcing that this node is leaving. Announcing only speeds up failover by a second or two. */

@@ -1,15 +1,8 @@
-import type { ActorSpec } from '../../runtime/actor/actor.js';
-import type { RunningNode } from '../../runtime/node/index.js';
+import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import { waitUntil } from '../../runtime/node/real-time.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
-import {
-  lagsBehind,
-  storeUpgrader,
-  upgrader,
-  UPGRADER_ACTOR,
-  type UpgraderParams,
-} from '../../scheduler/upgrade/index.js';
-import { NEWEST_VERSION } from '../../scheduler/model/index.js';
+import { storeUpgrader, UPGRADER_ACTOR, type ClusterNodes } from '../../scheduler/upgrade/index.js';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../config/config.js';
 import { isMember, membersOf } from '../config/topology.js';
 import type { Log } from '../log/log.js';
@@ -20,13 +13,24 @@ import type { NodePart } from '../lifecycle/node-part.js';
 const OWN_STORE_TIMEOUT_MS = 20_000;
 const ETCD_TIMEOUT_MS = 3_000;
 
-/** Negotiates the cluster version with the other nodes, and switches this node to it. */
-export function upgradePart(config: NodeConfig, log: Log, membership?: Membership): NodePart {
+const FULL_STOP = `a cluster below version ${OLDEST_VERSION} upgrades with a full stop: stop all nodes, and then start them all on this release`;
+
+/** The nodes that must agree on the cluster version. */
+export function clusterNodesOf(config: NodeConfig, membership?: Membership): ClusterNodes {
   const members = membership?.membersAtStart ?? membersOf(config);
   const stores = config.stores.filter((store) => !members.includes(store));
-  const params: UpgraderParams = { newest: newestVersionOf(config), members, stores };
-  const definition = isMember(config) ? upgrader : storeUpgrader;
-  let reached = 1;
+  return { newest: newestVersionOf(config), members, stores };
+}
+
+/**
+ * Switches this node to the cluster version that its upgrader reports, and tells the operator what an upgrade waits for.
+ * A member's upgrader is one of the scheduler's actors.
+ */
+export function upgradePart(config: NodeConfig, log: Log, membership?: Membership): NodePart {
+  let reached = 0;
+  /** The nodes that keep an old store from being raised. The scheduler cannot start until they are upgraded. */
+  let blockers: string | undefined;
+  const oldPeers = new Set<string>();
   let running: RunningNode | undefined;
   const notifyUpgrader = (): void => {
     if (running === undefined || membership === undefined || !isMember(config)) return;
@@ -34,18 +38,33 @@ export function upgradePart(config: NodeConfig, log: Log, membership?: Membershi
     client.ask(UPGRADER_ACTOR, { type: 'members-changed', members: membership.members });
     client.close();
   };
+  const params = clusterNodesOf(config, membership);
   return {
-    actors: [{ name: UPGRADER_ACTOR, definition, params }],
-    observedTypes: ['raft-configured', 'version-waits', 'version-reached'],
+    actors: isMember(config) ? [] : [{ name: UPGRADER_ACTOR, definition: storeUpgrader, params }],
+    observedTypes: ['raft-configured', 'version-waits', 'version-reached', 'records-migrated'],
     observed(record) {
       // `Membership` receives each event before this component does, so its member list is already up to date.
       if (record.observation.type === 'raft-configured') notifyUpgrader();
-      const change = schedulerObservation(record, 'version-waits', 'version-reached');
-      if (change === undefined) return;
-      const { type, version } = change;
-      if (type === 'version-waits') return log('info', type, { version, nodes: change.nodes });
-      reached = version;
-      running?.raiseVersion(version);
+      const event = schedulerObservation(record, 'version-waits', 'version-reached', 'records-migrated');
+      if (event?.type === 'version-reached') {
+        reached = event.version;
+        running?.raiseVersion(reached);
+      } else if (event !== undefined) {
+        const { type, ...fields } = event;
+        const isBlocked = event.type === 'version-waits' && event.version === OLDEST_VERSION;
+        blockers = isBlocked ? event.nodes : undefined;
+        log('info', type, isBlocked ? { ...fields, remedy: FULL_STOP } : fields);
+      }
+    },
+    noticed(event) {
+      if (event.type === 'peer-connected') oldPeers.delete(event.peer);
+      if (!isRefusalByOldPeer(event) || reached > 0 || oldPeers.has(event.peer)) return;
+      oldPeers.add(event.peer);
+      log('warn', 'peer-too-old', { peer: event.peer, remedy: FULL_STOP });
+    },
+    outage() {
+      const nodes = oldPeers.size > 0 ? [...oldPeers].toSorted().join(', ') : blockers;
+      return reached > 0 || nodes === undefined ? undefined : `${config.node} waits for ${nodes}, because ${FULL_STOP}`;
     },
     started(node) {
       running = node;
@@ -55,33 +74,36 @@ export function upgradePart(config: NodeConfig, log: Log, membership?: Membershi
   };
 }
 
+/** A peer that does not even accept the oldest version of this build runs an earlier release, or is pinned to one. */
+function isRefusalByOldPeer(event: NodeEvent): event is Extract<NodeEvent, { type: 'refused-by-peer' }> {
+  return (
+    event.type === 'refused-by-peer' &&
+    event.code === 'wrong-version' &&
+    event.reason.startsWith(`message schema ${OLDEST_VERSION},`)
+  );
+}
+
 /**
- * A new cluster starts at version 1 and then upgrades itself. On a single node, this delays startup until all `actors`
- * have seen the newest version, so that the first task can use every feature. A node with peers never waits, because
- * the peers may be started much later.
+ * Delays the startup of a node without peers until its scheduler accepts work. A node with peers never waits, because the
+ * peers may be started much later.
  */
-export function soleNodeUpgradePart(
-  config: NodeConfig,
-  actors: readonly ActorSpec[],
-  hasHalted: () => boolean,
-): NodePart {
+export function soleNodeStartPart(config: NodeConfig, hasHalted: () => boolean): NodePart {
   if (Object.keys(config.peers).some((peer) => peer !== config.node)) return {};
-  const newest = newestVersionOf(config);
   let isBlocked = false;
+  let hasTime = false;
   let reached = 0;
-  const isUpgraded = (node: RunningNode): boolean =>
-    reached >= newest && !actors.some(({ name }) => node.stateOf(name, (state: object) => lagsBehind(state, newest)));
   return {
-    observedTypes: ['version-waits', 'version-reached'],
+    observedTypes: ['version-waits', 'version-reached', 'cluster-time'],
     observed(record) {
-      const event = schedulerObservation(record, 'version-waits', 'version-reached');
+      const event = schedulerObservation(record, 'version-waits', 'version-reached', 'cluster-time');
       // Stop waiting if the upgrade needs other nodes. The stored member list may name some, even if `peers` is empty.
-      if (event?.type === 'version-waits') isBlocked = true;
-      else if (event !== undefined) reached = event.version;
+      isBlocked ||= event?.type === 'version-waits';
+      hasTime ||= event?.type === 'cluster-time';
+      if (event?.type === 'version-reached') reached = event.version;
     },
-    async started(node) {
+    async started() {
       const timeoutMs = config.etcd === undefined ? OWN_STORE_TIMEOUT_MS : ETCD_TIMEOUT_MS;
-      await waitUntil(() => hasHalted() || isBlocked || isUpgraded(node), timeoutMs);
+      await waitUntil(() => hasHalted() || isBlocked || (hasTime && reached >= newestVersionOf(config)), timeoutMs);
     },
   };
 }

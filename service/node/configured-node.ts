@@ -11,7 +11,7 @@ import { ControlVerbs } from '../control/control-verbs.js';
 import { resultsPart } from '../control/run-results.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { NodeLogs } from '../run-logs/node-logs.js';
-import { schedulerPart } from './scheduler-part.js';
+import { schedulerPart, type Surroundings } from './scheduler-part.js';
 import type { NodeConfig } from '../config/config.js';
 import { isMember } from '../config/topology.js';
 import { coordinationOf, loadCoordinator, memberPart, storePart } from './coordination-parts.js';
@@ -28,8 +28,9 @@ import { quorumPart } from '../status/quorum-part.js';
 import { recordedCoordinatorPart } from '../membership/recorded-coordinator.js';
 import { peersPart, Reloader, type ConfigChanges } from '../lifecycle/reload.js';
 import { ROUTINE_OBSERVATIONS } from '../log/observation-log.js';
-import { newestVersionOf, soleNodeUpgradePart, upgradePart } from '../membership/upgrade-part.js';
+import { clusterNodesOf, newestVersionOf, soleNodeStartPart, upgradePart } from '../membership/upgrade-part.js';
 import { withoutUndefined } from '../client/without-undefined.js';
+import { OLDEST_VERSION } from '../../scheduler/model/index.js';
 
 export interface ConfiguredNodeOptions {
   readonly log: Log;
@@ -95,12 +96,16 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...(tls === undefined ? [] : [certificates!.peerCertificatesPart(tls)]),
     disks,
     ...(membership === undefined ? [] : [membership]),
+    // An old peer also causes a loss of quorum, and this component has the better explanation.
+    upgradePart(config, log, membership),
     quorum,
     // The run logs must be open before the servers listen.
     ...(logs === undefined ? [] : [logs]),
     ...(apiServerParts?.(config, condition, log, tls, archive?.peers) ?? []),
-    ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, archive !== undefined)),
-    upgradePart(config, log, membership),
+    ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, {
+      hasArchive: archive !== undefined,
+      nodes: clusterNodesOf(config, membership),
+    })),
     healing,
     fakeTimersPart(log),
     refusedWritesPart(log),
@@ -136,7 +141,10 @@ export async function startHostedNode(
   const parts = [
     status,
     logs,
-    ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, false)),
+    ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, {
+      hasArchive: false,
+      nodes: clusterNodesOf(config),
+    })),
     upgradePart(config, options.log),
     refusedWritesPart(options.log),
   ];
@@ -201,6 +209,7 @@ function runtimeOptionsOf(config: NodeConfig): Omit<NodeOptions, 'actors'> {
     listen: config.listen,
     peers: config.peers,
     dataDirectory: config.dataDirectory,
+    oldestVersion: OLDEST_VERSION,
     newestVersion: newestVersionOf(config),
     allowPlaintext: config.allowPlaintext,
     journal: config.journal ?? 'written',
@@ -217,7 +226,7 @@ async function clusterPartsOf(
   { log, functions = new Map(), isControlled = true }: ConfiguredNodeOptions,
   hasHalted: () => boolean,
   logs: NodeLogs | undefined,
-  hasArchive: boolean,
+  surroundings: Surroundings,
 ): Promise<readonly NodePart[]> {
   const parts: NodePart[] = [resultsPart(), capacityWarningsPart(config.coordinator, log)];
   const coordinator = await loadCoordinator(config);
@@ -232,9 +241,9 @@ async function clusterPartsOf(
     const definitions = readsTasks
       ? [(await import('../definitions/submit-definitions.js')).definitionsPart(config, log)]
       : [];
-    const scheduler = await schedulerPart(config, functions, log, logs.buffer, hasArchive);
-    // Components start in order, so a node without peers raises the cluster version before it submits or accepts work.
-    parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler);
+    const scheduler = await schedulerPart(config, functions, log, logs.buffer, surroundings);
+    // Components start in order, so a node without peers prepares its store before it submits or accepts work.
+    parts.push(member, soleNodeStartPart(config, hasHalted), ...definitions, scheduler);
     parts.push({ handOver: () => logs.flush() });
     if (etcd !== undefined) parts.push(etcd.rangeWarmUpPart());
   } else if (config.tasks !== undefined) {

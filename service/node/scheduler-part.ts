@@ -18,6 +18,13 @@ import { loadCoordinator } from './coordination-parts.js';
 import type { LogBuffer } from '../run-logs/log-buffer.js';
 import { RunnerLink } from './runner-link.js';
 import { sleepsWhenIdle, SoleNode } from './sole-node.js';
+import type { ClusterNodes } from '../../scheduler/upgrade/index.js';
+
+/** What the scheduler needs to know about the rest of the node and the cluster. */
+export interface Surroundings {
+  readonly hasArchive?: boolean;
+  readonly nodes?: ClusterNodes;
+}
 
 /** A member's scheduler: its actors, and the executors that run its attempts. */
 export async function schedulerPart(
@@ -25,7 +32,7 @@ export async function schedulerPart(
   given: ReadonlyMap<string, TaskFunction>,
   log: Log,
   logs?: LogBuffer,
-  hasArchive = false,
+  { hasArchive = false, nodes }: Surroundings = {},
 ): Promise<NodePart> {
   const { guarantees } = await loadCoordinator(config);
   const external = await loadExternalExecutors(config, log);
@@ -39,17 +46,21 @@ export async function schedulerPart(
   let router: WorkRouter | undefined;
   const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions: [...functions.keys()] }));
   return {
-    actors: schedulerActors(guarantees, {
-      slots: config.scaling?.minSlots ?? config.slots,
-      prefetch: config.prefetch ?? 0,
-      abortGraceMs: config.abortGraceMs,
-      isSole: sole.wasSoleAtStart,
-      offer: WorkerOffer.NOTHING,
-      sessionsMax: config.http?.maxSessions ?? DEFAULT_MAX_SESSIONS,
-      auditsExecutions: config.journal !== undefined,
-      ...storeLimitsOf(config),
-      hasArchive,
-    }),
+    actors: schedulerActors(
+      guarantees,
+      {
+        slots: config.scaling?.minSlots ?? config.slots,
+        prefetch: config.prefetch ?? 0,
+        abortGraceMs: config.abortGraceMs,
+        isSole: sole.wasSoleAtStart,
+        offer: WorkerOffer.NOTHING,
+        sessionsMax: config.http?.maxSessions ?? DEFAULT_MAX_SESSIONS,
+        auditsExecutions: config.journal !== undefined,
+        ...storeLimitsOf(config),
+        hasArchive,
+      },
+      nodes,
+    ),
     work: (host) => (router = routerOf(config, functions, host, failures, link, external.create(host), sole.stalledMs)),
     observed(record) {
       offer.observed(record);

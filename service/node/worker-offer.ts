@@ -11,7 +11,7 @@ const FUNCTIONS_MAX = 2_000;
 /** What the node can currently run. */
 type Abilities = { readonly kinds: readonly string[]; readonly functions: readonly string[] };
 
-/** Sends the node's labels, queues and supported task types to its worker actors, so that they get matching work. */
+/** Sends the node's labels, queues and supported task types to its worker actor, so that it gets matching work. */
 export class WorkerOffer {
   /** The worker's initial capabilities: none, so that no work is assigned before the real list arrives. */
   static readonly NOTHING: Offer = Object.freeze({ types: [] });
@@ -59,7 +59,6 @@ export class WorkerOffer {
       ...functions.map(functionType),
     ];
     const offer: Offer = { labels, queues, ...(functions.length > FUNCTIONS_MAX ? {} : { types }) };
-    this.#client?.ask(WORKER_ACTOR, { type: 'offer-work', offer });
-    if (hasRunner(this.config)) this.#client?.ask(RUNNER_ACTOR, { type: 'offer-work', offer });
+    this.#client?.ask(hasRunner(this.config) ? RUNNER_ACTOR : WORKER_ACTOR, { type: 'offer-work', offer });
   }
 }

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { schedulerActors } from '../../scheduler/program.js';
-import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/index.js';
+import { storeUpgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/index.js';
 import { relayActor } from '../archive/relay.js';
 import { changeRelayActor } from '../backup/change-relay.js';
 import { findPackageFile } from '../packaging/package-files.js';
@@ -52,8 +52,7 @@ export function actorsOfProgram(node: string, program: RecordedProgram): readonl
     ...(program.stores.includes(node) ? storeActors(...coordination) : []),
     ...(program.isMember
       ? [...memberActors(...coordination), changeRelayActor, relayActor, ...schedulerActors(guarantees)]
-      : []),
-    { name: UPGRADER_ACTOR, definition: program.isMember ? upgrader : storeUpgrader, params: null },
+      : [{ name: UPGRADER_ACTOR, definition: storeUpgrader, params: null }]),
   ];
 }
 

@@ -48,8 +48,7 @@ export const outside: Actor<OutsideState, OutsideMessage, OutsideParams> = actor
     accepted(context, state, { submissionId, executionId }) {
       if (state.unanswered.delete(submissionId)) emit(context, { type: 'definition-accepted', executionId });
     },
-    rejected(context, state, { submissionId, reason, awaitsVersion }) {
-      if (awaitsVersion !== undefined) return submitLater(context, submissionId);
+    rejected(context, state, { submissionId, reason }) {
       emit(context, { type: 'definition-refused', taskId: state.unanswered.get(submissionId)?.id ?? '', reason });
     },
     'scheduler-failed': (context) => submitLater(context, context.answerTag),

@@ -99,11 +99,7 @@ function drawSetup(random: Random, focus: Focus): Setup {
   const epochMs = EPOCH_MS + random.between(0, 86_400_000);
   const idle = withParams(WORLDS[coordinator].scenario.setup(random, { tasks: [] }), { coordinator, options });
   const times = { faultMs: FAULT_MS, endMs: FAULT_MS + HEAL_MS, epochMs };
-  return focus.setup(
-    random,
-    { ...idle, epochMs },
-    { members: 3, ...times, canDispatch: coordinator !== 'gossip', isNewest: true },
-  );
+  return focus.setup(random, { ...idle, epochMs }, { members: 3, ...times, canDispatch: coordinator !== 'gossip' });
 }
 
 /** Merges parameters into every node whose parameters are not null. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import type { ActorSpec, AnyActorDefinition, Program } from '../../../runtime/actor/actor.js';
-import type { Plain } from '../../../runtime/schema/data.js';
+import type { Program } from '../../../runtime/actor/actor.js';
+import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
 import type { Random } from '../../../runtime/ports.js';
 import type { Coordinator } from '../../../protocols/coordinator/index.js';
 import { STORAGE_FAULT_POINTS } from '../../../runtime/storage/index.js';
@@ -17,8 +17,8 @@ import {
   SINK_ACTOR,
   type TaskDefinition,
 } from '../../../scheduler/index.js';
-import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../../scheduler/upgrade/index.js';
-import { VERSION_11, NEWEST_VERSION } from '../../../scheduler/model/index.js';
+import { storeUpgrader, UPGRADER_ACTOR, type ClusterNodes } from '../../../scheduler/upgrade/index.js';
+import { NEWEST_VERSION } from '../../../scheduler/model/index.js';
 import { scenario } from '../../../sim/define-scenario.js';
 import type { NodePlan, Scenario, Setup, SwarmOptions } from '../../../sim/index.js';
 import { smallerMemberships } from '../../../sim/minimise/smaller-memberships.js';
@@ -75,21 +75,13 @@ interface NodeParams {
   readonly members: readonly NodeId[];
   readonly options: DrawnOptions;
   readonly clientTimeoutMs: number;
-  /**
-   * The highest cluster version that the members support. The cluster upgrades to this version once the members have
-   * found each other.
-   */
+  /** The highest cluster version that the nodes support. */
   readonly newestVersion: number;
   /**
    * If true, workers emit an observation whenever they start or finish executing an attempt. The checks added by
    * `withRealWorkProperties` read these observations.
    */
   readonly observesWork?: boolean;
-  /**
-   * Members that are configured but never start. An upgrade needs every member, so the cluster stays at its old version
-   * until these are removed.
-   */
-  readonly absentMembers?: readonly NodeId[];
 }
 
 const DEFAULT_PARAMS = Object.freeze({
@@ -98,19 +90,14 @@ const DEFAULT_PARAMS = Object.freeze({
   newestVersion: NEWEST_VERSION,
 });
 
-/**
- * Fills in missing node parameters. Older saved regression cases have none, and ran with three members, default options
- * and cluster version 1.
- */
+/** Fills in missing node parameters. A saved regression can have none. */
 function nodeParams(params: Plain): NodeParams {
-  return { members: ['n1', 'n2', 'n3'], ...DEFAULT_PARAMS, newestVersion: 1, ...(params as NodeParams | null) };
+  return { members: ['n1', 'n2', 'n3'], ...DEFAULT_PARAMS, ...(params as NodeParams | null) };
 }
 
-/** The actor that upgrades the cluster. Every cluster starts at version 1. */
-function upgraderOf(definition: AnyActorDefinition, params: Plain, stores: readonly NodeId[]): readonly ActorSpec[] {
-  const { members: present, absentMembers = [], newestVersion: newest } = nodeParams(params);
-  const members = [...present, ...absentMembers];
-  return newest === 1 ? [] : [{ name: UPGRADER_ACTOR, definition, params: { newest, members, stores } }];
+function clusterNodes(params: Plain, stores: readonly NodeId[]): ClusterNodes {
+  const { members, newestVersion } = nodeParams(params);
+  return { newest: newestVersion, members, stores };
 }
 
 /** The observation types that can trigger the injection of a fault. */
@@ -161,21 +148,24 @@ function schedulerScenario(coordinator: Coordinator, world: World): Scenario {
       // Each node has an auditor actor, which keeps a copy of the store and reports changes to the properties. An
       // auditor pauses if the store has more than `auditRecordsMax` records. Disable that limit (0) unless the scenario
       // sets one.
-      const actors = schedulerActors(coordinator.guarantees, {
-        auditRecordsMax: 0,
-        ...(options.scheduler as object | null),
-      });
+      const actors = schedulerActors(
+        coordinator.guarantees,
+        {
+          auditRecordsMax: 0,
+          ...(options.scheduler as object | null),
+        },
+        clusterNodes(params, stores),
+      );
       return [
         ...coordinator.memberActors(node, { members, stores }, options.coordinator),
         ...(observesWork ? observingWork(actors) : actors),
-        ...upgraderOf(upgrader, params, stores),
       ];
     },
     store(node, params) {
       const { members, options } = nodeParams(params);
       return [
         ...coordinator.storeActors(node, { members, stores }, options.coordinator),
-        ...upgraderOf(storeUpgrader, params, stores),
+        { name: UPGRADER_ACTOR, definition: storeUpgrader, params: clusterNodes(params, stores) },
       ];
     },
     sink: () => [{ name: SINK_ACTOR, definition: sink, params: null }],
@@ -215,10 +205,15 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
     count: countDrawn,
     options: coordinator === 'raft' ? withLongIntervals(options) : options,
     clientTimeoutMs: random.between(0, 1) === 0 ? CLIENT_TIMEOUT_MS : 500,
-    // A quarter of the seeds stay at cluster version 1, which has no dispatcher. Workers then claim runs from the store
-    // themselves.
-    newestVersion: random.between(0, 3) === 0 ? 1 : NEWEST_VERSION,
+    newestVersion: NEWEST_VERSION,
   };
+  // A quarter of the seeds have no dispatcher, so that claiming is also checked on stores that promise more than gossip.
+  const isClaiming = random.between(0, 3) === 0 && tasks === undefined && coordinator !== 'gossip';
+  if (isClaiming)
+    drawn.options = {
+      ...drawn.options,
+      scheduler: { ...(drawn.options.scheduler as PlainObject | null), assigns: false },
+    };
   const { count, ...settings } = tasks === undefined ? drawn : { count: MEMBERS, ...DEFAULT_PARAMS };
   const members = Array.from({ length: count }, (_, n) => `n${n + 1}`);
   const ofAll = { members, ...settings, observesWork: true };
@@ -235,15 +230,15 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
     faultMs: FAULT_MS,
     copies,
   });
-  const isUpgraded = tasks === undefined && settings.newestVersion >= VERSION_11;
-  const overlapping = isUpgraded ? drawOverlaps(random, workload) : workload;
+  const isVaried = tasks === undefined && !isClaiming;
+  const overlapping = isVaried ? drawOverlaps(random, workload) : workload;
   // Workflows need a dispatcher, and a cluster on the gossip coordinator has none.
-  const isConducted = isUpgraded && coordinator !== 'gossip';
+  const isConducted = isVaried && coordinator !== 'gossip';
   const workflows = isConducted ? drawWorkflows(random, CLIENTS, FAULT_MS) : [];
   const all = [...overlapping, ...workflows].sort((a, b) => a.atMs - b.atMs);
   const queued = isConducted
     ? drawLimits(random, drawPriorities(random, all))
-    : isUpgraded
+    : isVaried
       ? drawUnenforceableLimits(random, all)
       : all;
   const bursts = isConducted ? drawTaskBursts(random, CLIENTS, FAULT_MS) : [];

@@ -1,6 +1,4 @@
 import type { Random } from '../../../runtime/ports.js';
-import { UPGRADER_ACTOR } from '../../../scheduler/upgrade/index.js';
-import { pickOne } from '../../../sim/faults/draws.js';
 import type { Scenario, Setup } from '../../../sim/index.js';
 import { simulatedProperties } from '../../scheduler/index.js';
 import { withListProperties } from '../../scheduler/clients/listings.js';
@@ -24,18 +22,6 @@ import { simulateScriptedWork } from '../../scheduler/workloads/tasks/scripted-w
 const DISCONNECTING_FAULTS = Object.freeze(['partition', 'hold', 'crash', 'drop']);
 
 /**
- * Delays the cluster upgrade by adding a member that never starts. That member is removed while tasks are running,
- * which lets the upgrade proceed.
- */
-function upgradingLate(random: Random, setup: Setup, { faultMs }: Cluster): Setup {
-  const members = setup.nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
-  const removals = [random.between(4_000, faultMs), faultMs + 2_000].flatMap((atMs) =>
-    members.map((node) => ({ atMs, to: `${node}/${UPGRADER_ACTOR}`, message: { type: 'members-changed', members } })),
-  );
-  return withItems(withParams(setup, { absentMembers: ['absent'] }), removals);
-}
-
-/**
  * Sets up a single-node cluster (`isSole`). In that mode the worker leaves timeouts to the executor that runs the task.
  * The simulated executor does not enforce timeouts, so tasks that could exceed `timeoutMs` are filtered out.
  */
@@ -52,29 +38,26 @@ function setupSole(random: Random, idle: Setup, cluster: Cluster): Setup {
   return withItems(sole, [...commands, ...drawQueries(random, cluster, commands)]);
 }
 
-function setup(random: Random, idle: Setup, newest: Cluster): Setup {
-  const hasOwnStore = newest.canDispatch && idle.nodes.every(({ role }) => role !== 'store');
-  if (hasOwnStore && oneIn(random, 3)) return setupSole(random, idle, { ...newest, members: 1 });
-  const version = pickOne(random, ['newest', 'newest', 'newest', 'late', 'old']);
-  const isClaiming = version === 'newest' && oneIn(random, 8);
-  const cluster = { ...newest, isNewest: version === 'newest', canDispatch: newest.canDispatch && !isClaiming };
+function setup(random: Random, idle: Setup, given: Cluster): Setup {
+  const hasOwnStore = given.canDispatch && idle.nodes.every(({ role }) => role !== 'store');
+  if (hasOwnStore && oneIn(random, 3)) return setupSole(random, idle, { ...given, members: 1 });
+  const isClaiming = oneIn(random, 4);
+  const cluster = { ...given, canDispatch: given.canDispatch && !isClaiming };
   const tuned = withOptions(idle, {
     ...(isClaiming && { assigns: false }),
     ...sometimes(random, 3, { prefetch: random.between(1, 8) }),
     ...sometimes(random, 2, { dueInMemory: random.between(8, 24) }),
   });
   const commands = drawCommands(random, cluster);
-  const busy = withItems(tuned, [
+  return withItems(tuned, [
     ...commands,
     ...drawQueries(random, cluster, commands),
     ...drawAdministration(random, cluster),
   ]);
-  if (version === 'old') return withParams(busy, { newestVersion: pickOne(random, [1, 1, 3, 6, 9, 11, 12]) });
-  return version === 'late' ? upgradingLate(random, busy, cluster) : busy;
 }
 
 /**
- * Clients send every kind of API request for tasks with random options, at any cluster version, while nodes are
+ * Clients send every kind of API request for tasks with random options, while nodes are
  * reconfigured and drained. The responses are compared with the work that actually ran.
  */
 export const schedulerClientsScenario: Scenario = onAnyCoordinator({

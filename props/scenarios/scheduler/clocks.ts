@@ -12,14 +12,17 @@ import { withItems } from '../../scheduler/workloads/operator.js';
 import { drawVariedSchedule } from '../../scheduler/workloads/tasks/varied-tasks.js';
 import { submissionsOf } from '../../scheduler/workloads/workload.js';
 import { watching } from '../../watching.js';
-import { onAnyCoordinator, withOptions, withParams } from './any-coordinator.js';
+import { onAnyCoordinator, withOptions } from './any-coordinator.js';
 import { withExemptions } from '../../exemptions.js';
+import type { SchedulerOptions } from '../../../scheduler/options.js';
 
 /**
  * A time range, in simulated milliseconds, throughout which all clocks are ahead. `drawJumps` moves the clocks forward
  * before this range and back after it.
  */
 const AHEAD_MS = Object.freeze([6_000, 12_000] as const);
+type MemberParams = { readonly options?: { readonly scheduler: Partial<SchedulerOptions> | null } } | null;
+
 const BRIEF = Object.freeze({ minDurationMs: 5, maxDurationMs: 5 });
 
 function drawJumps(_setup: Setup, random: Random): readonly PlannedFault[] {
@@ -68,7 +71,7 @@ function setup(random: Random, idle: Setup, cluster: Cluster): Setup {
     ),
   ];
   const busy = withItems(withOptions(idle, { slots: 8 }), items);
-  return oneIn(random, 4) ? withParams(busy, { newestVersion: 1 }) : busy;
+  return oneIn(random, 4) ? withOptions(busy, { assigns: false }) : busy;
 }
 
 /**
@@ -77,12 +80,13 @@ function setup(random: Random, idle: Setup, cluster: Cluster): Setup {
  */
 function runsEndAfterClocksAreSetBack(drawn: Setup, shared: Shared): Monitor {
   const log = shared.the(RunLog);
+  const isClaiming = drawn.nodes.some(({ params }) => (params as MemberParams)?.options?.scheduler?.assigns === false);
   return withExemptions((excuses) => ({
     end({ faults }) {
       // The correction of the clocks leaves some runs with wrong due times. A dispatcher is sure to find them only if
-      // it was running during the correction. So skip the check if a node crashed, or if the upgrade was unfinished
-      // (version 1 has no dispatcher).
-      if (excuses('no dispatcher', (faults['crash'] ?? 0) > 0 || log.newestVersionMs(drawn) > AHEAD_MS[0]))
+      // it was running during the correction. So skip the check if a node crashed or started late, or if workers claim
+      // runs.
+      if (excuses('no dispatcher', isClaiming || (faults['crash'] ?? 0) > 0 || log.allStartedMs(drawn) > AHEAD_MS[0]))
         return undefined;
       return firstViolation(submissionsOf(drawn), ({ task: { id, schedule }, submissionId }) => {
         const last = log.get(`${id}=${submissionId}`)?.states.at(-1);

@@ -10,7 +10,7 @@ import { oneIn, pickSome } from '../../scheduler/workloads/draws.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
 import { tasksOf } from '../../scheduler/workloads/workload.js';
 import { watching } from '../../watching.js';
-import { onAnyCoordinator, withOptions, withParams } from './any-coordinator.js';
+import { onAnyCoordinator, withOptions } from './any-coordinator.js';
 
 const LEASES_MS = Object.freeze([LIMITS.leaseMsMin, 1_500, DEFAULT_LEASE_MS, DEFAULT_LEASE_MS + 1, 6_000, 9_000]);
 
@@ -32,7 +32,7 @@ function setup(random: Random, idle: Setup, cluster: Cluster): Setup {
     return ask(random.between(2_000, 8_000), { type: 'submit', submissionId: 's0', task: definition });
   });
   const busy = withItems(withOptions(idle, { slots: 8 }), items);
-  return oneIn(random, 5) ? withParams(busy, { newestVersion: 1 }) : busy;
+  return oneIn(random, 5) ? withOptions(busy, { assigns: false }) : busy;
 }
 
 /**

@@ -16,8 +16,6 @@ const ALWAYS_KEPT_LENGTH = 100_000;
 const responsesAreAsExpected = ofEachOperation(({ expected, answers: [answer] }) => {
   if (expected === undefined || answer === undefined || [...expected, 'scheduler-failed'].includes(answer.type))
     return undefined;
-  // Faults can prevent the cluster from reaching the required version.
-  if (answer.type === 'rejected' && answer.awaitsVersion !== undefined) return undefined;
   return `got ${JSON.stringify(answer).slice(0, 300)} instead of ${expected.join(' or ')}`;
 });
 
@@ -52,15 +50,13 @@ const duplicatesAreReported = ofEachResponse('submit', (operation, { runs, opera
 });
 
 /** An attempt receives the trace context from the submission that created its run. */
-const tracesReachTheWork = ofEachResponse('submit', (operation, { runs, setup }) => {
+const tracesReachTheWork = ofEachResponse('submit', (operation, { runs }) => {
   const [answer] = operation.answers;
   if (answer?.type !== 'accepted' || answer.isDuplicate) return undefined;
   const { trace } = operation.request;
   const sent = trace?.traceparent === TRACEPARENT ? trace : null;
-  // Traces are dropped until the cluster reaches the version that supports them.
-  const mayDrop = runs.newestVersionMs(setup) > operation.askedMs;
   return firstViolation(runs.get(answer.executionId)?.works ?? [], ({ input: { trace: got = null } }) =>
-    plainEqual(got, sent) || (got === null && mayDrop) ? undefined : `ran with the trace ${JSON.stringify(got)}`,
+    plainEqual(got, sent) ? undefined : `ran with the trace ${JSON.stringify(got)}`,
   );
 });
 

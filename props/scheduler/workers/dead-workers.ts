@@ -1,4 +1,3 @@
-import { VERSION_12 } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import { watching } from '../../watching.js';
 import { withExemptions } from '../../exemptions.js';
@@ -8,8 +7,6 @@ import { withExemptions } from '../../exemptions.js';
  * trusted for up to 200 ms. The remainder allows for late observations.
  */
 const TOLERANCE_MS = 1_000;
-/** The dispatcher may learn of the cluster's version this much later than the first node does. */
-const UPGRADE_MS = 5_000;
 
 interface Assignment {
   readonly name: string;
@@ -31,16 +28,13 @@ export function deadWorkersGetNoWork(): Monitor {
   const latestIncarnations = new Map<string, string>();
   /** The largest offset of any node's cluster time from simulated time. */
   let offsetMs = -Infinity;
-  let upgradedMs = Infinity;
-  const types = ['node-started', 'node-crashed', 'node-halted', 'cluster-time', 'version-reached'] as const;
+  const types = ['node-started', 'node-crashed', 'node-halted', 'cluster-time'] as const;
   return withExemptions((excuses) => ({
     ...watching([...types, 'worker-unreachable', 'execution-changed'], (fact, { node, incarnation, atUs }) => {
       const atMs = atUs / 1000;
       if (fact.type === 'node-started') latestIncarnations.set(node, `${node}-${incarnation}`);
       else if (fact.type === 'cluster-time') offsetMs = Math.max(offsetMs, fact.clusterMs - atMs);
-      else if (fact.type === 'version-reached') {
-        if (fact.version >= VERSION_12) upgradedMs = Math.min(upgradedMs, atMs);
-      } else if (fact.type === 'worker-unreachable') unreachable.add(latestIncarnations.get(fact.worker) ?? '');
+      else if (fact.type === 'worker-unreachable') unreachable.add(latestIncarnations.get(fact.worker) ?? '');
       else if (fact.type !== 'execution-changed') {
         // A node that crashed before `node-started` has no known process id. Skip it instead of defaulting to '', which
         // would match workflow runs, since they have no worker.
@@ -55,10 +49,8 @@ export function deadWorkersGetNoWork(): Monitor {
     }),
     end() {
       for (const { name, incarnation, dueMs } of assignments.values()) {
-        const earliestDueMs = dueMs - offsetMs;
-        const deadForMs = earliestDueMs - (diedMs.get(incarnation) ?? Infinity);
-        const isUnprobed = unreachable.has(incarnation) || earliestDueMs < upgradedMs + UPGRADE_MS;
-        if (excuses('worker not probed', isUnprobed) || deadForMs <= TOLERANCE_MS) continue;
+        const deadForMs = dueMs - offsetMs - (diedMs.get(incarnation) ?? Infinity);
+        if (excuses('worker not probed', unreachable.has(incarnation)) || deadForMs <= TOLERANCE_MS) continue;
         return `${name} was assigned to ${incarnation}, which died ${Math.floor(deadForMs)} ms before the run was due`;
       }
       return undefined;

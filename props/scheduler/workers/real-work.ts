@@ -7,7 +7,7 @@ import {
   withExpandedInput,
   type AttemptResult,
 } from '../../../scheduler/model/index.js';
-import { DEFAULT_LEASE_MS, isTerminal, type Retry, type TaskDefinition } from '../../../scheduler/index.js';
+import { isTerminal, type Retry, type TaskDefinition } from '../../../scheduler/index.js';
 import type { EndOfRun, Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { ancestryOf } from '../workflows/ancestry.js';
 import { optionsOf } from '../drawn-options.js';
@@ -231,15 +231,9 @@ function snoozesWait(_setup: Setup, shared: Shared): Monitor {
 
 /** A partitioned worker stops its work before another worker starts the next attempt, for any lease length. */
 const attemptsDoNotOverlap = ofEachWork((work, { works }, evidence) => {
-  const { input, startedMs, endedMs } = work;
-  const { log, end, tasks, excuses } = evidence;
-  // A task with a short lease shortens the lease of its whole worker. Before cluster version 12, the dispatcher does
-  // not know this, so attempts can overlap. If such a task exists, skip the attempts that started before the upgrade.
-  const mixesLeases = [...tasks.values()].some(({ leaseMs }) => leaseMs < DEFAULT_LEASE_MS);
-  const isBeforeUpgrade = mixesLeases && log.newestVersionMs(end.setup, 'first') > startedMs;
+  const { input, endedMs } = work;
   const next = works.find((other) => other.input.attempt > input.attempt);
-  if (next === undefined || excuses('stalled or not upgraded', isBeforeUpgrade || hasStalled(work, evidence)))
-    return undefined;
+  if (next === undefined || evidence.excuses('stalled', hasStalled(work, evidence))) return undefined;
   if (endedMs <= next.startedMs + CLOCK_SLACK_MS) return undefined;
   return `was still running when ${next.node} started attempt ${next.input.attempt} at ${Math.round(next.startedMs)} ms`;
 });

@@ -25,8 +25,6 @@ export interface Cluster {
   readonly epochMs: number;
   /** Whether the cluster can have a dispatcher. False on the gossip coordinator. */
   readonly canDispatch: boolean;
-  /** True if the cluster upgrades to the newest version at startup. */
-  readonly isNewest: boolean;
 }
 
 export const NAMESPACE = 'acme';
@@ -59,7 +57,7 @@ export function drawCommands(random: Random, cluster: Cluster): readonly WorkIte
 }
 
 function drawSubmissions(random: Random, cluster: Cluster): readonly WorkItem[] {
-  const { faultMs, canDispatch, isNewest } = cluster;
+  const { faultMs, canDispatch } = cluster;
   const ask = requester(random, cluster);
   return Array.from({ length: 14 }, (_, n) => {
     const plain = drawVariedTask(random, `varied-${n}`);
@@ -78,7 +76,7 @@ function drawSubmissions(random: Random, cluster: Cluster): readonly WorkItem[] 
         ...sometimes(random, 3, { trace: pickOne(random, TRACES) }),
       } as const;
       const cancel = ask(atMs + random.between(0, 2_000), { type: 'cancel', executionId });
-      const submit = ask(atMs, request, isNewest && !hasQuota ? ['accepted'] : undefined);
+      const submit = ask(atMs, request, hasQuota ? undefined : ['accepted']);
       return pickOne(random, [[submit], [submit], [submit], [submit, cancel], [submit, submit]]);
     });
   }).flat(2);
@@ -224,13 +222,11 @@ function drawCrowd(random: Random, cluster: Cluster): readonly WorkItem[] {
     ...[far, ...(cluster.canDispatch ? queued : [])].flatMap((definition) =>
       submitMany(definition, random.between(50, 90)),
     ),
-    ...submitMany(hurried, cluster.canDispatch && cluster.isNewest ? 80 : 6),
+    ...submitMany(hurried, cluster.canDispatch ? 80 : 6),
     ...lists,
     // Hide one run of the task `needle` behind 2,100 others. A list request for that task then reaches its limit on
     // scanned records.
-    ...(cluster.canDispatch && cluster.isNewest && oneIn(random, 3)
-      ? [...submitMany({ ...far, id: 'haystack' }, 2_100), ...needles]
-      : []),
+    ...(cluster.canDispatch && oneIn(random, 3) ? [...submitMany({ ...far, id: 'haystack' }, 2_100), ...needles] : []),
   ];
 }
 

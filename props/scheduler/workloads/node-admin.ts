@@ -17,7 +17,7 @@ const POLLS_MAX = 15;
 const STOPPED: readonly string[] = Object.freeze([RUNNER_ACTOR, 'worker', 'planner', 'dispatcher', 'conductor']);
 
 /**
- * `node-drained` means that the node's workers have reported that they are running no attempts and will start no more.
+ * `node-drained` means that the node's worker has reported that it is running no attempts and will start no more.
  */
 export type AdminObservation = { readonly type: 'node-drained' | 'node-shut-down' };
 
@@ -26,7 +26,6 @@ const adminMessages = combineMessages(
   messages('admin', {
     'ask-runner': { request: t.plain },
     'shut-down': { poll: t.int },
-    'claims-left': { count: t.int, hasRunner: t.bool },
   }),
   runnerAnswers,
 );
@@ -34,25 +33,19 @@ type AdminContext = Context<MessageOf<typeof adminMessages>>;
 
 /** Stands in for the process that hosts the scheduler. It reconfigures the worker, and drains and stops the node. */
 const admin = actor(adminMessages, {
-  init: (params: { readonly stopped: readonly string[] }) => ({ ...params, claimsLeft: 0, isDrained: false }),
+  init: (params: { readonly stopped: readonly string[] }) => ({ ...params, isDrained: false }),
   on: {
     'ask-runner': (context, _state, { request }) => ask(context, RUNNER_ACTOR, request as unknown as Message),
     'shut-down'(context, { stopped }, { poll }) {
       if (poll < POLLS_MAX) {
-        ask(context, 'worker', { type: 'drain' });
+        ask(context, stopped.includes(RUNNER_ACTOR) ? RUNNER_ACTOR : 'worker', { type: 'drain' });
         return context.setTimer('poll', POLL_MS, { type: 'shut-down', poll: poll + 1 });
       }
       for (const name of stopped) context.send(addressOf(context.node, name), { type: 'stop-now' });
       context.observe({ type: 'node-shut-down' } satisfies AdminObservation);
     },
-    'claims-left'(context, state, { count, hasRunner }) {
-      state.claimsLeft = count;
-      if (hasRunner) ask(context, RUNNER_ACTOR, { type: 'drain' });
-      else if (count === 0) noteDrained(context, state);
-    },
     'attempts-left'(context, state, { count, isClosed }) {
-      // Both workers count, as in `stopAcceptingWork`: a node claims runs itself until the dispatcher takes over.
-      if (isClosed && state.claimsLeft + count === 0) noteDrained(context, state);
+      if (isClosed && count === 0) noteDrained(context, state);
     },
     'runner-figures': () => undefined,
     'runner-load': () => undefined,

@@ -60,8 +60,8 @@ export interface Identity {
   readonly node: NodeId;
   readonly incarnation: () => number;
   readonly schemaVersion: number;
-  /** The oldest and newest schema version that a peer may use. */
-  readonly acceptsSchema: { readonly from: number; readonly to: number };
+  /** The schema versions that a peer may use. `oldest` is the lowest that this build would accept in any cluster. */
+  readonly acceptsSchema: { readonly from: number; readonly to: number; readonly oldest?: number };
   /**
    * Called with the schema version of an accepted peer. If that version is newer than this node's, the whole cluster
    * has been upgraded.
@@ -121,12 +121,14 @@ export function validateIntroduction(own: Identity, said: Introduction, node: No
 }
 
 /** Returns a refusal if a peer's schema version is older than the cluster's. */
-export function findOutdated({ node, acceptsSchema: { from } }: Identity, schemaVersion: number): Refusal | undefined {
+export function findOutdated({ node, acceptsSchema }: Identity, schemaVersion: number): Refusal | undefined {
+  const { from, oldest = 0 } = acceptsSchema;
   if (schemaVersion >= from) return undefined;
-  return refusal(
-    'outdated-version',
-    `message schema ${schemaVersion}, but the cluster of ${node} has been upgraded to ${from}; run the same release as its other nodes`,
-  );
+  const reason =
+    from === oldest
+      ? `${node} needs at least ${from}; stop all nodes, and then start them all on the release of ${node}`
+      : `the cluster of ${node} has been upgraded to ${from}; run the same release as its other nodes`;
+  return refusal('outdated-version', `message schema ${schemaVersion}, but ${reason}`);
 }
 
 function quote(text: string): string {

@@ -2,7 +2,6 @@ import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { packedText } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_13 } from '../../model/cluster-versions.js';
 import { stepRetryId } from '../../model/durable/child-ids.js';
 import { runIdOfScope, scopeOf } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
@@ -19,7 +18,6 @@ import { resumesCompensation } from '../../workflows/resumed-compensation.js';
 import type { CopyContinuation, RetryContinuation, RetryKeyContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { STORE_IS_FULL, createManualRun } from '../submit/capacity.js';
-import { isBlockedByVersion } from '../version-gate.js';
 import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 
 /*
@@ -69,7 +67,6 @@ export function retryFromFailedStep(
   const { executionId: failedId, task, generation, nominalMs, trace, failure } = run;
   const reason = whyNotRetried(run, query);
   if (reason !== undefined) return respond(context, caller, { type: 'not-retried', executionId: failedId, reason });
-  if (isBlockedByVersion(context, state, caller, VERSION_13, 'a retry from the failed step')) return;
   const retryId = stepRetryId(run);
   if (query.hasJournal !== true) return respond(context, caller, { type: 'journal-needed', run, retryId });
   const createdMs = clusterMs(context, state);

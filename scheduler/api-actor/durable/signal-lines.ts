@@ -3,7 +3,6 @@ import { batchLimit, type Settled } from '../../../protocols/recipes/client/clie
 import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_13 } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { taskIdOf } from '../../model/execution/ids.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -16,7 +15,6 @@ import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { messageIdOf, putMessage } from '../../store/inbox.js';
 import { inboxKey, openKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import type { ApiContext, ApiState, SignalLine } from '../state.js';
 import { freeBytesOf, hasRoom, wouldOverfill } from '../../capacity/gate.js';
@@ -30,7 +28,7 @@ import { LARGE_BYTES } from '../../store/inputs.js';
 
 /** A signal takes up to four operations, and a transaction in a batch may have 64. */
 const GROUP_MAX = 15;
-/** The id of a long signal starts with this, so that the store can count such signals. Since cluster version 13. */
+/** The id of a long signal starts with this, so that the store can count such signals. */
 const LONG = 'long';
 /** A larger submission is not stored beside its signal, so it cannot be repeated if the run ends first. */
 const SUBMISSION_BYTES = 512 * 1024;
@@ -173,17 +171,13 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
   if (waiting.length === 0) return void state.signalLines.delete(executionId);
   const room = DURABLE_LIMITS.bufferedMessages - count;
   const atMs = clusterMs(context, state);
-  const keepsSubmissions = hasReached(state.store, VERSION_13);
   const receipts: string[] = [];
   const then = [putSignalRecord(executionId, isDurable, atMs)];
   let bytes = 0;
   let size = 0;
   for (const [index, request] of waiting.slice(0, Math.min(room, batchLimit(context, GROUP_MAX))).entries()) {
     const own = receiptsToWrite(request);
-    const writes = [
-      ...messageWrites(request, atMs, index),
-      ...(keepsSubmissions ? submissionWrites(request, atMs, index) : []),
-    ];
+    const writes = [...messageWrites(request, atMs, index), ...submissionWrites(request, atMs, index)];
     for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
     if (own.some((key) => receipts.includes(key))) break;
     // Only the first signal was checked against the limits for long signals and for a full store.

@@ -9,7 +9,6 @@ import {
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { ancestryOf, ownerOf } from '../../capacity/runs.js';
-import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedExecutionId, taskIdOf } from '../../model/execution/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
@@ -34,9 +33,9 @@ import { LARGE_BYTES } from '../../store/inputs.js';
 import { expiringKey, KEYS, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
-import { confirm, countInbox, countsIn, isLongSignal, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
+import { confirm, countInbox, countsIn, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { isBlockedByVersion, needsDispatcher } from '../version-gate.js';
+import { needsDispatcher } from '../needs-dispatcher.js';
 
 export const NO_RUN_TO_SIGNAL = Object.freeze({
   type: 'not-signalled',
@@ -89,15 +88,7 @@ export function isSignalRefused(
   signal: Signal,
 ): boolean {
   const reason = state.options.assigns ? validateSignal(signal) : needsDispatcher('a signal');
-  if (reason === undefined && isLongSignal(signal))
-    return isBlockedByVersion(
-      context,
-      state,
-      caller,
-      VERSION_13,
-      `a signal of more than ${LIMITS.shortValueLength} characters of JSON`,
-    );
-  if (reason === undefined) return isBlockedByVersion(context, state, caller, VERSION_12, 'a signal');
+  if (reason === undefined) return false;
   if ('submissionId' in caller) rejectSubmission(context, caller, reason);
   else reject(context, caller, reason);
   return true;

@@ -3,7 +3,6 @@ import { readStore, type Completed, type Settled } from '../../../protocols/reci
 import { shorterPage } from '../../../protocols/recipes/client/page-size.js';
 import { withinNamespace } from '../../model/namespaces/names.js';
 import { isPlace, KEYS, openKey } from '../../store/keys.js';
-import { foundIn } from '../../store/operations.js';
 import { startScan, isTooShort, nextPage, consumePage, withoutPages, type Reading } from '../../store/pages.js';
 import { LIST_LIMIT, type ListQuery } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
@@ -56,11 +55,9 @@ function proceed(context: ApiContext, state: ApiState, scan: ListingContinuation
   if (passed === 'reads-index') return read(readIndexEntries(idPrefixesOf(partial.query).map(openKey)));
   if (scan.skipsNewerKeys) return read(readKeysAhead(partial, reading));
   if (!isIdPrefix(reading)) return read(nextPage(reading));
-  // Older clusters store open runs under their ids. The `allAssigned` key shows that none is left, so the scan can skip
-  // that prefix.
-  if (placesRevision === null) return read([...nextPage(reading), { kind: 'get', key: KEYS.allAssigned }]);
-  const seeksMoved = isSinceFirstPage(partial, placesRevision) && !isTruncated(partial);
-  if (seeksMoved) return read(nextPage(reading));
+  // With a dispatcher, this prefix holds only index entries. They are read only to find runs that have moved.
+  const seeksMoved = placesRevision !== null && isSinceFirstPage(partial, placesRevision) && !isTruncated(partial);
+  if (seeksMoved || (placesRevision === null && !state.options.assigns)) return read(nextPage(reading));
   proceed(context, state, { ...scan, reading: nextPrefix(partial.query, reading) ?? null });
 }
 
@@ -96,9 +93,6 @@ function afterScanRead(scan: ListingContinuation, reading: Reading, settled: Set
 
 function afterPage(scan: ListingContinuation, reading: Reading, { results, revision }: Completed): ListingContinuation {
   const before = { ...scan.partial, firstRevision: scan.partial.firstRevision ?? revision };
-  const [, allAssigned] = results.map(foundIn);
-  if (allAssigned !== undefined)
-    return { ...scan, partial: before, reading: nextPrefix(before.query, reading) ?? null };
   const [prefix = ''] = reading.prefixes;
   const { entries, rest } = consumePage(reading, results);
   const partial = withPage(before, prefix, entries);

@@ -3,12 +3,10 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { Cursor } from '../../model/execution/records.js';
 import { backfilledSchedule, cronOf, validateTimetables, isEnded, isPaused } from '../../store/schedule.js';
 import { BACKFILL_TICKS_MAX, countBackfillTicks } from '../../store/tick-timing.js';
-import { VERSION_11 } from '../../model/cluster-versions.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import { askToRetry, callerOf, reject, respond } from '../../requests/responses.js';
 import type { RequestOf } from '../../requests/messages.js';
-import { isBlockedByVersion } from '../version-gate.js';
 import { readSchedule, replaceSchedule, scheduleIn } from './schedule-changes.js';
 import type { BackfillContinuation } from '../continuations.js';
 
@@ -17,8 +15,6 @@ type Span = RequestOf<'backfill-schedule'>;
 /** Runs the ticks of a past time range again. */
 export function backfill(context: ApiContext, state: ApiState, { taskId, afterMs, endMs }: Span): void {
   const caller = callerOf(context);
-  // Older nodes cannot read the record of a schedule that has a backfill.
-  if (isBlockedByVersion(context, state, caller, VERSION_11, 'a backfill')) return;
   const request = { kind: 'backfill-read', taskId, afterMs, endMs, ticks: 0, generation: 0, ...caller } as const;
   readStore(context, state.store, readSchedule(taskId), request);
 }

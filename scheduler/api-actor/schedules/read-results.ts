@@ -1,6 +1,5 @@
-import { clusterVersionOf, type KeyValue, type Operation } from '../../../protocols/coordinator/index.js';
+import { type KeyValue, type Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, type Completed } from '../../../protocols/recipes/client/client.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
 import type { CronSchedule } from '../../model/task.js';
 import type { KnownSchedule } from '../../requests/messages.js';
 import { respond } from '../../requests/responses.js';
@@ -39,9 +38,8 @@ function withResults(
   const results = scheduleResultsIn(entries, known.task.id);
   const shown = { ...known, ...results };
   if (known.nextMs === null) return shown;
-  // Successes were not recorded before cluster version 12, so an older schedule may have had one.
-  const version = entries.get(KEYS.clusterVersion);
-  const isRecorded = clusterVersionOf(version?.value ?? null) >= VERSION_12 && createRevision > version!.modRevision;
+  // A schedule that is older than the last upgrade may have had a success that was not recorded.
+  const isRecorded = createRevision > (entries.get(KEYS.clusterVersion)?.modRevision ?? 0);
   if (!isRecorded && results.lastResult === undefined) return { ...known, successDueMs: known.nextMs };
   const sinceMs = Math.max(startMs, results.lastSuccess?.endedMs ?? 0);
   const dueMs = nextTickOf(calendar, known.task.schedule as CronSchedule, sinceMs) ?? known.nextMs;

@@ -7,8 +7,6 @@ import { scheduleKey } from '../../store/keys.js';
 import { withMissedTicks } from '../../store/tick-timing.js';
 import { isPresent, isAbsent, put } from '../../store/operations.js';
 import { adoptedSchedule, isKnown, newSchedule, nextGeneration } from '../../store/schedule.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
-import { versionStatus } from '../version-gate.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { askToRetry, respond } from '../../requests/responses.js';
@@ -90,13 +88,9 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
   const next = adopted ?? nextGeneration(found.value, task, nowMs, submissionId);
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (next === undefined || triesLeft === 0) return askToRetry(context, request);
-  const catchingUp = adopted === undefined ? withMissedTicks(context.calendar, found.value, next) : undefined;
-  // The old definition may have missed some ticks. They run only from cluster version 12, because older auditors would
-  // report them as lost.
-  const status = catchingUp && versionStatus(context, state, VERSION_12, 0);
-  if (status === 'awaited') return askToRetry(context, request);
-  const changed = catchingUp && status === 'reached' ? catchingUp : next;
-  const stored = adopted ?? scheduleToStore(context, state, changed);
+  // The old definition may have missed some ticks, which the new one takes over.
+  const stored =
+    adopted ?? scheduleToStore(context, state, withMissedTicks(context.calendar, found.value, next) ?? next);
   const write = replaceSchedule(taskId, found.revision, stored);
   const transaction = { ...write, then: [...write.then, ...roomForTicks(state, task)] };
   transact(context, state.store, transaction, { ...request, generation: next.generation, triesLeft: triesLeft - 1 });

@@ -2,13 +2,11 @@ import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Settled } from '../../../protocols/recipes/client/client.js';
 import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
-import { VERSION_13 } from '../../model/cluster-versions.js';
 import type { Execution } from '../../model/execution/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import { askToRetry, rejectSubmission, type Submitter } from '../../requests/responses.js';
 import { KEYS } from '../../store/keys.js';
 import { foundIn, put, readExecution } from '../../store/operations.js';
-import { hasReached, withStorableInput } from '../../upgrade/cluster-version.js';
 import type { CreateContinuation, FurtherWrites, RefusalContinuation, SpaceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { accept, createQueued, createWithSlotIfFree } from './create.js';
@@ -16,6 +14,7 @@ import { debounce } from './debounce.js';
 import { createFromRow } from './outbox.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
 import { IN_FLIGHT_SHARE } from '../../capacity/gate.js';
+import { withOpaqueInput } from '../../model/values/opaque.js';
 
 /*
  * The store accepts every write, so that a full store can be drained. This is the gate for submissions. They
@@ -53,7 +52,7 @@ export function createManualRun(
   run: Execution,
   further: FurtherWrites = { compare: [], then: [] },
 ): void {
-  const execution = state.options.assigns ? { ...run, task: withStorableInput(state.store, run.task) } : run;
+  const execution = state.options.assigns ? { ...run, task: withOpaqueInput(run.task) } : run;
   const { submissionId, replyTo } = caller;
   createIfRoom(context, state, {
     kind: 'create',
@@ -76,7 +75,7 @@ export function admitWaiting(context: ApiContext, state: ApiState): void {
   waiting.splice(0, count);
   if (!store.isFull || intake.isMakingRoom) return;
   intake.isMakingRoom = true;
-  if (options.assigns && hasReached(store, VERSION_13)) measure(context, state, 'request', [put(KEYS.spaceWanted, '')]);
+  if (options.assigns) measure(context, state, 'request', [put(KEYS.spaceWanted, '')]);
   else measure(context, state, 'check');
 }
 

@@ -10,11 +10,9 @@ import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey
 import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type Execution } from '../../model/execution/records.js';
 import { endedSchedule, isEnded, stoppedGenerations } from '../../store/schedule.js';
-import { hasReached, isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
 import { signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
 import { withoutExpiredTicks } from '../../store/tick-timing.js';
-import { VERSION_14 } from '../../model/cluster-versions.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { goFirst, joinLine } from './order-lines.js';
@@ -129,11 +127,10 @@ export function createQueued(
     return createInOrder(context, state, joinLine(context, state, submission, schedule));
   const continuation = withStopped(submission, schedule.then);
   const { execution, signal } = submission;
-  const isPlaced = options.assigns && isAssigning(store);
-  const { compare, then } = isPlaced ? placeNew(execution, recordFormOf(store)) : createExecution(execution);
-  const guards = options.assigns && !isPlaced ? [isVersionUnchanged(store)] : [];
+  const isPlaced = options.assigns;
+  const { compare, then } = isPlaced ? placeNew(execution) : createExecution(execution);
   const creation: Transaction = {
-    compare: [...compare, ...schedule.compare, ...guards, ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : [])],
+    compare: [...compare, ...schedule.compare, ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : [])],
     then: [...then, ...schedule.then, ...(signal ? signalWrites(execution, signal, execution.createdMs) : [])],
     else: [...conflictReads(execution, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
   };
@@ -143,8 +140,7 @@ export function createQueued(
   if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, part);
   else if (isPlaced && followsPrevious) addToLane(context, store, 'submissions', part);
   else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation, mergingOf(submission));
-  else if (!options.assigns || !joinWriteInFlight(state, continuation))
-    transact(context, store, transaction, continuation);
+  else transact(context, store, transaction, continuation);
 }
 
 /** Writes a group of submissions from the line of an order key. */
@@ -221,31 +217,5 @@ export function scheduleRemoval(
 /** Returns a changed, paused or removed schedule without the superseded ticks that are too old to keep. */
 export function scheduleToStore(context: ApiContext, state: ApiState, changed: Cursor): Cursor {
   const oldestMs = clusterMs(context, state) - state.options.retentionMs;
-  return withoutExpiredTicks(context.calendar, changed, oldestMs, hasReached(state.store, VERSION_14));
-}
-
-/*
- * Until the cluster has a dispatcher, every submission is a separate write. If every client retry caused another write,
- * retries would keep a slow store overloaded indefinitely. So a duplicate request shares the write that is already in
- * flight.
- */
-
-function keyOf({ submissionId, execution }: CreateContinuation): string {
-  return `${submissionId} ${execution.executionId}`;
-}
-
-/** Attaches a duplicate request to the write in flight. If there is none, returns false and the caller must write. */
-export function joinWriteInFlight({ duplicates }: ApiState, submission: CreateContinuation): boolean {
-  const waiting = duplicates.get(keyOf(submission));
-  if (waiting === undefined) duplicates.set(keyOf(submission), []);
-  else waiting.push(submission);
-  return waiting !== undefined;
-}
-
-/** Removes and returns the duplicates that were waiting for a finished write. */
-export function takeDuplicates({ duplicates }: ApiState, submission: CreateContinuation): CreateContinuation[] {
-  if (duplicates.size === 0) return [];
-  const waiting = duplicates.get(keyOf(submission)) ?? [];
-  duplicates.delete(keyOf(submission));
-  return waiting;
+  return withoutExpiredTicks(context.calendar, changed, oldestMs);
 }

@@ -1,7 +1,6 @@
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
 import { isSubmissionKey, KEY_FORM } from '../../model/limits.js';
 import { hasReusableKey } from '../../model/task.js';
 import { FORGET_MAX, LIST_LIMIT, type RequestOf } from '../../requests/messages.js';
@@ -11,7 +10,7 @@ import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import { entriesIn } from '../../store/pages.js';
 import type { CreateContinuation, OutboxContinuation, OutboxEpoch } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { isBlockedByVersion, needsDispatcher } from '../version-gate.js';
+import { needsDispatcher } from '../needs-dispatcher.js';
 import { accept, createQueued } from './create.js';
 
 /*
@@ -26,7 +25,7 @@ function isRefused(context: ApiContext, state: ApiState, outbox: string, error?:
   const caller = callerOf(context);
   const idError = isSubmissionKey(outbox) ? undefined : `outbox: use ${KEY_FORM}`;
   const reason = state.options.assigns ? (idError ?? error) : needsDispatcher('an outbox');
-  if (reason === undefined) return isBlockedByVersion(context, state, caller, VERSION_12, 'an outbox');
+  if (reason === undefined) return false;
   reject(context, caller, reason);
   return true;
 }

@@ -3,23 +3,21 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
-import { JOURNAL_DELETED, scopeOf } from '../../model/durable/durable-run.js';
+import { scopeOf } from '../../model/durable/durable-run.js';
 import { newExecution } from '../../model/execution/execution.js';
 import { runIdOf, submittedExecutionId } from '../../model/execution/ids.js';
 import { foundIn, readExecution } from '../../store/operations.js';
 import type { Execution } from '../../model/execution/records.js';
 import { executionIn } from '../../store/stored-execution.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import { stepsToRetry } from '../../workflows/retry.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { functionCall } from '../../model/values/input-types.js';
-import { namesOnlyBuffers, storedValue } from '../../model/values/value-types.js';
+import { functionCall } from '../../model/values/function-call.js';
+import { storedValue } from '../../model/values/value-types.js';
 import type { RequestOf } from '../../requests/messages.js';
-import { callerOf, respond } from '../../requests/responses.js';
-import { isBlockedByVersion, isTaskBlocked, keepsBuffers, TYPED_INPUT } from '../version-gate.js';
-import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
+import { callerOf, rejectSubmission, respond } from '../../requests/responses.js';
+import { validateDispatcherFields } from '../needs-dispatcher.js';
 import { validateSubmissionId } from './create.js';
 import type { RetryContinuation } from '../continuations.js';
 import { resumedCompensationId, resumesCompensation } from '../../workflows/resumed-compensation.js';
@@ -31,18 +29,15 @@ import { attachInput, inputAmong, readInput } from '../../store/inputs.js';
  * empty journal. If the compensation of either has failed, the new run only resumes the compensation.
  */
 export function retryRun(context: ApiContext, state: ApiState, request: RequestOf<'retry-run'>): void {
-  const { inputTypes, ...untyped } = request;
   const { executionId, submissionId, task } = request;
   const submitter = { submissionId, ...callerOf(context) };
-  const isTyped = inputTypes !== undefined && (!namesOnlyBuffers(inputTypes) || keepsBuffers(context, state));
   const reason = validateSubmissionId(submissionId);
   if (reason !== undefined) return respond(context, submitter, { type: 'rejected', submissionId, reason });
-  if (isTyped && isBlockedByVersion(context, state, submitter, VERSION_12, TYPED_INPUT)) return;
-  if (task !== undefined && isTaskBlocked(context, state, submitter, task)) return;
-  const query = isTyped ? request : untyped;
+  const unsupported = task && validateDispatcherFields(state, task);
+  if (unsupported !== undefined) return rejectSubmission(context, submitter, unsupported);
   readStore(context, state.store, [...readExecution(executionId), readInput(executionId)], {
     kind: 'retry-read',
-    query,
+    query: request,
     ...submitter,
   });
 }
@@ -68,12 +63,8 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const createdMs = clusterMs(context, state);
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
   const nextId = resumedCompensationId(run) ?? submittedExecutionId(task.id, submissionId);
-  // In an older cluster, the worker copies the journal from the store.
-  if (resumesJournal && query.hasJournal !== true) {
-    if (hasReached(state.store, VERSION_13))
-      return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
-    if (run !== stored) return refuse(JOURNAL_DELETED);
-  }
+  if (resumesJournal && query.hasJournal !== true)
+    return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
   const next = newExecution({ executionId: nextId, task, generation, ...times });
   let execution = resumesJournal ? resumedJournal(next, run) : next;
   if (task.executor.kind === 'workflow') execution = resumedWorkflow(next, run);

@@ -3,18 +3,10 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { executionIdOf, hasReusableKey, type TaskDefinition } from '../../model/task.js';
 import { newExecution } from '../../model/execution/execution.js';
 import { foundIn } from '../../store/operations.js';
-import { traceIn, versionForTrace, type TraceHeaders } from '../../model/execution/trace.js';
-import {
-  accept,
-  createInOrder,
-  createQueued,
-  retryAmong,
-  scheduleRemoval,
-  takeDuplicates,
-  validateSubmissionId,
-} from './create.js';
+import { traceIn, type TraceHeaders } from '../../model/execution/trace.js';
+import { accept, createInOrder, createQueued, retryAmong, scheduleRemoval, validateSubmissionId } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
-import { isTaskBlocked, keepsBuffers, versionStatus } from '../version-gate.js';
+import { validateDispatcherFields } from '../needs-dispatcher.js';
 import { debouncedRunSettled } from './debounce.js';
 import { orderedWriteSettled } from './order-lines.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
@@ -25,19 +17,11 @@ import type { RequestOf } from '../../requests/messages.js';
 import { askToRetry, fail, reject, rejectSubmission, type Submitter } from '../../requests/responses.js';
 import { cancelUnstartedRuns } from '../schedules/unstarted-runs.js';
 import { findDefinitionFault, validateInput } from '../../definitions/validate/validate-definition.js';
-import { hasInputTypes, withoutBufferTypes } from '../../model/values/input-types.js';
-import { isVersionKnown, withStorableInput } from '../../upgrade/cluster-version.js';
 import { register } from '../schedules/register.js';
 import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../requests/batch.js';
 import { isSignalRefused } from '../durable/signals.js';
 import { createIfRoom } from './capacity.js';
-import { withExpandedInput } from '../../model/values/opaque.js';
-
-/**
- * A new cluster raises its version within this time. Submissions with a trace context wait for the new version, because
- * the context would otherwise be dropped.
- */
-const TRACE_WAIT_MS = 5_000;
+import { withExpandedInput, withOpaqueInput } from '../../model/values/opaque.js';
 
 export function submit(context: ApiContext, state: ApiState, request: RequestOf<'submit'>, row?: OutboxEpoch): void {
   const { submissionId, keepsSchedule, signal } = request;
@@ -47,20 +31,18 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
     ...(keepsSchedule === true && { keepsSchedule }),
     ...(signal && { signal }),
   };
-  const task = storableTask(context, state, request.task);
-  const reason = validateSubmissionId(submissionId) ?? findDefinitionFault(task, context.calendar);
+  const task = storableTask(state, request.task);
+  const reason =
+    validateSubmissionId(submissionId) ??
+    findDefinitionFault(task, context.calendar) ??
+    validateDispatcherFields(state, task);
   if (reason !== undefined) return rejectSubmission(context, submitter, reason);
-  if (!isReady(state)) return askToRetry(context, submitter);
-  if (isTaskBlocked(context, state, submitter, task)) return;
+  if (state.epochMs === null) return askToRetry(context, submitter);
   if (signal !== undefined && task.schedule.kind === 'cron')
     return rejectSubmission(context, submitter, 'signal: a schedule cannot be signalled; signal one of its runs');
   if (signal !== undefined && isSignalRefused(context, state, submitter, signal)) return;
   if (task.schedule.kind === 'cron') return register(context, state, submissionId, task);
-  const trace = request.trace && traceIn(request.trace);
-  const status = trace && versionStatus(context, state, versionForTrace(trace), TRACE_WAIT_MS);
-  if (status === 'awaited') return askToRetry(context, submitter);
-  // The trace context is dropped if older nodes in the cluster could not read it.
-  submitRun(context, state, row ? { ...submitter, row } : submitter, task, status === 'reached' ? trace : undefined);
+  submitRun(context, state, row ? { ...submitter, row } : submitter, task, request.trace && traceIn(request.trace));
 }
 
 export function submitRow(context: ApiContext, state: ApiState, request: RequestOf<'submit-row'>): void {
@@ -75,34 +57,26 @@ export function submitMany(context: ApiContext, state: ApiState, request: Submit
   const replyTo = context.replyTo();
   if (runs.length === 0 || runs.length > BATCH_MAX || !isPlainCall(request.task))
     return reject(context, { replyTo }, `submit-many takes 1 to ${BATCH_MAX} plain function calls; use submit instead`);
-  const definitionError = findDefinitionFault(request.task, context.calendar);
+  const definitionError =
+    findDefinitionFault(request.task, context.calendar) ?? validateDispatcherFields(state, request.task);
   const responses = { missing: runs.length, others: [] };
-  let isAllowed = false;
   submissionsIn(request).forEach(({ submissionId, task: given }, index) => {
-    const task = storableTask(context, state, given);
+    const task = storableTask(state, given);
     const inBatch = { index, responses };
     const submitter = keepsSchedule
       ? { submissionId, replyTo, inBatch, keepsSchedule }
       : { submissionId, replyTo, inBatch };
     const reason = validateSubmissionId(submissionId) ?? definitionError ?? validateInput(task);
     if (reason !== undefined) return rejectSubmission(context, submitter, reason);
-    if (!isReady(state)) return askToRetry(context, submitter);
-    if ((!isAllowed || hasInputTypes(task)) && isTaskBlocked(context, state, submitter, task)) return;
-    isAllowed = true;
+    if (state.epochMs === null) return askToRetry(context, submitter);
     submitRun(context, state, submitter, task, undefined);
   });
   askForSlots(context, state);
 }
 
-/** Converts the input to a form that all nodes can read. A schedule's definition is compared, so it is never opaque. */
-function storableTask(context: ApiContext, state: ApiState, given: TaskDefinition): TaskDefinition {
-  const mayBeOpaque = state.options.assigns && given.schedule.kind !== 'cron';
-  const task = mayBeOpaque ? withStorableInput(state.store, given) : withExpandedInput(given);
-  return hasInputTypes(task) && !keepsBuffers(context, state) ? withoutBufferTypes(task) : task;
-}
-
-function isReady({ epochMs, options, store }: ApiState): boolean {
-  return epochMs !== null && (!options.assigns || isVersionKnown(store));
+/** A dispatcher's runs carry their input as an opaque value. A schedule's definition is compared, so it never does. */
+function storableTask({ options }: ApiState, task: TaskDefinition): TaskDefinition {
+  return options.assigns && task.schedule.kind !== 'cron' ? withOpaqueInput(task) : withExpandedInput(task);
 }
 
 /**
@@ -126,7 +100,7 @@ function submitRun(
   createIfRoom(context, state, submission);
 }
 
-/** Handles the result of a submission's write, and applies it to the duplicates that were waiting for that write. */
+/** Handles the result of a submission's write. */
 export function submissionSettled(context: ApiContext, state: ApiState, settled: Settled<CreateContinuation>): void {
   const { continuation: submission } = settled;
   if (settled.kind === 'done' && submission.stopped) cancelUnstartedRuns(context, state, submission.stopped, null);
@@ -138,12 +112,7 @@ export function submissionSettled(context: ApiContext, state: ApiState, settled:
     if (isSettled) finishSubmission(context, state, submission, settled);
     return createInOrder(context, state, next);
   }
-  const duplicates = takeDuplicates(state, submission);
   finishSubmission(context, state, submission, settled);
-  for (const duplicate of duplicates) {
-    if (settled.kind === 'done') accept(context, state, duplicate, submission.execution.executionId, true);
-    else finishSubmission(context, state, duplicate, settled);
-  }
 }
 
 /**

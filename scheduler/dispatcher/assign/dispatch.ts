@@ -163,11 +163,8 @@ function assignmentPart(
   const execution = withRoom(before.value.execution, loan && { loan, hasBorrowed: true });
   const { executionId, task } = execution;
   if (loan !== undefined) ledger.granted = { executionId, revision: Infinity };
-  // A retry budget counts only attempts that this dispatcher assigned, so the run must record the dispatcher's token.
-  // Older nodes cannot read that field, but they also support neither retry budgets nor packed records.
-  const needsToken = before.form === 'packed' || task.limit?.retryBudget !== undefined;
   const timeMs = clusterMs(context, state);
-  const claim = claimOf({ worker: name, session: announcement.session, token }, timeMs, needsToken);
+  const claim = claimOf({ worker: name, session: announcement.session, token }, timeMs);
   const isWorkerUnchanged = isUnchanged(workerEntry.key, workerEntry.modRevision);
   const guards = [guard, isWorkerUnchanged].concat(isNotPaused(task));
   // Assignments in one batch share a revision, so consecutive positions keep their fencing tokens distinct.

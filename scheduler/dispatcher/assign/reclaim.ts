@@ -3,7 +3,6 @@ import type { Outcome, Transaction } from '../../../protocols/recipes/client/cli
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { closeMirror, entriesOf, isFilled, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
 import { workerLost } from '../../model/execution/execution.js';
 import { announcementType, decode, shortLeaseType, type Claim } from '../../model/execution/records.js';
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
@@ -14,9 +13,9 @@ import { holdIn, releaseHold, type StoredHold } from '../../store/cancellation-h
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf, type StoredPlaced } from '../../store/places.js';
-import { hasReached, listingEnd } from '../../upgrade/cluster-version.js';
 import { MIRRORS, type LeaderWith } from '../base-state.js';
 import type { DispatcherContext, ReclaimContinuation } from '../messages.js';
+import { listingEnd } from '../../store/end-run.js';
 
 interface Absence {
   /** When the dispatcher first noticed that the run's worker was gone (monotonic time). */
@@ -107,11 +106,7 @@ function reclaim(
 ): void {
   const { execution } = before.value;
   const after = workerLost(execution, clusterMs(context, state), context.random('retry-jitter'));
-  const transaction = listingEnd(
-    state.store,
-    after,
-    moveOn(before, after, 0, [state.leadership.guard, ...isStillGone]),
-  );
+  const transaction = listingEnd(after, moveOn(before, after, 0, [state.leadership.guard, ...isStillGone]));
   send(context, state, transaction, { kind: 'reclaim', key: placeOf(execution), lost: lostAttemptOf(after) });
 }
 
@@ -152,7 +147,6 @@ export function reclaimSettled(
 
 /** The duration of a missing worker's lease, or undefined until it has been read from the store. */
 function workerLeaseMs(context: DispatcherContext, { store }: State, claim: Claim): number | undefined {
-  if (!hasReached(store, VERSION_12)) return DEFAULT_LEASE_MS;
   if (!store.mirrors.has(SHORT_LEASES_MIRROR)) openMirror(context, store, SHORT_LEASES_MIRROR, KEYS.shortLeases);
   if (!isFilled(store, SHORT_LEASES_MIRROR)) return undefined;
   const entry = entriesOf(store, SHORT_LEASES_MIRROR).get(shortLeaseKey(claim.worker));

@@ -14,7 +14,6 @@ export interface Rates {
   pruneAtSize: number;
   /** The queues of these limit keys are blocked until the stored start times have been read. */
   readonly awaitingRates: Set<string>;
-  isWritingBaseline: boolean;
   /** When to look for expired rate records next (monotonic). */
   expireRatesAtMs: number;
 }
@@ -24,7 +23,7 @@ const MIN_PRUNE_SIZE = 1_000;
 const INTERVAL_MS = 100;
 
 export function newRates(): Rates {
-  return { recent: new Map(), pruneAtSize: 0, awaitingRates: new Set(), isWritingBaseline: false, expireRatesAtMs: 0 };
+  return { recent: new Map(), pruneAtSize: 0, awaitingRates: new Set(), expireRatesAtMs: 0 };
 }
 
 /**

@@ -1,16 +1,12 @@
-import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
-import { transact, type Outcome, type Transaction } from '../../../protocols/recipes/client/client.js';
+import type { KeyValue, Operation } from '../../../protocols/coordinator/index.js';
+import { type Transaction } from '../../../protocols/recipes/client/client.js';
 import { isLaneFree, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf, isFilled, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
-import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
 import { decode } from '../../model/execution/records.js';
-import { LIMITS } from '../../model/limits.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { KEYS, rateKey } from '../../store/keys.js';
-import { isAbsent, isPresent, isUnchanged, put } from '../../store/operations.js';
-import { hasReached, VERSION_MIRROR } from '../../upgrade/cluster-version.js';
+import { isUnchanged, put } from '../../store/operations.js';
 import type { DispatcherContext } from '../messages.js';
 import { releaseQueues } from '../queues/heads.js';
 import type { LeaderState } from '../state.js';
@@ -30,8 +26,6 @@ type LastStart = Infer<typeof lastStartType>;
 const NEVER: LastStart = Object.freeze({ startedMs: 0, everyMs: 0 });
 
 export const RATES_MIRROR = 'rates';
-/** Start times were not stored before cluster version 12. This key holds a fallback start time for all rate limits. */
-const BASELINE_KEY = rateKey('-');
 /**
  * If a rate limit's interval is shorter than this, its start times are not stored. Its assignments would all write the
  * same key, so they could not share a batch. A new dispatcher waits one full interval instead.
@@ -41,7 +35,6 @@ const UNRECORDED_INTERVAL_MS = 250;
 const MARGIN_MS = 500;
 /** A new dispatcher may not know yet that the clocks were changed, so it distrusts stored times for this long. */
 const CLOCK_SETTLING_MS = 2_000;
-const RETRY_MS = 1_000;
 const RESYNC_MS = 300_000;
 const EXPIRE_EVERY_MS = 10_000;
 const EXPIRE_BATCH_SIZE = 8_192;
@@ -60,7 +53,7 @@ export function withRateRecords(
     const everyMs = paceOf(limit)?.everyMs ?? 0;
     return everyMs > UNRECORDED_INTERVAL_MS ? [put(rateKey(limit.key), { startedMs, everyMs })] : [];
   });
-  if (records.length === 0 || !hasReached(state.store, VERSION_12)) return assignment;
+  if (records.length === 0) return assignment;
   return { ...assignment, then: [...assignment.then, ...records] };
 }
 
@@ -71,14 +64,14 @@ export function withRateRecords(
 export function inheritedStartMs(state: LeaderState, limitKey: string, everyMs: number): number {
   const { store, lowestEpochMs } = state;
   const { rates, sinceMs } = state.leadership;
-  if (everyMs <= UNRECORDED_INTERVAL_MS || !store.mirrors.has(RATES_MIRROR)) return sinceMs;
+  if (everyMs <= UNRECORDED_INTERVAL_MS) return sinceMs;
   const records = entriesOf(store, RATES_MIRROR);
-  if (!records.has(BASELINE_KEY)) {
+  if (!isFilled(store, RATES_MIRROR)) {
     rates.awaitingRates.add(limitKey);
     return sinceMs;
   }
   const startedMs = Math.max(
-    ...[BASELINE_KEY, rateKey(limitKey)].map((key) => lastStartIn(records.get(key)).startedMs),
+    ...[KEYS.rateBaseline, rateKey(limitKey)].map((key) => lastStartIn(records.get(key)).startedMs),
   );
   if (startedMs === 0) return -Infinity;
   // Convert cluster time to monotonic time. With the lowest known clock offset, an error can only delay the next run.
@@ -91,49 +84,15 @@ function lastStartIn(entry: KeyValue | undefined): LastStart {
   return entry === undefined ? NEVER : (decode(lastStartType, entry)?.value ?? { startedMs: Infinity, everyMs: 0 });
 }
 
-/**
- * Watches the stored start times of rate limits, from cluster version 12. Call after an election, and when the cluster
- * version, the cluster time or those records change.
- */
-export function followRates(context: DispatcherContext, state: LeaderState): void {
-  const { store } = state;
-  const { rates, queues } = state.leadership;
-  if (!hasReached(store, VERSION_12)) return;
-  if (!store.mirrors.has(RATES_MIRROR)) openMirror(context, store, RATES_MIRROR, KEYS.rates, { resyncMs: RESYNC_MS });
-  if (entriesOf(store, RATES_MIRROR).has(BASELINE_KEY)) {
-    releaseQueues(queues, [...rates.awaitingRates]);
-    rates.awaitingRates.clear();
-  } else if (isFilled(store, RATES_MIRROR) && state.epochMs !== null && !rates.isWritingBaseline) {
-    writeBaseline(context, state);
-  }
+/** Watches the stored start times of rate limits. Call after an election. */
+export function followRates(context: DispatcherContext, { store }: LeaderState): void {
+  openMirror(context, store, RATES_MIRROR, KEYS.rates, { resyncMs: RESYNC_MS });
 }
 
-/**
- * A dispatcher elected before cluster version 12 stored no start times, so assume that every rate limit was just used.
- */
-function writeBaseline(context: DispatcherContext, state: LeaderState): void {
-  const { store } = state;
-  const { rates, guard } = state.leadership;
-  const upgradeRevision = entriesOf(store, VERSION_MIRROR).get(KEYS.clusterVersion)?.modRevision ?? 0;
-  const isOlder: Compare = { key: KEYS.dispatcher, target: 'create', operator: '<', operand: upgradeRevision };
-  const write: Operation = {
-    kind: 'txn',
-    compare: [isPresent(KEYS.dispatcher), isOlder],
-    then: [put(BASELINE_KEY, { startedMs: clusterMs(context, state), everyMs: LIMITS.perMs })],
-    else: [put(BASELINE_KEY, NEVER)],
-  };
-  rates.isWritingBaseline = true;
-  const transaction = { compare: [guard, isAbsent(BASELINE_KEY)], then: [write], else: [] };
-  transact(context, store, transaction, { kind: 'write-rate-baseline' });
-}
-
-export function baselineSettled(context: DispatcherContext, settled: Outcome): void {
-  if (settled.kind === 'failed') context.setTimer('rate-baseline', RETRY_MS, { type: 'write-rate-baseline' });
-}
-
-export function retryBaseline(context: DispatcherContext, state: LeaderState): void {
-  state.leadership.rates.isWritingBaseline = false;
-  followRates(context, state);
+/** Releases the queues that were waiting for the stored start times. */
+export function ratesChanged({ leadership: { rates, queues } }: LeaderState): void {
+  releaseQueues(queues, [...rates.awaitingRates]);
+  rates.awaitingRates.clear();
 }
 
 /** Call periodically. Deletes the stored start times that are too old to delay another run. */
@@ -142,7 +101,7 @@ export function expireRates(context: DispatcherContext, state: LeaderState): voi
   const { rates, guard } = state.leadership;
   const nowMs = context.nowMs();
   const records = entriesOf(store, RATES_MIRROR);
-  if (nowMs < rates.expireRatesAtMs || !records.has(BASELINE_KEY)) return;
+  if (nowMs < rates.expireRatesAtMs || !isFilled(store, RATES_MIRROR)) return;
   if (state.epochMs === null || !isLaneFree(store, LANE)) return;
   rates.expireRatesAtMs = nowMs + EXPIRE_EVERY_MS;
   let left = EXPIRE_BATCH_SIZE;
@@ -151,7 +110,7 @@ export function expireRates(context: DispatcherContext, state: LeaderState): voi
     const limitKey = key.slice(KEYS.rates.length);
     const lastMs = rates.recent.get(limitKey)?.times.at(-1) ?? inheritedStartMs(state, limitKey, everyMs);
     if (startedMs === 0 || lastMs + everyMs > nowMs) continue;
-    const expiry: Operation = key === BASELINE_KEY ? put(key, NEVER) : { kind: 'delete', key };
+    const expiry: Operation = key === KEYS.rateBaseline ? put(key, NEVER) : { kind: 'delete', key };
     const transaction = { compare: [guard, isUnchanged(key, entry.modRevision)], then: [expiry], else: [] };
     transactTogether(context, store, LANE, transaction, { kind: 'expire-rate' });
     if (--left === 0) return;

@@ -16,7 +16,6 @@ import type { SchedulerOptions } from '../../options.js';
 import { type IdKeys } from '../../store/keys.js';
 import { isNotPaused } from '../../store/paused-tasks.js';
 import { claimOf, placeClaimed, POSITIONS } from '../../store/places.js';
-import { isAssigning } from '../../upgrade/cluster-version.js';
 import {
   ASK_AGAIN,
   dispatcherNode,
@@ -116,12 +115,11 @@ function mayBypassGate({ store }: ApiState): boolean {
   return hasRoom(store, 'start');
 }
 
-function mayAskFor({ options, store }: ApiState, task: TaskDefinition): boolean {
+function mayAskFor({ options }: ApiState, task: TaskDefinition): boolean {
   const { executor, rollout, limit } = task;
   // A workflow needs no worker; only its steps do. Routes and rollout versions are resolved by the dispatcher.
   if (!options.assigns || executor.kind === 'workflow' || rollout !== undefined || isRouted(task)) return false;
-  if (limit !== undefined && reservableLimit(limit) === null) return false;
-  return isAssigning(store);
+  return limit === undefined || reservableLimit(limit) !== null;
 }
 
 function lineOf<S extends Submission>({ slotLines }: ApiState<S>, task: TaskDefinition): SlotLine<S> {

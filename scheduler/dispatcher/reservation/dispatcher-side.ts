@@ -3,11 +3,9 @@ import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
 import type { ReplyTo } from '../../../runtime/actor/context.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_14 } from '../../model/cluster-versions.js';
 import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { dueMsOf, lastPartOf, workPrefix } from '../../store/keys.js';
 import { revisionOfToken } from '../../store/places.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import { isReady, MIRRORS } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
 import { countDueInQueues, firstQueue } from '../queues/heads.js';
@@ -133,7 +131,7 @@ function refuseAsBusy(context: DispatcherContext, state: LeaderState, pending: P
   const { workers, held } = state.leadership.roster;
   const idle = workers.filter(({ name }) => !held.has(name));
   const setAsideTypes = (pending.types ?? []).filter((type) => idle.some((worker) => !acceptsUnrouted(worker, type)));
-  if (setAsideTypes.length === 0 || !hasReached(state.store, VERSION_14)) return refuse(context, pending, pauseMs);
+  if (setAsideTypes.length === 0) return refuse(context, pending, pauseMs);
   context.answer(pending.replyTo, { type: 'slots-reserved', reserved: [], pauseMs, setAsideTypes });
 }
 

@@ -94,10 +94,10 @@ export const slotRequests = messages('slot-request', {
   'work-ended': {
     attempts: t.array(endedAttemptType),
     workMs: t.number,
-    /** The name of a remote worker, since cluster version 12. Default: the sender's node. */
+    /** The name of a remote worker. Default: the sender's node. */
     worker: t.optional(t.string),
   },
-  /** A worker's response to `probe`, since cluster version 12. */
+  /** A worker's response to `probe`. */
   'probe-answered': { probeId: t.string, session: t.string },
 });
 export type SlotRequest = MessageOf<typeof slotRequests>;
@@ -106,7 +106,7 @@ export const slotAnswers = messages('slot-answer', {
   /**
    * Grants slots to the request's runs, in order. The API actor should not ask again for `pauseMs`. `heldBack` lists
    * skipped runs by index: their limit is reached, or they already have a slot. If a run has a limit, its transaction
-   * must also check `limitGuard`. From cluster version 14, a refusal lists in `setAsideTypes` the work types whose
+   * must also check `limitGuard`. A refusal lists in `setAsideTypes` the work types whose
    * queued runs the dispatcher would move to separate queues.
    */
   'slots-reserved': {

@@ -1,10 +1,8 @@
 import { openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
-import { VERSION_12, VERSION_14 } from '../../model/cluster-versions.js';
 import { clockType, decode } from '../../model/execution/records.js';
 import type { RunnerRequest } from '../../model/worker-messages.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import type { LeaderWith } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
 import type { KnownWorker, Roster } from './roster.js';
@@ -33,8 +31,6 @@ const HOLD_MS = 40;
  * enough, because it may have been made before the probe.
  */
 const CLOCK_WRITES_NEEDED = 2;
-/** Periodic clock writes are at least this fraction of `clockEveryMs` apart. The margin allows for clock drift. */
-const PERIODIC_GAP_MIN = 0.9;
 
 /** What the dispatcher knows about whether one worker is alive. Times are monotonic. */
 interface WorkerContact {
@@ -62,18 +58,16 @@ export function newLiveness(): Liveness {
   return { contacts: new Map(), awaited: new Set(), holdUntilMs: -Infinity };
 }
 
-/** Whether this worker may be assigned work now. Nodes of older releases do not respond to probes. */
+/** Whether this worker may be assigned work now. */
 export function isLive(context: DispatcherContext, state: State, { probed }: Pick<KnownWorker, 'probed'>): boolean {
   const contact = state.leadership.liveness.contacts.get(probed.address);
-  if (contact === undefined) return !hasReached(state.store, VERSION_12);
-  if (contact.session !== probed.session) return false;
+  if (contact?.session !== probed.session) return false;
   // This node's worker is alive as long as the dispatcher is.
   return nodeOf(probed.address) === context.node || context.nowMs() <= contact.trustedUntilMs;
 }
 
 /** Call before assigning. Sends probes where needed. Returns how long to wait for responses, or 0 to proceed. */
 export function probeWorkers(context: DispatcherContext, state: State): number {
-  if (!hasReached(state.store, VERSION_12)) return 0;
   const { liveness, roster } = state.leadership;
   const nowMs = context.nowMs();
   for (const [address, probed] of roster.probed) {
@@ -147,7 +141,7 @@ export function repeatProbes(context: DispatcherContext, { store, leadership: { 
 export function clocksChanged(context: DispatcherContext, state: State, changes: readonly Change[]): void {
   const { liveness, roster } = state.leadership;
   for (const change of changes) {
-    const incarnation = periodicWriterOf(state, change);
+    const incarnation = periodicWriterOf(change);
     if (incarnation === undefined) continue;
     const node = lastPartOf(change.key);
     for (const { address, session } of roster.probed.values()) {
@@ -166,13 +160,9 @@ export function clocksChanged(context: DispatcherContext, state: State, changes:
 
 /**
  * Returns the incarnation that made a periodic clock write, or undefined for any other change. A node also publishes
- * its clock whenever it starts, while the announcement of its dead worker may still be stored. Below version 14 the
- * record has no incarnation, so this function returns 0 if the regular interval has passed.
+ * its clock whenever it starts, while the announcement of its dead worker may still be stored.
  */
-function periodicWriterOf({ store, options }: State, { before, after }: Change): number | undefined {
-  const previous = before && decode(clockType, before)?.value;
-  const latest = after && decode(clockType, after)?.value;
-  if (previous === undefined || latest === undefined) return undefined;
-  if (hasReached(store, VERSION_14)) return latest.incarnation;
-  return latest.wallMs - previous.wallMs >= PERIODIC_GAP_MIN * options.clockEveryMs ? 0 : undefined;
+function periodicWriterOf({ before, after }: Change): number | undefined {
+  if (before === undefined || after === undefined || decode(clockType, before) === undefined) return undefined;
+  return decode(clockType, after)?.value.incarnation;
 }

@@ -3,7 +3,6 @@ import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror
 import { plainEqual } from '../../../protocols/store/index.js';
 import { addressOf, type Address } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
 import { announcementType, decode, type Announcement } from '../../model/execution/records.js';
 import { fits, functionType, subscribesTo, type Demand } from '../../model/routing/offer.js';
 import { ownerOf, ringOf, type Ring } from '../../model/routing/ring.js';
@@ -11,7 +10,6 @@ import { DEFAULT_QUEUE } from '../../model/routing/route.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker, RUNNER_ACTOR, SESSIONS_ACTOR, type RunnerRequest } from '../../model/worker-messages.js';
 import { lastPartOf, workerOfKey } from '../../store/keys.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import { addTo, MIRRORS, type LeaderWith } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
 import { releaseQueues, releaseWorkerGates, type Queues } from '../queues/heads.js';
@@ -94,10 +92,8 @@ export function updateRoster({ store, leadership: { roster, queues } }: LeaderWi
   roster.workers = [...entriesOf(store, MIRRORS.workers).values()].flatMap((entry): KnownWorker[] => {
     const same = known.get(entry.key);
     const worker = same?.entry.modRevision === entry.modRevision ? same : readWorker(entry);
-    // A worker without an offer registered before it knew the cluster version, and will publish one shortly.
-    return worker === undefined || (worker.announcement.offer === undefined && hasReached(store, VERSION_12))
-      ? []
-      : [worker];
+    // A worker that has left has no offer.
+    return worker?.announcement.offer === undefined ? [] : [worker];
   });
   roster.hasRemoteWorkers = roster.workers.some(({ name }) => isRemoteWorker(name));
   const newest = new Map<string, KnownWorker>();

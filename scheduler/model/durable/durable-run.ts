@@ -19,7 +19,7 @@ export interface Wait {
 }
 
 export const JOURNAL_DELETED =
-  'the store has deleted the journal of the failed run; retry this run at cluster version 13, which reads it from the archive';
+  'the store has deleted the journal of the failed run; retry this run, which reads the journal from the archive';
 
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 300_000;
@@ -53,12 +53,12 @@ export function woken(execution: Execution, atMs: number): Execution {
   return { ...execution, notBeforeMs: atMs, snooze };
 }
 
-/** Puts a waiting run ahead of other due runs, such as its own children. Since cluster version 13. */
+/** Puts a waiting run ahead of other due runs, such as its own children. */
 export function urgent(execution: Execution): Execution {
   return { ...execution, snooze: { ...execution.snooze!, isUrgent: true } };
 }
 
-/** Notes on a waiting run that no attempt has executed its current journal. Since cluster version 13. */
+/** Notes on a waiting run that no attempt has executed its current journal. */
 export function unstarted(execution: Execution): Execution {
   return { ...execution, snooze: { ...execution.snooze!, isUnstarted: true } };
 }
@@ -76,13 +76,13 @@ export function withoutLastStep(execution: Execution): Execution {
 }
 
 /** Requeues an unstarted attempt. A durable run starts any number of times, so this must not add to its history. */
-export function requeued(execution: Execution, atMs: number, isVersion13: boolean): Execution {
+export function requeued(execution: Execution, atMs: number): Execution {
   const after = snoozed(withoutLastStep(execution), atMs, 0);
   if (execution.snooze?.isUrgent === true) return urgent(after);
-  return isVersion13 && isUnstarted(execution) ? unstarted(after) : after;
+  return isUnstarted(execution) ? unstarted(after) : after;
 }
 
-/** A restored cluster creates a child or a tick again, and its steps must get the same keys. Since cluster version 13. */
+/** A restored cluster creates a child or a tick again, and its steps must get the same keys. */
 export function withStableKeys(execution: Execution): Execution {
   return execution.task.durable === true ? { ...execution, hasStableKeys: true } : execution;
 }

@@ -5,9 +5,9 @@ export const DURABLE_LIMITS = Object.freeze({
   journalLength: 16_000_000,
   /** The worker refuses appends beyond this many records. Each step can add a compensation and its retries. */
   recordsWithCompensations: 500_000,
-  /** The records of one append. From cluster version 13, a single record can be as large as any value. */
+  /** The records of one append. A single record can be as large as any value. */
   appendLength: 300_000,
-  /** The definitions of one append's children, with their inputs. From cluster version 14, a single child is exempt. */
+  /** The definitions of one append's children, with their inputs. A single child is exempt. */
   childrenLength: 500_000,
   /** The messages consumed, children created and children cancelled by one append, in total. etcd limits this. */
   appendChanges: 25,

@@ -44,7 +44,7 @@ export type JournalCursor = Infer<typeof journalCursorType>;
 /** Within an attempt, `callId` increases with each call. */
 const callFields = { executionId: t.string, fencingToken: t.int, callId: t.int };
 
-/** The worker obeys the `shortage` in the reply. Since cluster version 14. */
+/** The worker obeys the `shortage` in the reply. */
 const canYield = t.optional(t.bool);
 
 /** What a run must hold back because the store lacks room. It applies until the reply to the next append. */
@@ -115,7 +115,7 @@ export const durableWorkType = t.object({
 });
 export type DurableWork = Infer<typeof durableWorkType>;
 
-/** For a circuit breaker and a retry budget: how the attempt's last step ended. Since cluster version 13. */
+/** For a circuit breaker and a retry budget: how the attempt's last step ended. */
 const lastStep = t.optional(t.oneOf('succeeded', 'failed'));
 
 /**

@@ -1,9 +1,9 @@
 import { withLastAttempt, type Attempt, type Execution } from './records.js';
 
 /*
- * Records whether an unsuccessful attempt may have had its side effect. If so, a saga compensates the step. From
- * cluster version 12 the worker stores this in `Attempt.mayHaveHappened`. Earlier versions encode it in the wording of
- * `detail`. Those strings are stored, so they must never change, and no other file may parse them.
+ * Records whether an unsuccessful attempt may have had its side effect. If so, a saga compensates the step. The
+ * worker stores this in `Attempt.mayHaveHappened`. A stored or archived attempt without that field has it in the wording
+ * of `detail`. No other file may parse those strings.
  */
 
 /** The `detail` message of a prefetched attempt that its worker returned without starting it. */
@@ -26,17 +26,9 @@ export function hasStarted({ snooze, history }: Execution): boolean {
   return snooze !== undefined || !history.every(wasGivenBack);
 }
 
-/**
- * Records whether the last failed attempt may have had its side effect. From cluster version 12, this sets the field
- * `mayHaveHappened`. Older nodes infer the answer from the start of the `detail` message. If they would get it wrong
- * and the step has an `undo`, this adds a prefix to the message.
- */
-export function withEffect(execution: Execution, isUncertain: boolean, isVersion12: boolean): Execution {
-  if (isVersion12) return withLastAttempt(execution, { mayHaveHappened: isUncertain });
-  const last = execution.history.at(-1);
-  if (execution.canBeUndone !== true || last?.outcome !== 'failed' || readLegacyDetail(last) === isUncertain)
-    return execution;
-  return withLastAttempt(execution, { detail: `${isUncertain ? 'no answer' : 'failed'}: ${last.detail}` });
+/** Records whether the last failed attempt may have had its side effect. */
+export function withEffect(execution: Execution, isUncertain: boolean): Execution {
+  return withLastAttempt(execution, { mayHaveHappened: isUncertain });
 }
 
 function readLegacyDetail({ outcome, detail }: Attempt): boolean {

@@ -20,9 +20,9 @@ export const attemptType = t.object({
   endedMs: t.int,
   outcome: attemptOutcomeType,
   detail: t.string,
-  /** Whether a failed attempt may have had its side effect. Since cluster version 12; use `mayHaveHappened()`. */
+  /** Whether a failed attempt may have had its side effect. Read it with `mayHaveHappened()`. */
   mayHaveHappened: t.optional(t.bool),
-  /** The attempt timed out and did not stop within the grace period. Since cluster version 12. */
+  /** The attempt timed out and did not stop within the grace period. */
   isStillRunning: t.optional(t.bool),
 });
 export type Attempt = Infer<typeof attemptType>;
@@ -89,7 +89,7 @@ export const contextFields = {
   shard: t.optional(shardType),
   /** The trace context of the submission. A step has the context of its workflow run. */
   trace: t.optional(traceHeadersType),
-  /** For a failure notification: the failure that it reports. Since cluster version 12. */
+  /** For a failure notification: the failure that it reports. */
   failure: t.optional(runFailureType),
 };
 
@@ -121,7 +121,7 @@ export const executionType = t.object({
    * it does not block other runs.
    */
   isSetAside: t.optional(t.bool),
-  /** How many times the run has snoozed, and the attempt and time of the last snooze. From cluster version 12. */
+  /** How many times the run has snoozed, and the attempt and time of the last snooze. */
   snooze: t.optional(
     t.object({
       count: t.int,
@@ -131,15 +131,15 @@ export const executionType = t.object({
       reason: t.optional(t.string),
       /** For a durable run: how many times in a row it has paused. */
       pauses: t.optional(t.int),
-      /** For a durable run: no attempt has executed its current journal. Since cluster version 13. */
+      /** For a durable run: no attempt has executed its current journal. */
       isUnstarted: t.optional(t.bool),
-      /** For a durable run: it resumes at the highest priority. Since cluster version 13. */
+      /** For a durable run: it resumes at the highest priority. */
       isUrgent: t.optional(t.bool),
     }),
   ),
-  /** Set if the run was moved to a per-task queue because its task was paused. Since cluster version 12. */
+  /** Set if the run was moved to a per-task queue because its task was paused. */
   hasOwnQueue: t.optional(t.bool),
-  /** Set once the run has left the queue of its order key and taken the key's lock. Since cluster version 12. */
+  /** Set once the run has left the queue of its order key and taken the key's lock. */
   holdsOrderKey: t.optional(t.bool),
   /** The last reported progress, which is the next attempt's checkpoint. */
   progress: t.optional(progressType),
@@ -152,26 +152,25 @@ export const executionType = t.object({
   canBeUndone: t.optional(t.bool),
   /** For a workflow run that is being compensated, or has been: the state and the cause. */
   undo: t.optional(compensationType),
-  /** For a run that a durable run has created: that run, and its step. Since cluster version 12. */
+  /** For a run that a durable run has created: that run, and its step. */
   parent: t.optional(t.object({ executionId: t.string, step: t.string })),
-  /** For a durable run: how many times it has continued as new. Since cluster version 12. */
+  /** For a durable run: how many times it has continued as new. */
   continued: t.optional(t.int),
   /**
    * For a durable run that resumes a failed compensation: the run whose journal it copies, and that journal's scope.
-   * Since cluster version 12.
    */
   resumes: t.optional(t.object({ executionId: t.string, createdMs: t.int, scope: t.string })),
-  /** For a durable run: the approximate size of its journal when it last stopped. Since cluster version 12. */
+  /** For a durable run: the approximate size of its journal when it last stopped. */
   journalBytes: t.optional(t.int),
-  /** For a durable run: how the last step of its latest attempt ended. Since cluster version 13. */
+  /** For a durable run: how the last step of its latest attempt ended. */
   lastStep: t.optional(t.oneOf('succeeded', 'failed')),
-  /** For a retry from a failed step, or its child: the run whose idempotency keys it uses. Since cluster version 13. */
+  /** For a retry from a failed step, or its child: the run whose idempotency keys it uses. */
   retryOf: t.optional(t.string),
-  /** For a durable child, tick or step of a tick: its idempotency keys depend only on its id. Since cluster version 13. */
+  /** For a durable child, tick or step of a tick: its idempotency keys depend only on its id. */
   hasStableKeys: t.optional(t.bool),
-  /** The state of the capacity gate. Since cluster version 14. */
+  /** The state of the capacity gate. */
   room: t.optional(roomType),
-  /** For a receipt, which has no history: why the run or its compensation failed. Since cluster version 14. */
+  /** For a receipt, which has no history: why the run or its compensation failed. */
   reason: t.optional(t.string),
 });
 export type Execution = Infer<typeof executionType>;
@@ -253,7 +252,7 @@ export type ScheduleResults = Infer<typeof scheduleResultsType>;
 /** A member's wall clock at the time it was published. */
 export const clockType = t.object({
   wallMs: t.int,
-  /** The member's incarnation. Since cluster version 14. It is missing until the member has read that version. */
+  /** The member's incarnation. A record of a member that has just started may lack it. */
   incarnation: t.optional(t.int),
 });
 
@@ -262,19 +261,19 @@ export const announcementType = t.object({
   /** Changes whenever the worker restarts. A worker that shuts down sets it to '', which releases its attempts. */
   session: t.string,
   slots: t.int,
-  /** The labels, queues and task types that the worker accepts. Since cluster version 11. */
+  /** The labels, queues and task types that the worker accepts. */
   offer: t.optional(offerType),
-  /** How many attempts the worker accepts beyond its slots. Since cluster version 11. */
+  /** How many attempts the worker accepts beyond its slots. */
   prefetch: t.optional(t.int),
   /**
    * For a remote worker: the member that holds its session. The `session` of a member's `sessions` actor changes
-   * whenever that actor restarts. Since cluster version 12.
+   * whenever that actor restarts.
    */
   host: t.optional(t.object({ node: t.string, session: t.string })),
 });
 export type Announcement = Infer<typeof announcementType>;
 
-/** The TTL of a worker's lease, stored only if the lease is short or replaced an earlier one. Since cluster version 12. */
+/** The TTL of a worker's lease, stored only if the lease is short or replaced an earlier one. */
 export const shortLeaseType = t.object({ session: t.string, ttlMs: t.int });
 
 /** The keys of the limits whose circuit breakers are open. */

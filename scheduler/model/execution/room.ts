@@ -25,7 +25,7 @@ export const ACCOUNTS = [
 export const accountType = t.oneOf(...ACCOUNTS);
 export type Account = Infer<typeof accountType>;
 
-/** The capacity gate's part of a run's record. Sizes are as the store counts them. Since cluster version 14. */
+/** The capacity gate's part of a run's record. Sizes are as the store counts them. */
 export const roomType = t.object({
   /** Set while the run waits for room, in a queue of this account. */
   awaits: t.optional(accountType),

@@ -1,9 +1,8 @@
 import { t, type Infer } from '../../../runtime/schema/schema.js';
-import { VERSION_11, VERSION_12 } from '../cluster-versions.js';
 
 /** A run's distributed trace context, as W3C Trace Context and W3C Baggage headers. */
 export const traceHeadersType = t.object({
-  /** Optional from cluster version 12, because baggage can be sent without a trace. */
+  /** Optional, because baggage can be sent without a trace. */
   traceparent: t.optional(t.string),
   tracestate: t.optional(t.string),
   baggage: t.optional(t.string),
@@ -23,11 +22,6 @@ export function traceIn(headers: Readonly<Record<string, unknown>>): TraceHeader
   const carried = hasForm(baggage, BAGGAGE) ? { baggage } : undefined;
   if (!hasForm(traceparent, TRACEPARENT)) return carried;
   return { traceparent, ...(hasForm(tracestate, TRACESTATE) ? { tracestate } : {}), ...carried };
-}
-
-/** The cluster version from which all nodes can read these headers. */
-export function versionForTrace({ traceparent }: TraceHeaders): number {
-  return traceparent === undefined ? VERSION_12 : VERSION_11;
 }
 
 function hasForm(value: unknown, form: RegExp): value is string {

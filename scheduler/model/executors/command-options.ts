@@ -12,7 +12,7 @@ export const COMMAND_LIMITS = Object.freeze({
 /** A name that every shell passes on. */
 export const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 
-/** The options of the process that runs a script. From cluster version 12. */
+/** The options of the process that runs a script. */
 export const processFields = {
   /** Overrides the worker's variables of the same name. The values may be secrets, so never log them. */
   env: t.optional(t.record(t.string)),
@@ -21,7 +21,7 @@ export const processFields = {
   stdin: t.optional(t.string),
 };
 
-/** The options of a shell command. From cluster version 12. */
+/** The options of a shell command. */
 export const commandFields = {
   ...processFields,
   /** The program that runs the command, with any arguments that precede `-c`. Default: `/bin/sh`. */

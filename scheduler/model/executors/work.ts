@@ -2,7 +2,6 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import type { WorkResult } from '../../../runtime/ports.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
-import { VERSION_14 } from '../cluster-versions.js';
 import { fieldValues } from '../field-spec.js';
 import { FIELDS } from '../fields.js';
 import { DEFAULT_RETRY, executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
@@ -12,6 +11,7 @@ import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
 import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
 import { attemptTimeoutMs, durableWorkOf, isUnstarted } from '../durable/durable-run.js';
+import { OLDEST_VERSION } from '../cluster-versions.js';
 
 /**
  * The executor normally ends a timed-out attempt and reports its output. The worker actor waits this much longer for
@@ -34,13 +34,13 @@ export type AttemptResult = WorkResult &
     readonly stalledMs?: number;
     /** The attempt was aborted but was still running at the end of the grace period. */
     readonly isStillRunning?: true;
-    /** The handler has not failed, but wants to be run again after this delay. From cluster version 12. */
+    /** The handler has not failed, but wants to be run again after this delay. */
     readonly snoozeMs?: number;
     /** Set if a durable function has not returned. */
     readonly durable?: DurableEnd;
     /** The last progress that the attempt reported. */
     readonly progress?: Plain;
-    /** The types of `value` and `progress`. An executor sets them only from cluster version 12. */
+    /** The types of `value` and `progress`. */
     readonly types?: ValueTypes;
     readonly progressTypes?: ValueTypes;
   };
@@ -60,21 +60,21 @@ export function stillRunning<Failure extends { readonly error: string }>(
   return { ...failure, error: failure.error.replace(/$/m, note), isStillRunning: true };
 }
 
-/** What a function's worker learns about a run from cluster version 13. It also shows that the cluster is that new. */
+/** What a function's worker learns about a run. */
 export const runDetailsType = t.object({
   /** The result of `customOptionsOf`. */
   options: t.array(t.string),
   /** For a durable run: no earlier attempt has executed its current journal. */
   isUnstarted: t.optional(t.bool),
-  /** For a durable run, from cluster version 14. */
+  /** For a durable run: the cluster has at least this version. A worker sends `canYield` only if this is set. */
   clusterVersion: t.optional(t.int),
 });
 export type RunDetails = Infer<typeof runDetailsType>;
 
-export function runDetailsOf(execution: Execution, clusterVersion: number): RunDetails {
+export function runDetailsOf(execution: Execution): RunDetails {
   const options = customOptionsOf(execution.task);
   if (execution.task.durable !== true) return { options };
-  return { options, isUnstarted: isUnstarted(execution), ...(clusterVersion >= VERSION_14 && { clusterVersion }) };
+  return { options, isUnstarted: isUnstarted(execution), clusterVersion: OLDEST_VERSION };
 }
 
 const OPTIONAL = Object.freeze([

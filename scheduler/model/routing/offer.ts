@@ -11,7 +11,7 @@ export const offerType = t.object({
   queues: t.optional(t.array(t.string)),
   /** The task types that the worker supports, as named by `workTypeOf`. Default: all. */
   types: t.optional(t.array(t.string)),
-  /** A remote worker whose token is limited to a namespace gets only that namespace's runs. Since cluster version 12. */
+  /** A remote worker whose token is limited to a namespace gets only that namespace's runs. */
   namespace: t.optional(t.string),
 });
 export type Offer = Infer<typeof offerType>;

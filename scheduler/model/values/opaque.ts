@@ -3,7 +3,7 @@ import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 import type { Execution } from '../execution/records.js';
 import { LIMITS } from '../limits.js';
 import type { TaskDefinition } from '../task.js';
-import { functionCall } from './input-types.js';
+import { functionCall } from './function-call.js';
 import {
   hasBytes,
   storedValue,
@@ -15,7 +15,7 @@ import {
 import { whyNotKept } from './not-kept.js';
 
 /*
- * The scheduler never looks inside a function's input or result. So from cluster version 13 it carries them in an
+ * The scheduler never looks inside a function's input or result. So it carries them in an
  * opaque form, which costs nothing to copy, validate and measure. The types of an opaque value are a list: the form,
  * followed by the value's own types if it has any. Ordinary types are never a list.
  *

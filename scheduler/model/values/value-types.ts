@@ -8,7 +8,7 @@ import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
  *     types  { at: 'Date', tags: { container: 'Set' } }
  *
  * `service/values` encodes and decodes them. The core only keeps the types with their value, including when a workflow
- * splits a list or collects results. Types are stored from cluster version 12.
+ * splits a list or collects results.
  */
 
 /** The name of a type, or the types of the fields or elements of a value. */
@@ -58,16 +58,6 @@ function typesOfParts(parts: readonly (readonly [string | number, TypedResult])[
     resultTypes === undefined ? [] : [[name, resultTypes] as const],
   );
   return typed.length === 0 ? undefined : Object.fromEntries(typed);
-}
-
-/**
- * Whether `Buffer` is the only special type in a value. Below cluster version 12 such a value is still accepted, and
- * its Buffers are stored as plain bytes. So is an absent input, which is stored as null.
- */
-export function namesOnlyBuffers(types: ValueTypes): boolean {
-  return typeof types === 'object' && types !== null
-    ? Object.values(types).every(namesOnlyBuffers)
-    : types === 'Buffer' || types === ABSENT_INPUT.types;
 }
 
 /** The length of a value as JSON, with bytes in base64. */

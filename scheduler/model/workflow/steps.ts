@@ -20,7 +20,7 @@ const endFields = {
   reason: t.string,
   /** The step did not succeed but may have had its side effect. Set only for steps that have a compensation. */
   isUncertain: t.optional(t.bool),
-  /** An attempt did not stop within the grace period, and may outlast the compensation. From cluster version 12. */
+  /** An attempt did not stop within the grace period, and may outlast the compensation. */
   isStillRunning: t.optional(t.bool),
 };
 

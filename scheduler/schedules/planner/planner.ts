@@ -4,17 +4,10 @@ import { observed } from '../../observations.js';
 import { readStore, type Settled } from '../../../protocols/recipes/client/client.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { leaderElection, type Leadership } from '../../election/leadership.js';
-import { closeMirror, openMirror } from '../../../protocols/recipes/client/mirror.js';
+import { openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../../protocols/recipes/client/routing.js';
 import { askForTime, clusterMs } from '../../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../../options.js';
-import {
-  followVersion,
-  hasReached,
-  isAssigning,
-  isVersionKnown,
-  VERSION_MIRROR,
-} from '../../upgrade/cluster-version.js';
 import { forgetAllDue } from '../../../runtime/collections/timer-heap.js';
 import { endedRunOf, unwatchRuns } from './awaited-runs.js';
 import { reapAll, reapSettled } from './reaper.js';
@@ -46,7 +39,6 @@ import { noteYield, shouldYield } from './yield.js';
 import { addressOf } from '../../../runtime/actor/address.js';
 import type { Operation, OperationResult } from '../../../protocols/coordinator/index.js';
 import { RETENTION_ACTOR } from '../../retention/requests.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
 
 /** Multiplies the cache reload interval for schedules. There may be many schedules, so reloading them is expensive. */
 const SCHEDULES_RESYNC = 12;
@@ -70,9 +62,8 @@ export const planner: Actor<PlannerState, PlannerMessage, SchedulerOptions & Pla
   init: (options: SchedulerOptions & Plain): PlannerState => newPlannerState(options),
   start(context, state) {
     askForTime(context);
-    if (state.options.assigns) followVersion(context, state.store);
     election.join(context, state);
-    reapAll(context, state);
+    if (!state.options.assigns) reapAll(context, state);
     pruneLater(context, state);
   },
   on: {
@@ -110,25 +101,12 @@ function onElected(context: PlannerContext, state: PlannerState, leadership: Lea
   state.leadership = { ...leadership, sinceMs: clusterMs(context, state) };
   const resyncMs = SCHEDULES_RESYNC * state.options.store.resyncMs;
   openMirror(context, state.store, MIRRORS.schedules, KEYS.schedules, { resyncMs });
-  applyVersion(context, state, leadership);
-}
-
-function applyVersion(context: PlannerContext, state: PlannerState, { guard }: Leadership): void {
-  mirrorClaims(context, state);
-  if (state.options.assigns && hasReached(state.store, VERSION_12))
-    context.send(addressOf(context.node, RETENTION_ACTOR), { type: 'follow-index', guard });
-}
-
-/** Caches open runs and claims, but only if workers claim runs. With a dispatcher there can be too many open runs. */
-function mirrorClaims(context: PlannerContext, state: PlannerState): void {
-  const { options, store } = state;
-  if (options.assigns && !isVersionKnown(store)) return;
-  if (isAssigning(store)) {
-    closeMirror(context, store, MIRRORS.open);
-    closeMirror(context, store, MIRRORS.claims);
-  } else if (!store.mirrors.has(MIRRORS.open)) {
-    openMirror(context, store, MIRRORS.open, KEYS.openExecutions);
-    openMirror(context, store, MIRRORS.claims, KEYS.claims);
+  if (state.options.assigns) {
+    context.send(addressOf(context.node, RETENTION_ACTOR), { type: 'follow-index', guard: leadership.guard });
+  } else {
+    // Only the reaper needs all open runs. With a dispatcher there can be too many to cache.
+    openMirror(context, state.store, MIRRORS.open, KEYS.openExecutions);
+    openMirror(context, state.store, MIRRORS.claims, KEYS.claims);
   }
 }
 
@@ -145,7 +123,6 @@ function onStepDown(context: PlannerContext, state: PlannerState): void {
 function onStore(context: PlannerContext, state: PlannerState, event: StoreEvent<PlannerContinuation>): void {
   if (!isLeader(state)) return;
   if (event.kind === 'settled') return onSettled(context, state, event.settled);
-  if (event.mirror === VERSION_MIRROR) return applyVersion(context, state, state.leadership);
   if (event.mirror === MIRRORS.schedules) return schedulesChanged(context, state, event.changes);
   const endedId = event.mirror.startsWith(KEYS.openExecutions) ? endedRunOf(context, state, event.mirror) : undefined;
   if (endedId !== undefined) return executionGone(context, state, endedId);
@@ -212,8 +189,6 @@ function requestRemoval(context: PlannerContext, state: LeaderState, extra: { re
     type: 'remove-old',
     guard: state.leadership.guard,
     nowMs: clusterMs(context, state),
-    includesRollouts: hasReached(state.store, VERSION_12),
-    readsIndex: hasReached(state.store, VERSION_12),
     ...extra,
   });
 }

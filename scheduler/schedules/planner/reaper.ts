@@ -8,7 +8,6 @@ import { claimType, decode, type Execution, type Stored } from '../../model/exec
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { decodeExecution } from '../../store/stored-execution.js';
 import { withScheduleResult } from '../../store/schedule-results.js';
-import { isAssigning } from '../../upgrade/cluster-version.js';
 import {
   isReady,
   MIRRORS,
@@ -22,10 +21,8 @@ import {
  * Reclaims attempts from dead workers, `reapGraceMs` after the worker's claim disappears. Each run is retried or fails.
  */
 export function reapAll(context: PlannerContext, state: PlannerState): void {
-  // The cluster never goes back from a dispatcher to claims, so the timer is not needed after waking up either.
-  if (state.store.maySleep === true && isAssigning(state.store)) return;
   context.setTimer('reap', state.options.reapEveryMs, { type: 'reap-now' });
-  if (!isReady(state) || isAssigning(state.store)) return;
+  if (!isReady(state)) return;
   const open = entriesOf(state.store, MIRRORS.open);
   for (const executionId of state.orphans.keys()) {
     if (!open.has(openKey(executionId))) state.orphans.delete(executionId);
@@ -57,7 +54,7 @@ function reapOne(context: PlannerContext, state: LeaderState, before: Stored<Exe
   const after = workerLost(before.value, clusterMs(context, state), context.random('retry-jitter'));
   const otherClaim = entriesOf(state.store, MIRRORS.claims).get(claimKey(executionId))?.modRevision ?? 0;
   const reap = reapExecution(before, after, otherClaim);
-  const transaction = state.options.assigns ? reap : withScheduleResult(reap, after);
+  const transaction = withScheduleResult(reap, after);
   const guarded: Transaction = { ...transaction, compare: [state.leadership.guard, ...transaction.compare] };
   const continuation: ReapContinuation = { kind: 'reap', lost: lostAttemptOf(after) };
   state.reaping.add(executionId);

@@ -9,7 +9,6 @@ import type { SchedulerOptions } from '../../options.js';
 import type { Leadership } from '../../election/leadership.js';
 import type { StoredPlaced } from '../../store/places.js';
 import type { Cursor, Stored } from '../../model/execution/records.js';
-import { isAssigning } from '../../upgrade/cluster-version.js';
 import { newDueTimes, type DueTimes } from '../../../runtime/collections/timer-heap.js';
 import type { CronSchedule } from '../../model/task.js';
 
@@ -195,7 +194,7 @@ export function isLeader(state: PlannerState): state is LeaderState {
 
 export function isReady(state: PlannerState): state is LeaderState {
   const { store, epochMs } = state;
-  const needed = isAssigning(store) ? [MIRRORS.schedules] : Object.values(MIRRORS);
+  const needed = state.options.assigns ? [MIRRORS.schedules] : Object.values(MIRRORS);
   return isLeader(state) && epochMs !== null && needed.every((name) => isFilled(store, name));
 }
 

@@ -32,7 +32,6 @@ import {
   replacing,
   withoutEarly,
 } from './transaction.js';
-import { hasReached, isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
 import { readStore, transact, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../../store/keys.js';
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
@@ -41,7 +40,6 @@ import { decodePlaced, placeIn, type StoredPlaced } from '../../store/places.js'
 import { decodeCursor, type Cursor, type Execution, type Stored } from '../../model/execution/records.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { withStableKeys } from '../../model/durable/durable-run.js';
-import { VERSION_13, VERSION_14 } from '../../model/cluster-versions.js';
 import { withOpaqueInput } from '../../model/values/opaque.js';
 import { mustAwaitRoom } from './room.js';
 
@@ -172,7 +170,7 @@ function planOne(
   cursor: Stored<Cursor>,
 ): 'watches-last' | void {
   const { task, lastExecutionId } = cursor.value;
-  const isPlaced = isAssigning(state.store);
+  const isPlaced = state.options.assigns;
   const last = isPlaced ? undefined : entriesOf(state.store, MIRRORS.open).get(openKey(lastExecutionId));
   // The latest run was created ahead of its tick, and that tick is now due. Assume that the run has finished; the store
   // rejects the write if it has not.
@@ -207,7 +205,6 @@ function planOne(
   planning.inFlight = true;
   if (plan.replacesLast === true && stopsFirst(context, state, planning, cursor)) return;
   const { guard, sinceMs } = state.leadership;
-  const guards = state.options.assigns ? [guard, isVersionUnchanged(state.store)] : [guard];
   const continuation: PlanContinuation = {
     kind: 'plan',
     taskId: task.id,
@@ -216,10 +213,11 @@ function planOne(
     executionIds: plan.executions.map(({ executionId }) => executionId),
     ...(plan.ticks.length === MAX_TICKS_PER_PLAN && plan.executions.length === 0 && { goesOnFrom: plan.cursor }),
   };
-  const layout = { isAssigning: isPlaced, form: recordFormOf(state.store) };
-  let executions = hasReached(state.store, VERSION_13) ? plan.executions.map(withStableKeys) : plan.executions;
-  if (isPlaced && hasReached(state.store, VERSION_14)) executions = executions.map(withDetachableInput);
-  const planned = planTransaction(cursor, { ...plan, executions }, guards, isLastOpen, layout);
+  // Gossip has no durable runs, and keeps each input in its run.
+  const executions = isPlaced
+    ? plan.executions.map((run) => withDetachableInput(withStableKeys(run)))
+    : plan.executions;
+  const planned = planTransaction(cursor, { ...plan, executions }, guard, isLastOpen, isPlaced);
   const transaction = withoutLast(planned, plan, cursor.value, last, planning, state);
   // A plan with many ticks fills a transaction on its own, so only single ticks are batched.
   if (isPlaced && plan.ticks.length === 1) transactTogether(context, state.store, LANE, transaction, continuation);

@@ -1,15 +1,15 @@
 import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
 import type { Transaction } from '../../../protocols/recipes/client/client.js';
 import { doneKey, openKey, scheduleKey, tickKey } from '../../store/keys.js';
-import { cancelPlaced } from '../../upgrade/cluster-version.js';
 import { cancelled } from '../../model/execution/execution.js';
 import { cancelExecution, isAbsent, isPresent, isUnchanged, put, readExecution } from '../../store/operations.js';
-import { putInPlace, type RecordForm, type StoredPlaced } from '../../store/places.js';
+import { putInPlace, type StoredPlaced } from '../../store/places.js';
 import type { Cursor, Execution, Stored } from '../../model/execution/records.js';
 import { cronOf, isInFuture } from '../../store/schedule.js';
 import { decodeExecution } from '../../store/stored-execution.js';
 import type { Plan } from './plan-ticks.js';
 import { assert } from '../../../runtime/assert.js';
+import { cancelPlaced } from '../../store/end-run.js';
 
 /**
  * The maximum number of ticks and runs in one plan. A run takes two operations, and the total stays below the
@@ -20,22 +20,22 @@ export const MAX_EXECUTIONS_PER_PLAN = 24;
 
 /**
  * Builds the transaction for a plan. Ticks, runs and cursor are written atomically, so neither a crash nor a leader
- * change can lose or duplicate a tick. It commits only if the planner is still the leader (`guards`), the cursor is
+ * change can lose or duplicate a tick. It commits only if the planner is still the leader (`guard`), the cursor is
  * unchanged, and the latest run is open or closed as the plan assumed. `else` reads the cursor, the latest run, and
  * then each run in the plan.
  */
 export function planTransaction(
   before: Stored<Cursor>,
   plan: Plan,
-  guards: readonly Compare[],
+  guard: Compare,
   isLastOpen: boolean,
-  { isAssigning, form }: { readonly isAssigning: boolean; readonly form: RecordForm },
+  hasDispatcher: boolean,
 ): Transaction {
   assertAdvances(before.value, plan);
   const key = scheduleKey(before.value.task.id);
   const last = before.value.lastExecutionId;
   const restsOnLast = last !== '' && cronOf(before.value).overlap !== 'allow' && before.value.replaced === null;
-  const compare: Compare[] = [...guards, isUnchanged(key, before.revision)];
+  const compare: Compare[] = [guard, isUnchanged(key, before.revision)];
   if (restsOnLast) compare.push(isLastOpen ? isPresent(openKey(last)) : isAbsent(openKey(last)));
   for (const { executionId } of plan.executions) {
     compare.push(isAbsent(openKey(executionId)), isAbsent(doneKey(executionId)));
@@ -43,13 +43,13 @@ export function planTransaction(
   const then: Operation[] = [];
   for (const tick of plan.ticks) then.push(put(tickKey(tick.taskId, tick.nominalMs, tick.generation), tick));
   for (const execution of plan.executions) {
-    if (isAssigning) then.push(...putInPlace(execution, 1, 0, form));
+    if (hasDispatcher) then.push(...putInPlace(execution, 1, 0));
     else then.push(put(openKey(execution.executionId), execution));
   }
   then.push(put(key, plan.cursor));
   const gets = plan.executions.flatMap(({ executionId }) => readExecution(executionId));
   // Only the existence of these keys matters.
-  const reads = isAssigning ? gets.map((get) => ({ ...get, keysOnly: true })) : gets;
+  const reads = hasDispatcher ? gets.map((get) => ({ ...get, keysOnly: true })) : gets;
   return { compare, then, else: [{ kind: 'get', key }, { kind: 'get', key: openKey(last) }, ...reads] };
 }
 

@@ -3,7 +3,6 @@ import { readStore, type Outcome } from '../../../protocols/recipes/client/clien
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { renewed } from '../../../runtime/collections/short-lived-map.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
 import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/execution/execution.js';
@@ -16,17 +15,10 @@ import { lastPartOf, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, tokenOf, type StoredPlaced } from '../../store/places.js';
 import { mayHaveLeftProgress, progressIn, readProgress, withProgress } from '../../store/progress.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import { abandon, attemptTimeMs, preempted } from '../attempt/machine.js';
 import { findAttempt, newAttempt, setPhase } from '../attempt/state.js';
 import { machine, release } from './reports.js';
-import {
-  slotsToAnnounce,
-  type AssignedAttempt,
-  type CheckpointContinuation,
-  type RunnerContext,
-  type RunnerState,
-} from './state.js';
+import { type AssignedAttempt, type CheckpointContinuation, type RunnerContext, type RunnerState } from './state.js';
 import { readStepResult, stepResultIn, stepWithoutResult, withStepResult } from './undo-results.js';
 import { attachInput, detachedBytesOf, INPUT_MISSING, inputIn, readInput } from '../../store/inputs.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
@@ -171,7 +163,7 @@ export function checkpointRead(
  */
 function admit(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { depthMax, queue } = state.prefetch;
-  const hasRoom = state.isDraining || state.running + queue.length < slotsToAnnounce(state);
+  const hasRoom = state.isDraining || state.running + queue.length < state.slots;
   if (depthMax === 0 && hasRoom) return startAssigned(context, state, attempt);
   setPhase(state, attempt, 'prefetched');
   attempt.startedMs = context.nowMs();
@@ -279,8 +271,7 @@ function leaseLeftMs(state: RunnerState, leaseMs: number, nowMs: number): number
 export function giveBack(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { execution } = attempt;
   const atMs = attemptTimeMs(context, state, attempt);
-  if (execution.task.durable === true)
-    return machine.finish(context, state, attempt, requeued(execution, atMs, hasReached(state.store, VERSION_13)));
+  if (execution.task.durable === true) return machine.finish(context, state, attempt, requeued(execution, atMs));
   const after = givenBack(execution, atMs, context.random('retry-jitter'));
-  machine.finish(context, state, attempt, withEffect(after, false, hasReached(state.store, VERSION_12)));
+  machine.finish(context, state, attempt, withEffect(after, false));
 }

@@ -3,7 +3,6 @@ import { MERGE, readStore, type Outcome, type Settled } from '../../../protocols
 import { flushLane, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { appendTransaction, whyNotAppended } from '../../durable/append.js';
-import { VERSION_13, VERSION_14 } from '../../model/cluster-versions.js';
 import { JOURNAL_DELETED } from '../../model/durable/durable-run.js';
 import type { JournalCall, JournalCallOf, Shortage } from '../../model/durable/protocol.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -11,7 +10,6 @@ import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js
 import { doneKey, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { executionIn } from '../../store/stored-execution.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import { attemptTimeMs } from '../attempt/machine.js';
 import { holdInboxCalls, inboxProbed, inboxRead } from './inbox-calls.js';
 import { attemptOfCall, idOf, refuse, refuseAsLost, sendReplies } from './journal-replies.js';
@@ -23,7 +21,6 @@ import {
   type RunnerState,
 } from './state.js';
 import { countRecords, gatedAppend, heldBytesOf, shortageFor } from './room.js';
-import { stallPolled, stalls } from './stalls.js';
 
 const LANE = 'journal';
 
@@ -37,9 +34,8 @@ export function takeCalls(context: RunnerContext, state: RunnerState, calls: rea
     const attempt = attemptOfCall(state, call);
     if (attempt === undefined) refuseAsLost(state, call);
     else if (attempt.execution.task.durable !== true) refuse(state, call, 'the run is not durable');
-    else if (call.kind === 'append') {
-      if (!stalls(context, state, attempt, call, false)) append(context, state, attempt, call);
-    } else if (call.kind === 'read') read(context, state, attempt, call);
+    else if (call.kind === 'append') append(context, state, attempt, call);
+    else if (call.kind === 'read') read(context, state, attempt, call);
     else inboxCalls.push(call);
   }
   // The executor has already collected the calls of one tick.
@@ -60,33 +56,14 @@ export function journalSettled(
     const { call } = continuation;
     const attempt = attemptOfCall(state, call);
     if (attempt === undefined) refuseAsLost(state, call);
-    else if (continuation.step === 'stall') stallSettled(context, state, attempt, call, settled);
     else if (call.kind === 'append') appendSettled(context, state, attempt, call, settled);
     else readSettled(context, state, attempt, call, settled);
   }
   if (settled.left === 0) sendReplies(context, state);
 }
 
-function stallSettled(
-  context: RunnerContext,
-  state: RunnerState,
-  attempt: AssignedAttempt,
-  { callId }: JournalCall,
-  outcome: Outcome,
-): void {
-  const { stall } = attempt;
-  if (stall?.call.callId !== callId || !stallPolled(context, state, attempt, stall, outcome)) return;
-  attempt.stall = undefined;
-  if (stall.isStored) state.journal.replies.push({ kind: 'appended', ...idOf(stall.call) });
-  else append(context, state, attempt, stall.call);
-}
-
-function shortageField(
-  { store }: RunnerState,
-  attempt: AssignedAttempt,
-  { canYield }: JournalCallOf<'append' | 'read'>,
-): { readonly shortage: Shortage } | undefined {
-  const shortage = canYield === true ? shortageFor(store, attempt) : undefined;
+function shortageField({ store }: RunnerState, attempt: AssignedAttempt): { readonly shortage: Shortage } | undefined {
+  const shortage = shortageFor(store, attempt);
   return shortage && { shortage };
 }
 
@@ -102,8 +79,6 @@ function append(
     nowMs,
     positionMs: positionMs ?? nowMs,
     heldBytes: heldBytesOf(attempt),
-    isVersion13: hasReached(state.store, VERSION_13),
-    isVersion14: hasReached(state.store, VERSION_14),
   };
   const valid = appendTransaction(attempt.assignment, call, circumstances);
   if (typeof valid === 'string') return refuse(state, call, valid);
@@ -132,8 +107,7 @@ function appendSettled(
   const earlierBytes = Math.max(attempt.journalBytes ?? 0, attempt.execution.journalBytes ?? 0);
   attempt.journalBytes = earlierBytes + plainSizeBytes(call.records);
   countRecords(attempt, call.at, call.records, call);
-  if (stalls(context, state, attempt, call, true)) return;
-  state.journal.replies.push({ kind: 'appended', ...idOf(call), ...shortageField(state, attempt, call) });
+  state.journal.replies.push({ kind: 'appended', ...idOf(call), ...shortageField(state, attempt) });
 }
 
 /** The earlier run whose journal the call reads, if it does not read the attempt's own. */
@@ -170,5 +144,5 @@ function readSettled(
   if (page === undefined) return refuse(state, call, `the journal is damaged after record ${cursor.from}`);
   if (source === undefined) attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(page.records);
   if (source === undefined) countRecords(attempt, cursor.from, page.records);
-  state.journal.replies.push({ kind: 'records', ...idOf(call), ...page, ...shortageField(state, attempt, call) });
+  state.journal.replies.push({ kind: 'records', ...idOf(call), ...page, ...shortageField(state, attempt) });
 }

@@ -1,6 +1,6 @@
 import { giveBack, startAssigned } from './assignments.js';
 import { offerSlots } from './session.js';
-import { slotsToAnnounce, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
+import { type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 import { hasRoom } from '../../capacity/gate.js';
 import { levelOf } from '../../capacity/runs.js';
 
@@ -28,7 +28,7 @@ export function startPrefetched(context: RunnerContext, state: RunnerState): voi
       const waitedMs = context.nowMs() - first.startedMs;
       if (waitedMs >= PREFETCH_WAIT_MS || state.isDraining) return giveAllBack(context, state);
       if (waitedMs > 0 && hasLostRoom(state, first)) return giveAllBack(context, state);
-      if (state.running >= slotsToAnnounce(state)) return wakeIn(context, state, PREFETCH_WAIT_MS - waitedMs);
+      if (state.running >= state.slots) return wakeIn(context, state, PREFETCH_WAIT_MS - waitedMs);
       startAssigned(context, state, first, Math.floor(waitedMs));
     }
     queue.shift();

@@ -23,10 +23,10 @@ import {
   type RunnerMessage,
   type RunnerState,
 } from './state.js';
-import { listingEnd } from '../../upgrade/cluster-version.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
 import { operationsOnReport } from '../../durable/attempt-end.js';
 import { settleLoans, withGrowth } from './room.js';
+import { listingEnd } from '../../store/end-run.js';
 
 /** The state machine for assigned attempts. The store accepts a result unless the run was reclaimed or cancelled. */
 export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAttempt>({
@@ -42,7 +42,7 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
   },
   sendReport(context, state, attempt, ended, continuation) {
     const after = withGrowth(state.store, attempt, ended);
-    const move = listingEnd(state.store, after, moveOn(attempt.assignment, after));
+    const move = listingEnd(after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
     const { execution, seenSequence = 0, token } = attempt;

@@ -5,7 +5,6 @@ import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
 import { capacityOf, hasRoom } from '../../capacity/gate.js';
 import { ADVANCE_BYTES, passLoanOn, putLoan } from '../../capacity/loans.js';
 import { levelOf, withRoom } from '../../capacity/runs.js';
-import { VERSION_14 } from '../../model/cluster-versions.js';
 import type { JournalCallOf, Shortage } from '../../model/durable/protocol.js';
 import { isTerminal } from '../../model/execution/execution.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -14,7 +13,6 @@ import type { AttemptResult } from '../../model/executors/work.js';
 import { requestCancellation } from '../../store/inbox.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 import { loanKey, resultLoansPrefix } from '../../store/keys.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
 import type { AssignedAttempt, Growth } from './state.js';
 
 /*
@@ -70,20 +68,6 @@ function threatensHeap(store: StoreClient, attempt: AssignedAttempt): boolean {
   return heldBytesOf(attempt) >= Math.max(FATAL_SHARE * capacityOf(store), FATAL_BYTES);
 }
 
-/**
- * An older worker cannot omit results, so its attempt ends instead. The next attempt finds the cancellation, and
- * compensates the unrecorded steps as after a crash. Refusing the append would fail the run without compensating.
- */
-export function mustHandOver(store: StoreClient, attempt: AssignedAttempt, { canYield, at, records }: Append): boolean {
-  const { cancelledAt = Infinity, isStopping = false } = attempt.growth ?? {};
-  if (!isStopping && at <= cancelledAt) return false;
-  if (canYield === true || !threatensHeap(store, attempt)) return false;
-  const results = (records as readonly (PlainObject | null)[]).filter(
-    (one) => one?.['kind'] === 'step' && one['value'],
-  );
-  return attempt.execution.resumes === undefined && estimatedBytes(results) >= LARGE_BYTES;
-}
-
 /** Undefined while the store has room for everything. */
 export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Shortage | undefined {
   if (hasRoom(store, 'start')) return undefined;
@@ -102,7 +86,7 @@ export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Short
 export function gatedAppend(
   store: StoreClient,
   attempt: AssignedAttempt,
-  { at, records, children = [] }: Append,
+  { records, children = [] }: Append,
   transaction: Transaction,
   nowMs: number,
 ): Transaction {
@@ -118,8 +102,7 @@ export function gatedAppend(
     const reason =
       `the run can never fit in the store: it has recorded ${heldBytes} bytes, and the capacity is ${capacity}; ` +
       'return references to large data, continue the run as new, or raise the heap limit or maxStateBytes';
-    growthOf(attempt).cancelledAt ??= at;
-    // Workers of every release react to this message by cancelling the run's children and compensating.
+    // The worker reacts to this message by cancelling the run's children and compensating.
     then.push(...requestCancellation(execution.executionId, nowMs, reason).then);
   }
   return { ...transaction, then };
@@ -138,7 +121,7 @@ export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: 
     const { room: _room, ...ended } = after;
     return ended;
   }
-  if (attempt.growth === undefined || !hasReached(store, VERSION_14)) return withRoom(after);
+  if (attempt.growth === undefined) return withRoom(after);
   if (after.continued !== attempt.execution.continued) return withRoom(after, { bytes: 0, isStopping: false });
   return withRoom(after, { bytes: journalBytesOf(attempt), ...(attempt.growth.isStopping && { isStopping: true }) });
 }
@@ -153,8 +136,7 @@ export function settleLoans(store: StoreClient, attempt: AssignedAttempt, after:
     return passed === undefined ? [] : [passed];
   }
   const operations: Operation[] = [];
-  if (task.durable === true && hasReached(store, VERSION_14))
-    operations.push({ kind: 'delete-prefix', prefix: resultLoansPrefix(executionId) });
+  if (task.durable === true) operations.push({ kind: 'delete-prefix', prefix: resultLoansPrefix(executionId) });
   const isContinued = after.continued !== continued;
   for (const account of isContinued && room?.hasBorrowed === true ? ACCOUNTS : [])
     if (account !== loan?.account) operations.push({ kind: 'delete', key: loanKey(executionId, account) });

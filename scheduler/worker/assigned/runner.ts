@@ -11,7 +11,6 @@ import type { AttemptResult } from '../../model/executors/work.js';
 import type { SchedulerOptions } from '../../options.js';
 import { workPrefix } from '../../store/keys.js';
 import { isStorable } from '../../store/progress.js';
-import { followVersion, isAssigning } from '../../upgrade/cluster-version.js';
 import { sendEnded } from '../../dispatcher/reservation/worker-side.js';
 import { leaseHandlers, leaseTag, resumeRenewals } from '../attempt/leases.js';
 import { recordProgress } from '../attempt/machine.js';
@@ -43,7 +42,6 @@ import {
 import { followWakes, messagesArrived, pollInboxes, WAKES_MIRROR, wokenRunsIn } from './inbox-calls.js';
 import { journalSettled, takeCalls } from './journal-calls.js';
 import { failedIfTooLarge } from './room.js';
-import { pollStall } from './stalls.js';
 
 const store = storeHandlers<RunnerState, RunnerContext>(onStore, wake);
 const leases = leaseHandlers(onLease, store.failed);
@@ -55,7 +53,6 @@ export type AttemptMessage = Extract<
       | keyof typeof store
       | 'end-overdue'
       | 'poll-inboxes'
-      | 'poll-stall'
       | 'prefetched-due'
       | 'review-depth'
       | 'tell-ended'
@@ -78,10 +75,6 @@ export const attemptHandlers: {
     startPrefetched(context, state);
   },
   'poll-inboxes': pollInboxes,
-  'poll-stall'(context, state, id) {
-    const attempt = findAttempt(state, id, 'running');
-    if (attempt !== undefined) pollStall(context, state, attempt);
-  },
   'prefetched-due': prefetchedDue,
   'review-depth': reviewDepth,
   'tell-ended'(context, state) {
@@ -110,7 +103,9 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
   start(context, state) {
     state.session = context.uniqueId();
     askForTime(context);
-    followVersion(context, state.store);
+    openMirror(context, state.store, WORK_MIRROR, workPrefix(context.node));
+    followDispatcher(context, state.store);
+    keepSession(context, state);
   },
   on: {
     ...attemptHandlers,
@@ -142,12 +137,6 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
       if (!state.isDraining && slots !== state.slots) offerSlots(context, state, slots);
       startPrefetched(context, state);
       replyWithStats(context, state);
-    },
-    'slots-claimed'(context, state, { count }) {
-      if (count === state.claimedSlots) return;
-      state.claimedSlots = count;
-      offerSlots(context, state, state.slots);
-      startPrefetched(context, state);
     },
     'offer-work'(context, state, { offer }) {
       offerWork(context, state, offer);
@@ -204,10 +193,6 @@ function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent<R
     keepSession(context, state);
   } else if (event.mirror === WAKES_MIRROR) {
     messagesArrived(context, state, wokenRunsIn(event.changes));
-  } else if (isAssigning(state.store) && !state.store.mirrors.has(WORK_MIRROR)) {
-    openMirror(context, state.store, WORK_MIRROR, workPrefix(context.node));
-    followDispatcher(context, state.store);
-    keepSession(context, state);
   }
   startPrefetched(context, state);
 }

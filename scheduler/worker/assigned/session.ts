@@ -7,18 +7,10 @@ import { observed } from '../../observations.js';
 import type { Offer } from '../../model/routing/offer.js';
 import { shortLeaseKey, workerKey } from '../../store/keys.js';
 import type { Announcement } from '../../model/execution/records.js';
-import { hasReached, VERSION_MIRROR } from '../../upgrade/cluster-version.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
 import { dropLease, leaseFor, resumeRenewals, revoke, revokeAll } from '../attempt/leases.js';
 import { endExpiredAttempts, isRejoining, resumeAssignments } from './assignments.js';
 import { machine } from './reports.js';
-import {
-  slotsToAnnounce,
-  WORK_MIRROR,
-  type AnnounceContinuation,
-  type RunnerContext,
-  type RunnerState,
-} from './state.js';
+import { WORK_MIRROR, type AnnounceContinuation, type RunnerContext, type RunnerState } from './state.js';
 
 /** Ensures that the worker is registered in the store, under a lease with the TTL that its tasks require. */
 export function keepSession(context: RunnerContext, state: RunnerState): void {
@@ -27,8 +19,7 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   if (lease === undefined || lease.leaseId === state.announcedUnder) return;
   state.announcedUnder = lease.leaseId;
   if (!state.registrationLeases.includes(lease)) state.registrationLeases.push(lease);
-  const { session, offer } = state;
-  const slots = slotsToAnnounce(state);
+  const { session, offer, slots } = state;
   state.announcedOffer = offer;
   const prefetch = state.prefetch.depth;
   const { leaseId } = lease;
@@ -47,14 +38,14 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
  * dispatcher can tell how long to wait for a missing worker, and whether the worker has returned in the meantime.
  */
 function recordLease({ node }: RunnerContext, state: RunnerState): readonly Operation[] {
-  const { store, session, ttlMs, registrationLeases } = state;
-  if ((ttlMs >= DEFAULT_LEASE_MS && registrationLeases.length === 1) || !hasReached(store, VERSION_12)) return [];
+  const { session, ttlMs, registrationLeases } = state;
+  if (ttlMs >= DEFAULT_LEASE_MS && registrationLeases.length === 1) return [];
   return [{ kind: 'put', key: shortLeaseKey(node), value: { session, ttlMs }, leaseId: '' }];
 }
 
 /** Stops a delayed registration write from overwriting a newer registration. That would leave some runs stranded. */
 function isNotOvertaken({ node }: RunnerContext, { store, announcedRevision }: RunnerState): Compare {
-  const known = Math.max(announcedRevision, store.mirrors.get(VERSION_MIRROR)?.revision ?? 0);
+  const known = Math.max(announcedRevision, store.mirrors.get(WORK_MIRROR)?.revision ?? 0);
   return { key: workerKey(node), target: 'mod', operator: '<', operand: known + 1 };
 }
 
@@ -76,8 +67,7 @@ export function announcementSettled(
   if (settled.kind === 'done') confirmRegistration(context, state, leaseId, settled.revision);
   if (state.announcedUnder !== leaseId) return;
   // The worker has since sent a newer registration. The response to that write decides whether to retry.
-  if (slots !== slotsToAnnounce(state) || prefetch !== state.prefetch.depth || !plainEqual(offer, state.announcedOffer))
-    return;
+  if (slots !== state.slots || prefetch !== state.prefetch.depth || !plainEqual(offer, state.announcedOffer)) return;
   if (settled.kind === 'done') return revokeLongerLeases(context, state, leaseId);
   state.announcedUnder = '';
   if (settled.kind === 'failed' && settled.error === 'lease-not-found') dropLease(state, leaseId);

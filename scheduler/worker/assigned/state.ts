@@ -30,7 +30,6 @@ import type { StoredValue } from '../../model/values/value-types.js';
 const runnerTimers = messages('runner', {
   'end-overdue': {},
   'poll-inboxes': {},
-  'poll-stall': { executionId: t.string, token: t.int },
   'prefetched-due': {},
   'review-attempts': {},
   'review-depth': {},
@@ -62,7 +61,6 @@ export type AnnounceContinuation = {
 };
 export type JournalContinuation = { readonly kind: 'journal' } & (
   | { readonly step: 'journal'; readonly call: JournalCallOf<'append' | 'read'> }
-  | { readonly step: 'stall'; readonly call: JournalCallOf<'append'> }
   | { readonly step: 'probe'; readonly calls: readonly JournalCallOf<'inbox'>[] }
   | { readonly step: 'inbox'; readonly call: JournalCallOf<'inbox'>; readonly upTo?: number }
 );
@@ -85,18 +83,6 @@ export interface Growth {
   recordCount: number;
   /** The function has stopped, and the run only winds down. */
   isStopping: boolean;
-  /** The index of the first append that cancelled the run because of its size. */
-  cancelledAt?: number;
-}
-
-/** An older worker's append that waits for room. See `stalls.ts`. */
-export interface Stall {
-  readonly call: JournalCallOf<'append'>;
-  /** If true, only the reply waits. */
-  readonly isStored: boolean;
-  /** The run that may continue, and the monotonic time at which this attempt first saw it. */
-  holder: string;
-  sinceMs: number;
 }
 
 export interface AssignedAttempt extends Attempt {
@@ -113,7 +99,6 @@ export interface AssignedAttempt extends Attempt {
   /** For a durable run: the `inbox` call that has no reply yet. */
   inboxCall?: JournalCallOf<'inbox'> | undefined;
   growth?: Growth;
-  stall?: Stall | undefined;
   /** How often the worker has registered again since this assignment arrived. */
   rejoins?: number;
 }
@@ -138,8 +123,6 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   readonly remote?: { readonly name: string; readonly guard: Compare };
   /** How many attempts the worker runs concurrently. */
   slots: number;
-  /** Attempts from before the cluster had a dispatcher still occupy this many slots. */
-  claimedSlots: number;
   /** The labels, queues and task types that the worker last published, or null if it has not registered yet. */
   announcedOffer: Offer | null;
   /** The store revision of the worker's latest registration write. */
@@ -185,7 +168,6 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     isSole,
     store: newStoreClient(options.store),
     slots: options.slots,
-    claimedSlots: 0,
     announcedOffer: null,
     announcedRevision: 0,
     rejoinedRevision: 0,
@@ -210,11 +192,3 @@ export function fenced({ remote }: RunnerState, transaction: Transaction): Trans
 }
 
 export const WORK_MIRROR = 'work';
-
-/**
- * The number of slots to offer to the dispatcher. During an upgrade, claimed attempts still occupy some slots. The
- * result is at least 1 unless `slots` is 0, because the dispatcher ignores a worker without slots.
- */
-export function slotsToAnnounce({ slots, claimedSlots }: RunnerState): number {
-  return Math.max(Math.min(1, slots), slots - claimedSlots);
-}

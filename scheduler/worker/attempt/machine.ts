@@ -4,7 +4,6 @@ import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
-import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { withoutLastStep } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
 import {
@@ -30,7 +29,6 @@ import { storedValue, type ValueTypes } from '../../model/values/value-types.js'
 import { lostAttemptOf, observed, type SchedulerObservation } from '../../observations.js';
 import { reportOutcome } from '../../rollouts/choice.js';
 import { isStorable, withProgress } from '../../store/progress.js';
-import { hasReached, knownVersion } from '../../upgrade/cluster-version.js';
 import {
   findAttempt,
   setPhase,
@@ -40,7 +38,7 @@ import {
   type BaseWorkerState,
   type MachineContext,
 } from './state.js';
-import { afterDurableEnd, NEEDS_DISPATCHER, NEEDS_VERSION_12, withHints } from '../../durable/attempt-end.js';
+import { afterDurableEnd, NEEDS_DISPATCHER, withHints } from '../../durable/attempt-end.js';
 import type { DurableEnd } from '../../model/durable/protocol.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
 
@@ -84,8 +82,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const tag = workTag.make({ executionId, token });
     attempt.startedMs = context.nowMs();
     const startedMs = task.durable === true ? attemptTimeMs(context, state, attempt) : 0;
-    const hasDetails = task.executor.kind === 'function' && hasReached(state.store, VERSION_13);
-    const details = hasDetails ? runDetailsOf(execution, knownVersion(state.store)) : undefined;
+    const details = task.executor.kind === 'function' && state.options.assigns ? runDetailsOf(execution) : undefined;
     const input = workInput(execution, token, startedMs, details);
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
@@ -137,17 +134,10 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const refusal = { ok: false, mayHaveHappened: false } as const;
     if (!state.options.assigns)
       return this.fail(context, state, attempt, { ...refusal, error: NEEDS_DISPATCHER, classes: [PERMANENT_FAILURE] });
-    if (execution.task.durable !== true && !hasReached(state.store, VERSION_12))
-      return this.fail(context, state, attempt, { ...refusal, error: NEEDS_VERSION_12 });
     if ('seen' in end) attempt.seenSequence = end.seen;
     const atMs = attemptTimeMs(context, state, attempt);
     const after = afterDurableEnd(execution, end, reason, atMs, context.random('retry-jitter'));
-    this.finish(
-      context,
-      state,
-      attempt,
-      hasReached(state.store, VERSION_13) ? withHints(execution, after, end) : after,
-    );
+    this.finish(context, state, attempt, withHints(execution, after, end));
   }
 
   /** Reports a failed attempt. The retry policy decides whether the run is retried. */
@@ -162,9 +152,8 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
       outcome === 'handed-over' && !mayHaveHappened
         ? givenBack(attempt.execution, atMs, random)
         : attemptFailed(attempt.execution, outcome, atMs, error, random, failure);
-    const isVersion12 = hasReached(state.store, VERSION_12);
-    const marked = isVersion12 && isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;
-    this.finish(context, state, attempt, withEffect(marked, mayHaveHappened, isVersion12));
+    const marked = isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;
+    this.finish(context, state, attempt, withEffect(marked, mayHaveHappened));
   }
 
   /** Ends the attempt and writes `after` as the run's new record. */

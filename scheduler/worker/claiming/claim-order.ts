@@ -3,9 +3,8 @@ import type { Execution } from '../../model/execution/records.js';
 import type { ClaimPlan, WorkerContext, WorkerState } from './state.js';
 
 /*
- * Two workers should rarely claim the same run at the same time. On a linearizable store a conflict only wastes a
- * transaction, so each worker waits for a short pseudo-random delay. With gossip, both workers would run the task, so
- * they take turns instead. Every worker computes the same order from the list of live members (rendezvous hashing).
+ * Two workers should rarely claim the same run at the same time, because on gossip both would run the task. So they take
+ * turns. Every worker computes the same order from the list of live members (rendezvous hashing).
  */
 
 /**
@@ -23,17 +22,16 @@ const PENALTY_PER_RANK_MS = 5_000;
  */
 export function planClaim(context: WorkerContext, state: WorkerState, { executionId, attempt }: Execution): ClaimPlan {
   const known = state.plans.get(executionId);
-  // With gossip, each attempt gets a new delay. Otherwise all workers would claim the retry at the same time.
-  if (known !== undefined && (state.options.assigns || known.attempts === attempt)) return known;
+  // Each attempt gets a new delay. Otherwise all workers would claim the retry at the same time.
+  if (known?.attempts === attempt) return known;
   const plan = { ...turnOf(context.node, state, executionId, context.nowMs()), attempts: attempt };
   state.plans.set(executionId, plan);
   return plan;
 }
 
 function turnOf(node: string, state: WorkerState, executionId: string, nowMs: number): Omit<ClaimPlan, 'attempts'> {
-  const { claimSpreadMs, assigns } = state.options;
+  const { claimSpreadMs } = state.options;
   const jitterMs = claimSpreadMs <= 1 ? 0 : (fnv1a(`${node}/${executionId}`) >>> 0) % claimSpreadMs;
-  if (assigns) return { atMs: nowMs + jitterMs, penaltyMs: 0 };
   const rank = rankOf(node, state, executionId);
   const delayMs = (rank * claimSpreadMs) / LAST_RANK + (rank === LAST_RANK ? jitterMs : 0);
   return { atMs: nowMs + delayMs, penaltyMs: rank * PENALTY_PER_RANK_MS };

@@ -27,10 +27,10 @@ export const machine = new AttemptMachine<WorkerMessage, WorkerState, ClaimedAtt
     if (!isLeaseAlive(context, state, ttlMs, leaseId))
       return preempt(context, state, attempt, 'the lease ended before the report');
     const report = endAttempt(after, token, leaseId);
-    const { compare, ...ending } = state.options.assigns ? report : withScheduleResult(report, after);
+    const { compare, ...ending } = withScheduleResult(report, after);
     // Gossip replicas merge key by key, so they can hold both a claim and a concurrent cancellation.
-    const notEnded = state.options.assigns ? [] : [isAbsent(doneKey(after.executionId))];
-    transact(context, state.store, { ...ending, compare: [...compare, ...notEnded] }, continuation);
+    const notEnded = isAbsent(doneKey(after.executionId));
+    transact(context, state.store, { ...ending, compare: [...compare, notEnded] }, continuation);
   },
   findRun(results) {
     const [open, done] = results.map(foundIn);

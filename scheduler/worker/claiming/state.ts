@@ -11,7 +11,7 @@ import { noCandidates, type Candidates } from './candidates.js';
 
 const ownMessages = messages('worker', {
   'seek-now': {},
-  /** Stops claiming runs. Reply: `ClaimsLeft`. */
+  /** Stops claiming runs. Reply: `attempts-left`. */
   drain: {},
   /** From now on, the worker claims a function task only if `offer` lists the function. No reply. */
   'offer-work': { offer: offerType },
@@ -46,11 +46,6 @@ export interface ClaimPlan {
 
 export interface WorkerState extends BaseWorkerState<ClaimedAttempt> {
   readonly store: StoreClient<WorkerContinuation>;
-  /**
-   * The busy slot count that was last sent to the `runner` actor. It starts as null, which forces a send after a
-   * restart.
-   */
-  slotsSent: number | null;
   candidates: Candidates;
   /** Keyed by run id. */
   readonly plans: Map<string, ClaimPlan>;
@@ -62,7 +57,6 @@ export function newWorkerState(options: SchedulerOptions): WorkerState {
   return {
     ...newBaseState(options),
     store: newStoreClient(options.store),
-    slotsSent: null,
     candidates: noCandidates(),
     plans: new Map(),
     alive: [],

@@ -1,19 +1,17 @@
 import { sendToCoordinator, type Settled } from '../../../protocols/recipes/client/client.js';
 import { actor, type Actor } from '../../../runtime/actor/actor.js';
-import { addressOf } from '../../../runtime/actor/address.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { KEYS, openKey } from '../../store/keys.js';
-import { closeMirror, entriesOf, isFilled, openMirror } from '../../../protocols/recipes/client/mirror.js';
+import { entriesOf, isFilled, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import type { Execution, Stored } from '../../model/execution/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../../protocols/recipes/client/routing.js';
 import { planClaim } from './claim-order.js';
 import { askForTime, clusterMs } from '../../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../../options.js';
 import { lacksHandler } from '../../model/routing/offer.js';
-import { RUNNER_ACTOR, type RunnerRequest, type ClaimsLeft } from '../../model/worker-messages.js';
-import { followVersion, isAssigning, VERSION_MIRROR } from '../../upgrade/cluster-version.js';
+import { type RunnerAnswer } from '../../model/worker-messages.js';
 import { adoptOwnClaim, claim, claimSettled, compareWithMirror, leaseLost, machine, reportSettled } from './claims.js';
-import { candidatesUntil, noCandidates, noteChanges } from './candidates.js';
+import { candidatesUntil, noteChanges } from './candidates.js';
 import { leaseFor, leaseHandlers, leaseTag, revokeAll, type LeaseEvent } from '../attempt/leases.js';
 import { attemptOfWork, countUnfinished } from '../attempt/state.js';
 import {
@@ -42,11 +40,6 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
   start(context, state) {
     state.session = context.uniqueId();
     askForTime(context);
-    if (state.options.assigns) {
-      notifyRunner(context, state);
-      // The cluster version decides whether workers still claim runs.
-      return followVersion(context, state.store);
-    }
     sendToCoordinator(context, { type: 'watch-members' });
     openMirror(context, state.store, OPEN_MIRROR, KEYS.openExecutions);
   },
@@ -67,7 +60,11 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
     },
     drain(context, state) {
       state.isDraining = true;
-      const left: ClaimsLeft = { type: 'claims-left', count: countUnfinished(state), hasRunner: state.options.assigns };
+      const left: RunnerAnswer<'attempts-left'> = {
+        type: 'attempts-left',
+        count: countUnfinished(state),
+        isClosed: true,
+      };
       context.reply(left);
     },
     'cluster-time'(context, state, { epochMs }) {
@@ -90,12 +87,8 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
 
 function onStore(context: WorkerContext, state: WorkerState, event: StoreEvent<WorkerContinuation>): void {
   if (event.kind === 'settled') return requestSettled(context, state, event.settled);
-  if (event.mirror !== VERSION_MIRROR) {
-    noteChanges(state.candidates, event.changes);
-    compareWithMirror(context, state);
-  } else if (!state.store.mirrors.has(OPEN_MIRROR) && !isAssigning(state.store)) {
-    openMirror(context, state.store, OPEN_MIRROR, KEYS.openExecutions);
-  }
+  noteChanges(state.candidates, event.changes);
+  compareWithMirror(context, state);
   seek(context, state);
 }
 
@@ -120,21 +113,18 @@ function seek(context: WorkerContext, state: WorkerState): void {
   if (!isFilled(state.store, OPEN_MIRROR) || state.epochMs === null) return;
   const nowMs = context.nowMs();
   const timeMs = clusterMs(context, state);
-  const hasDispatcher = isAssigning(state.store);
   let wakeInMs = SEEK_AT_LEAST_MS;
   const due: { readonly found: Stored<Execution>; readonly sinceMs: number }[] = [];
   for (const found of candidatesUntil(state.candidates, timeMs + SEEK_AT_LEAST_MS)) {
     if (state.attempts.has(found.value.executionId)) continue;
     if (found.value.state === 'RUNNING') adoptOwnClaim(context, state, found);
-    if (found.value.state !== 'PENDING' || hasDispatcher || lacksHandler(state.offer, found.value.task)) continue;
+    if (found.value.state !== 'PENDING' || lacksHandler(state.offer, found.value.task)) continue;
     const untilDueMs = found.value.notBeforeMs - timeMs;
     const { atMs, penaltyMs } =
       untilDueMs > 0 ? { atMs: nowMs + untilDueMs, penaltyMs: 0 } : planClaim(context, state, found.value);
     if (atMs <= nowMs) due.push({ found, sinceMs: found.value.notBeforeMs + penaltyMs });
     else wakeInMs = Math.min(wakeInMs, Math.ceil(atMs - nowMs));
   }
-  if (hasDispatcher) notifyRunner(context, state);
-  if (hasDispatcher && state.attempts.size === 0) return endClaiming(context, state);
   due.sort((a, b) => a.sinceMs - b.sinceMs || (a.found.value.executionId < b.found.value.executionId ? -1 : 1));
   let slotsFree = state.isDraining ? 0 : state.options.slots - countUnfinished(state);
   for (const { found } of due) {
@@ -144,23 +134,6 @@ function seek(context: WorkerContext, state: WorkerState): void {
   }
   dropStalePlans(state);
   context.setTimer('seek', wakeInMs, { type: 'seek-now' });
-}
-
-/** Sends this actor's slot usage to the `runner` actor, which runs assigned attempts in the same slots. */
-function notifyRunner(context: WorkerContext, state: WorkerState): void {
-  const count = countUnfinished(state);
-  if (count === state.slotsSent) return;
-  state.slotsSent = count;
-  context.send(addressOf<RunnerRequest>(context.node, RUNNER_ACTOR), { type: 'slots-claimed', count });
-}
-
-/** Called once the dispatcher has taken over and all claimed attempts have ended. */
-function endClaiming(context: WorkerContext, state: WorkerState): void {
-  closeMirror(context, state.store, OPEN_MIRROR);
-  revokeAll(context, state);
-  state.leases.clear();
-  state.plans.clear();
-  state.candidates = noCandidates();
 }
 
 function dropStalePlans(state: WorkerState): void {

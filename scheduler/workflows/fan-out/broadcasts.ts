@@ -78,7 +78,7 @@ export function liveWorkersFor(context: ConductorContext, state: ConductorState,
     for (const entry of entriesOf(store, WORKERS_MIRROR).values()) {
       const worker = decode(announcementType, entry)?.value;
       if (worker === undefined || worker.session === '') continue;
-      // The worker has not published its capabilities yet, after a start or an upgrade. Wait instead of leaving it out.
+      // The worker has not published its capabilities yet, after a start. Wait instead of leaving it out.
       if (worker.offer === undefined) return undefined;
       const node = lastPartOf(entry.key);
       if (demands.every((demand) => fits(node, worker, { ...demand, id: runId }))) nodes.push(node);

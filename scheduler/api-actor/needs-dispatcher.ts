@@ -1,0 +1,26 @@
+import { addressOf } from '../../runtime/actor/address.js';
+import { findFieldNeedingDispatcher } from '../definitions/dispatcher-fields.js';
+import type { TaskDefinition } from '../model/task.js';
+import type { SchedulerRequest } from '../requests/messages.js';
+import { callerOf, reject } from '../requests/responses.js';
+import type { ApiContext, ApiState } from './state.js';
+
+/** The reason for rejecting a request in a cluster without a dispatcher. */
+export function needsDispatcher(subject: string): string {
+  return `${subject} needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd`;
+}
+
+/** Returns a validation error if the cluster has no dispatcher, and a field of the task needs one. */
+export function validateDispatcherFields({ options }: ApiState, task: TaskDefinition): string | undefined {
+  const field = options.assigns ? undefined : findFieldNeedingDispatcher(task);
+  return field && `${field}: ${needsDispatcher('this field')}, or leave the field out`;
+}
+
+/** Returns a handler that forwards a request to a local actor that exists only in a cluster with a dispatcher. */
+export function forwardTo(actor: string): (context: ApiContext, state: ApiState, request: SchedulerRequest) => void {
+  return (context, state, request) => {
+    const caller = callerOf(context);
+    if (!state.options.assigns) return reject(context, caller, needsDispatcher('this request'));
+    context.send(addressOf(context.node, actor), { ...request, ...caller });
+  };
+}

@@ -1,0 +1,30 @@
+import { isTerminal, workerLost } from '../../model/execution/execution.js';
+import { observed } from '../../observations.js';
+import { listingEnd } from '../../store/end-run.js';
+import { claimKey, KEYS } from '../../store/keys.js';
+import { isAbsent, isUnchanged } from '../../store/operations.js';
+import { placeIn, putEnded, putInPlace } from '../../store/places.js';
+import { decodeExecution } from '../../store/stored-execution.js';
+import type { Migration } from './migration.js';
+
+/**
+ * At cluster version 1, an open run was stored under its id, and workers claimed it. This migration moves each such run
+ * to its place in the dispatcher's layout. A running attempt counts as lost, once the lease of its claim has expired.
+ */
+export const claimedRuns: Migration = Object.freeze<Migration>({
+  name: 'claimed-runs',
+  marker: KEYS.allAssigned,
+  prefixes: [KEYS.openExecutions],
+  isRequired: true,
+  convert(context, entry) {
+    if (placeIn(entry) !== undefined) return undefined;
+    const run = decodeExecution(entry)?.value;
+    if (run === undefined) return void context.observe(observed.recordDamaged(entry.key));
+    const isSame = isUnchanged(entry.key, entry.modRevision);
+    if (run.state === 'PENDING') return { compare: [isSame], then: putInPlace(run, entry.version, 0), else: [] };
+    // There is no cluster time yet, because the clock actor also waits for the migrations.
+    const after = workerLost(run, Math.floor(context.wallMs()), context.random('retry-jitter'));
+    const then = isTerminal(after.state) ? putEnded(after) : putInPlace(after, entry.version + 1, 0);
+    return listingEnd(after, { compare: [isSame, isAbsent(claimKey(run.executionId))], then, else: [] });
+  },
+});
