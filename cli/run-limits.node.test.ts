@@ -52,7 +52,7 @@ describe('the limits of a run', () => {
     huntAndReplay('plain', `throw new Error('bug');`, []);
     const text = (name: string): string => project.shell(`cat orrery-out/${name}-1.json`).out;
     expect(JSON.parse(text('plain'))).not.toHaveProperty('limits');
-    expect(JSON.parse(text('steps'))).toMatchObject({ version: 3, limits: { maxSteps: 50 } });
+    expect(JSON.parse(text('steps'))).toMatchObject({ version: 7, limits: { maxSteps: 50 } });
     expect(readArtifact(join(project.folder, 'orrery-out/steps-1.json')).limits).toEqual({ maxSteps: 50 });
   });
 

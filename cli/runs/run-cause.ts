@@ -5,7 +5,7 @@ import { loadScenario } from '../../sim/loading/load-scenario.js';
 import type { RunCase } from '../../sim/minimise/index.js';
 import type { Violation } from '../../sim/properties/property.js';
 import type { Output } from '../../terminal/output.js';
-import type { OpenedScenario } from '../../testing/simulate/open-scenario.js';
+import type { OpenedScenario } from '../../sim/loading/opened-scenario.js';
 
 interface Failure {
   readonly scenario: OpenedScenario;

@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 /** The folders whose code can affect a run. */
 const DECIDING = ['runtime', 'protocols', 'scheduler', 'sim', 'props'];
 /** The files within the `DECIDING` folders that cannot affect a run. */
-const ASIDE = /^(runtime\/node\/(?!calendar\.|zone-)|scheduler\/service\/|sim\/(hunt|artifact)\/)|\.test\.[jt]s$/;
+const ASIDE =
+  /^(runtime\/node\/(?!calendar\.|zone-)|scheduler\/service\/|sim\/(hunt|artifact|saved-run)\/)|\.test\.[jt]s$/;
 
 let buildHash: string | undefined;
 

@@ -5,8 +5,5 @@ export const SPAN_MS = Object.freeze({ min: 60_000, usual: 7 * DAY_MS, max: 366 
 export const WORKERS_MAX = 10_000;
 export const SLOTS_MAX = 1_024;
 
-/** By default, a run that takes longer than this counts as hung. */
-export const SEED_TIMEOUT_S = 300;
-
 /** The default and maximum number of firing times per schedule in a preview. */
 export const TICKS_SHOWN = Object.freeze({ usual: 5, max: 1_000 });

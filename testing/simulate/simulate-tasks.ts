@@ -3,10 +3,11 @@ import { hunt } from '../../sim/hunt/hunt.js';
 import type { SeedOutcome } from '../../sim/hunt/outcomes/seed-outcome.js';
 import { parseSeedRange, type SeedRange } from '../../sim/hunt/seed-range.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
-import { writeFailure } from './failure-artifact.js';
-import { SEED_TIMEOUT_S } from './limits.js';
+import { writeFailure } from '../../sim/saved-run/failure-artifact.js';
+import { SEED_TIMEOUT_S } from '../../sim/hunt/seed-timeout.js';
 import { madeByThis } from '../../sim/artifact/made-by.js';
-import { openScenario, type OpenedScenario } from './open-scenario.js';
+import type { OpenedScenario } from '../../sim/loading/opened-scenario.js';
+import { openUserScenario } from './open-user-scenario.js';
 import { quoted, shortest } from '../../terminal/orrery-command.js';
 import { pathOf } from './definitions.js';
 
@@ -29,7 +30,7 @@ export interface SimulateTasksOptions {
  * `FILE#EXPORT` if it exports several.
  */
 export async function simulateTasks(file: string | URL, options: SimulateTasksOptions = {}): Promise<void> {
-  const scenario = await openScenario(pathOf(file) + (typeof file === 'string' ? '' : file.hash));
+  const scenario = await openUserScenario(pathOf(file) + (typeof file === 'string' ? '' : file.hash));
   const onlySeeds = process.env['ORRERY_SEEDS'];
   const { seeds = await seedsNeeded(scenario), out = 'orrery-out' } = options;
   const failures: SeedOutcome[] = [];

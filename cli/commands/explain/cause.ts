@@ -22,9 +22,10 @@ export interface Repetition {
 const CAUSE_SHARE = 0.8;
 
 /** Checks whether an artifact's databases can run here, and whether the code has changed since its cause was found. */
-export async function repeatArtifact({ scenario, runCase, maxSteps }: FailingRun): Promise<Repetition> {
+export async function repeatArtifact({ scenario, runCase, artifact }: FailingRun): Promise<Repetition> {
   const { recordings, ...live } = runCase;
   if (recordings === undefined) return { fingerprint: '' };
+  const maxSteps = artifact.limits?.maxSteps;
   const placed = PlacedRun.inline(await loadScenario(scenario.reference), false);
   const repeat = async (spec: RunSpec): Promise<Repetition> => {
     const outcome = await fromEventLoop(() => runWithin(placed, spec, { maxSteps }, HANG_MS, { abortsOnSigint: true }));
@@ -40,12 +41,11 @@ export async function repeatArtifact({ scenario, runCase, maxSteps }: FailingRun
 
 /** The cause of the minimised run, or else of the failing run. */
 export function causeToShow(
-  { scenario, source, target, runCase }: FailingRun,
+  { scenario, artifact, target, runCase }: FailingRun,
   small: MinimisedRun | undefined,
   { fingerprint, whyNoServer }: Repetition,
   { output, untilMs }: Effort,
 ): Promise<Cause | undefined> {
-  const artifact = 'artifact' in source ? source.artifact : undefined;
   const failure = { scenario, target, artifact, retriesIfCutShort: whyNoServer === undefined };
   const budgetMs = (untilMs - performance.now()) * CAUSE_SHARE;
   return causeOfRun(failure, small?.runCase ?? runCase, small?.result.fingerprint ?? fingerprint, output, budgetMs);

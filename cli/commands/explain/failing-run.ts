@@ -1,15 +1,18 @@
-import { readArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
-import { runSpecOf } from '../../../sim/artifact/regressions.js';
+import type { Artifact } from '../../../sim/artifact/artifact.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import { PlacedRun } from '../../../sim/placement/placed-run.js';
 import { runWithin } from '../../../sim/placement/run-within.js';
 import type { Violation } from '../../../sim/properties/property.js';
-import type { RunResult } from '../../../sim/run.js';
-import { openOrigin, openScenario, type OpenedScenario } from '../../../testing/simulate/open-scenario.js';
-import { hasDied, recordedViolation } from '../../runs/verdict.js';
+import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
+import { openRun } from '../../runs/open-run.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { ExplainFlags } from './flags.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
+import { chooseViolation } from '../../runs/choose-violation.js';
+import { SavedRun } from '../../../sim/saved-run/saved-run.js';
+import { artifactOfRun } from '../../../sim/artifact/run-artifact.js';
+import { madeByThis } from '../../../sim/artifact/made-by.js';
+import { originOf } from '../../../sim/saved-run/failure-artifact.js';
 
 /** A failed simulation run and the property violation to explain. */
 export interface FailingRun {
@@ -18,24 +21,16 @@ export interface FailingRun {
   readonly target: Violation;
   /** True if the run is already minimised. */
   readonly isSmall: boolean;
-  readonly maxSteps: number | undefined;
-  /**
-   * The origin of the failure. The user either passed a saved failure file, or passed a seed that was then simulated.
-   */
-  readonly source: { readonly artifact: Artifact } | { readonly result: RunResult };
+  /** For a seed that has just run, this is not saved anywhere. */
+  readonly artifact: Artifact;
 }
 
 /** Opens an artifact, or runs a scenario with a seed. Throws `UsageError` if there is no failure to explain. */
-export async function openFailingRun(what: string, { seed, property, budgetS }: ExplainFlags): Promise<FailingRun> {
-  if (what.endsWith('.json')) {
-    if (seed !== undefined)
-      throw new UsageError('--seed cannot be used with an artifact, which already contains its seed');
-    return failingRunOf(what, property);
-  }
-  if (seed === undefined) {
-    throw new UsageError(`explain ${what}: specify a seed with --seed N, or pass an artifact (.json) from a hunt`);
-  }
-  const scenario = await openScenario(what);
+export async function openFailingRun(what: string, flags: ExplainFlags): Promise<FailingRun> {
+  const { property, budgetS } = flags;
+  const opened = await openRun('explain', what, flags.seed);
+  if (opened instanceof SavedRun) return failingRunOf(opened, property);
+  const { scenario, seed } = opened;
   const { params } = scenario.reference;
   const placed = await PlacedRun.load(scenario.reference, { kind: 'inline' }, false);
   const outcome = await fromEventLoop(() =>
@@ -47,45 +42,22 @@ export async function openFailingRun(what: string, { seed, property, budgetS }: 
     );
   }
   const { result } = outcome.ended;
-  const target = chosen(`${what} --seed ${seed}`, result.violations, property);
-  const { setup, plan } = result;
+  const { setup, plan, violations } = result;
+  const named = { name: scenario.name, origin: originOf(scenario, '.'), params };
   return {
     scenario,
     runCase: { seed, params, setup, plan },
-    target,
+    target: chooseViolation('explain', `${what} --seed ${seed}`, violations, property),
     isSmall: false,
-    maxSteps: undefined,
-    source: { result },
+    artifact: artifactOfRun({ scenario: named, madeBy: madeByThis() }, result),
   };
 }
 
-/** Opens the run in an artifact. Throws `UsageError` if the run has no violation to explain. */
-export async function failingRunOf(file: string, property: string | undefined): Promise<FailingRun> {
-  const artifact = readArtifact(file);
-  if (hasDied(artifact)) {
-    throw new UsageError(
-      `${file}: this run did not finish, so there is no violation to explain. Use \`orrery replay ${file}\` to see where it stopped.`,
-    );
-  }
-  const recorded = recordedViolation(artifact);
-  const target =
-    property === undefined && recorded !== undefined ? recorded : chosen(file, artifact.violations, property);
-  return {
-    scenario: await openOrigin(artifact.scenario.origin, file),
-    runCase: runSpecOf(artifact),
-    target,
-    isSmall: artifact.minimised !== undefined && target.property === artifact.minimised.property,
-    maxSteps: artifact.limits?.maxSteps,
-    source: { artifact },
-  };
-}
-
-function chosen(what: string, violations: readonly Violation[], property: string | undefined): Violation {
-  const [first] = violations;
-  if (first === undefined)
-    throw new UsageError(`${what}: no property failed in this run, so there is nothing to explain`);
-  const found = property === undefined ? first : violations.find((violation) => violation.property === property);
-  if (found !== undefined) return found;
-  const failed = violations.map((violation) => violation.property).join(', ');
-  throw new UsageError(`--property ${property} did not fail in this run. Failed properties: ${failed}`);
+/** Throws a user error if the saved run has no violation to explain. */
+export async function failingRunOf(saved: SavedRun, property: string | undefined): Promise<FailingRun> {
+  const { file, artifact } = saved;
+  saved.requireFinished('there is no violation to explain');
+  const target = chooseViolation('explain', file, artifact.violations, property ?? saved.violation?.property);
+  const isSmall = target.property === artifact.minimised?.property;
+  return { scenario: await saved.openScenario(), runCase: saved.spec, target, isSmall, artifact };
 }

@@ -56,7 +56,8 @@ export async function investigate(
   }: Pick<Explanation, 'runCase' | 'whyNoServer'> & { readonly cause?: Cause | undefined },
   effort: Effort,
 ): Promise<Explanation> {
-  const { scenario: opened, runCase: found, target, isSmall, maxSteps } = failing;
+  const { scenario: opened, runCase: found, target, isSmall, artifact } = failing;
+  const maxSteps = artifact.limits?.maxSteps;
   const { output } = effort;
   const scenario = await loadScenario(opened.reference);
   const calendar = createCalendar();
@@ -84,7 +85,7 @@ export async function investigate(
     );
   }
   if (isLate) output.note('some details are missing because time ran out; raise --budget-s to see them');
-  const original = 'artifact' in failing.source ? failing.source.artifact.minimised?.original : undefined;
+  const original = artifact.minimised?.original;
   const known = { scenario: opened.name, originalSeed: (original ?? found).seed, found, isSmall, runCase, traced };
   if (whyNoServer !== undefined) return { ...known, whyNoServer, withoutFault: undefined, otherSeeds: [] };
   const { result, violation, story } = traced;

@@ -47,9 +47,7 @@ export async function runExplain(what: string, flags: ExplainFlags): Promise<num
         output.note('warning: --out was not written, because the run could not be minimised');
       const steps = budgetSteps * (1 - MINIMISING_SHARE.steps);
       // Minimising can lead to another cause than the hunt has printed. The hunt's own run is explained then.
-      const { source, target } = failing;
-      const printed =
-        'artifact' in source ? recordedCause(source.artifact, repetition.fingerprint, target.property) : undefined;
+      const printed = recordedCause(failing.artifact, repetition.fingerprint, failing.target.property);
       const isOther = printed !== undefined && printed.kind !== 'unknown' && printed.summary !== cause?.summary;
       const shown = isOther
         ? { runCase: failing.runCase, cause: printed }
@@ -74,9 +72,10 @@ export async function runExplain(what: string, flags: ExplainFlags): Promise<num
  * `investigate`, which reports the reason.
  */
 async function minimiseRun(
-  { scenario, runCase, target, maxSteps }: FailingRun,
+  { scenario, runCase, target, artifact }: FailingRun,
   { untilMs, steps, output, signal }: Effort,
 ): Promise<MinimisedRun | 'nondeterministic' | undefined> {
+  const maxSteps = artifact.limits?.maxSteps;
   const display = minimiseDisplay();
   output.note('minimising the run');
   const found = await minimiseFailure({

@@ -1,11 +1,8 @@
 import { join } from 'node:path';
 import { keepArtifact } from '../../../sim/artifact/artifact-folder.js';
 import { formatArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
-import { artifactOfRun } from '../../../sim/artifact/run-artifact.js';
 import type { MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
-import { originOf } from '../../../testing/simulate/failure-artifact.js';
-import { madeByThis } from '../../../sim/artifact/made-by.js';
-import { minimisedArtifact } from '../minimise/run-minimise.js';
+import { minimisedArtifact } from '../../../sim/saved-run/failure-artifact.js';
 import { orreryCommand, quoted, shortest } from '../../../terminal/orrery-command.js';
 import type { OutputFiles } from '../../files/output-files.js';
 import type { Output } from '../../../terminal/output.js';
@@ -32,7 +29,7 @@ export function saveMinimisedRun(
   { output, files }: { readonly output: Output; readonly files: OutputFiles },
 ): string | undefined {
   const artifactFor = (file: string): Artifact => ({
-    ...minimisedArtifact(originalOf(failing, file), failing.scenario, file, failing.target, small),
+    ...minimisedArtifact(failing.artifact, failing.scenario, file, failing.target, small),
     ...(cause && { cause }),
   });
   if (out !== undefined) {
@@ -44,12 +41,6 @@ export function saveMinimisedRun(
     output.note(`warning: the minimised run was not saved (use --out FILE): ${describeWriteError(error, FOLDER)}`);
     return undefined;
   }
-}
-
-function originalOf({ scenario, source }: FailingRun, file: string): Artifact {
-  if ('artifact' in source) return source.artifact;
-  const named = { name: scenario.name, origin: originOf(scenario, file), params: scenario.reference.params };
-  return artifactOfRun({ scenario: named, madeBy: madeByThis() }, source.result);
 }
 
 /**

@@ -4,9 +4,10 @@ import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { failingRunOf, type FailingRun } from '../explain/failing-run.js';
 import { EXPLAIN_BUDGET_S, EXPLAIN_BUDGET_STEPS } from '../explain/flags.js';
 import { investigate } from '../explain/investigate.js';
-import type { OpenedScenario } from '../../../testing/simulate/open-scenario.js';
+import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import type { Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { openSavedRun } from '../../runs/open-run.js';
 
 /**
  * `hunt --from` replays a saved failure up to some simulated time, and then continues with new seeds. This function
@@ -20,7 +21,7 @@ export async function openBranchPoint(
   output: Output,
   signal: AbortSignal,
 ): Promise<{ readonly scenario: OpenedScenario; readonly from: BranchPoint }> {
-  const failing = await failingRunOf(file, undefined);
+  const failing = await failingRunOf(openSavedRun(file), undefined);
   const { scenario, runCase, target } = failing;
   const { faultMs } = await loadScenario(scenario.reference);
   const lastMs = Math.ceil(Math.min(faultMs, target.atMs)) - 1;

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { BUILT_IN_NAMES, PRODUCT_NAMES } from '../../../props/built-in-scenarios.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
+import { SEED_TIMEOUT_S } from '../../../sim/hunt/seed-timeout.js';
 import type { HuntFlags } from './flags.js';
 
 const WORKERS_MAX = 512;

@@ -7,7 +7,7 @@ import { describePlace } from '../../../sim/properties/violation-place.js';
 import { describeCoverage } from '../../../sim/usage/coverage.js';
 import { describeRuledOut } from '../../../sim/usage/findings.js';
 import { reportDeadLetters } from '../../runs/dead-letter-report.js';
-import type { OpenedScenario } from '../../../testing/simulate/open-scenario.js';
+import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
 import type { HuntFlags } from './flags.js';
 import { isVacuous } from './vacuous.js';

@@ -8,10 +8,10 @@ import { ROUND_STRATEGIES, SEED_STRATEGIES, type StrategyName } from '../../../s
 import { parseSeedRange } from '../../../sim/hunt/seed-range.js';
 import { parseShard } from '../../../sim/hunt/shard.js';
 import type { MadeBy } from '../../../sim/artifact/artifact.js';
-import type { RunSettings } from '../../../testing/simulate/failure-artifact.js';
-import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
+import type { RunSettings } from '../../../sim/saved-run/failure-artifact.js';
+import { SEED_TIMEOUT_S } from '../../../sim/hunt/seed-timeout.js';
 import type { HuntFlags } from './flags.js';
-import type { OpenedScenario } from '../../../testing/simulate/open-scenario.js';
+import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import { checkOutputFile, checkOutputFolder } from '../../files/output-path.js';
 import { formatPlacement, parsePlacement } from '../../runs/placement.js';
 import { UsageError } from '../../../terminal/usage-error.js';

@@ -1,18 +1,13 @@
-import { formatArtifact, readArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
-import { recordedRun } from '../../../sim/artifact/run-artifact.js';
-import { runSpecOf } from '../../../sim/artifact/regressions.js';
+import { formatArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { minimiseFailure, type MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
 import { describeFaultsLeft } from '../../../sim/minimise/describe-faults.js';
-import type { Violation } from '../../../sim/properties/property.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
 import { describeMoment, describeTarget } from '../../../sim/trace/trace-lines.js';
 import { EXIT } from '../../../terminal/exit-code.js';
-import { originOf } from '../../../testing/simulate/failure-artifact.js';
+import { minimisedArtifact } from '../../../sim/saved-run/failure-artifact.js';
 import { interruptible } from '../../../terminal/interruptible.js';
-import { madeByThis } from '../../../sim/artifact/made-by.js';
 import type { MinimiseFlags } from './flags.js';
 import { minimiseDisplay } from './progress.js';
-import { openOrigin, type OpenedScenario } from '../../../testing/simulate/open-scenario.js';
 import {
   formatCount,
   formatDuration,
@@ -25,10 +20,11 @@ import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import { orreryCommand, quoted, shortest } from '../../../terminal/orrery-command.js';
 import { causeOfRun } from '../../runs/run-cause.js';
-import { hasDied } from '../../runs/verdict.js';
 import { isStdout } from '../../../terminal/standard-output.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { chooseViolation } from '../../runs/choose-violation.js';
+import { openSavedRun } from '../../runs/open-run.js';
 
 /** Increment this for a breaking change to the JSON output. */
 const SCHEMA_VERSION = 1;
@@ -53,13 +49,17 @@ export async function minimiseArtifact(
   files: OutputFiles,
   signal: AbortSignal,
 ): Promise<number> {
-  const artifact = readArtifact(file);
-  const target = targetOf(file, artifact, flags.property);
-  const scenario = await openOrigin(artifact.scenario.origin, file);
+  const saved = openSavedRun(file);
+  const { artifact } = saved;
+  saved.requireFinished('it cannot be minimised');
+  if (artifact.nondeterminism !== undefined)
+    throw new UsageError(`${file}: this run is not deterministic (${artifact.nondeterminism}). Fix that first.`);
+  const target = chooseViolation('minimise', file, artifact.violations, flags.property);
+  const scenario = await saved.openScenario();
   const display = minimiseDisplay();
   const found = await minimiseFailure({
     scenario: scenario.reference,
-    original: runSpecOf(artifact),
+    original: saved.spec,
     ...(artifact.limits?.maxSteps === undefined ? {} : { maxSteps: artifact.limits.maxSteps }),
     target,
     runsMax: flags.runs,
@@ -94,64 +94,6 @@ export async function minimiseArtifact(
   }
   files.write(flags.json, () => documentOf(artifact, small, found, smallFile));
   return EXIT.fine;
-}
-
-function targetOf(file: string, artifact: Artifact, property: string | undefined): Violation {
-  const { violations, nondeterminism } = artifact;
-  if (hasDied(artifact)) {
-    throw new UsageError(
-      `${file}: this run did not finish, so it cannot be minimised. Use \`orrery replay ${file}\` to see where it stopped.`,
-    );
-  }
-  if (nondeterminism !== undefined) {
-    throw new UsageError(`${file}: this run is not deterministic (${nondeterminism}). Fix that first.`);
-  }
-  const target =
-    property === undefined ? violations[0] : violations.find((violation) => violation.property === property);
-  if (target !== undefined) return target;
-  if (violations.length === 0)
-    throw new UsageError(`${file}: no property failed in this run, so there is nothing to minimise`);
-  const failed = violations.map((violation) => violation.property).join(', ');
-  throw new UsageError(`--property ${property} did not fail in this run. Failed properties: ${failed}`);
-}
-
-/** Builds the artifact of a minimised run. `file` is where it will be written. */
-export function minimisedArtifact(
-  artifact: Artifact,
-  scenario: OpenedScenario,
-  file: string,
-  target: Violation,
-  { runCase, result, digest, runs, ending }: MinimisedRun,
-): Artifact {
-  const { fingerprint, steps, simulatedMs, violations, reached, faults } = result;
-  const { seed, setup, plan, arrivals, cutAtMs } = runCase;
-  return {
-    scenario: { ...artifact.scenario, origin: originOf(scenario, file) },
-    seed,
-    placement: 'inline',
-    fingerprint,
-    steps,
-    simulatedMs,
-    violations,
-    reached,
-    faults,
-    setup,
-    plan,
-    digest,
-    ...(result.recordings && { recordings: result.recordings }),
-    ...(arrivals === undefined ? {} : { arrivals }),
-    ...(cutAtMs === undefined ? {} : { cutAtMs }),
-    ...(artifact.limits === undefined ? {} : { limits: artifact.limits }),
-    ...(artifact.isGuarded === undefined ? {} : { isGuarded: artifact.isGuarded }),
-    minimised: {
-      // The input may already be minimised. In that case, keep its record of the original failure.
-      original: artifact.minimised?.original ?? recordedRun(artifact, artifact.cutAtMs),
-      property: target.property,
-      runs,
-      isMinimal: ending === 'minimal',
-    },
-    madeBy: madeByThis(),
-  };
 }
 
 const ENDED_BY = {

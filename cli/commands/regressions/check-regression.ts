@@ -5,9 +5,9 @@ import type { RunResult } from '../../../sim/run.js';
 import type { Scenario } from '../../../sim/scenario.js';
 import { hasCheckedNothing } from '../../../sim/usage/findings.js';
 import { quoted } from '../../../terminal/orrery-command.js';
-import { staleReasons } from '../../runs/staleness.js';
-import { recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
-import { replayArtifact, tryReplay } from './replay-artifact.js';
+import { staleReasons } from '../../../sim/saved-run/staleness.js';
+import type { ReplayVerdict } from '../../../sim/saved-run/verdict.js';
+import { openSavedRun } from '../../runs/open-run.js';
 
 /**
  * The result of replaying one saved failure on this build. `verdict` is undefined if the replay hung, or if the file
@@ -24,16 +24,16 @@ export interface RegressionReport {
   readonly wallMs: number;
 }
 
-export async function checkRegression(kept: KeptRegression, timeoutMs: number): Promise<RegressionReport> {
+export async function checkRegression(kept: KeptRegression, timeoutS: number | undefined): Promise<RegressionReport> {
   const { artifact, file } = kept;
-  const replayed = await replayArtifact(artifact, file, timeoutMs);
+  const saved = openSavedRun(file, artifact);
+  const replayed = await saved.rerun(timeoutS);
   if ('hang' in replayed) return { kept, verdict: undefined, isFailing: true, stale: [], ...replayed };
   const { scenario, result } = replayed;
-  const then = recordedViolation(artifact);
-  const verdict = then && verdictOf(artifact, then, result);
+  const then = saved.violation;
   const report = {
     kept,
-    verdict,
+    verdict: saved.compare(result),
     isFailing: result.verdict === 'failed',
     stale: staleReasons(artifact, result),
   };
@@ -41,8 +41,8 @@ export async function checkRegression(kept: KeptRegression, timeoutMs: number): 
 
   // A minimised run stops at its violation, but a change in timing can make the same bug show later.
   const startedMs = performance.now();
-  const { cutAtMs, ...uncut } = artifact;
-  const whole = cutAtMs === undefined ? result : await tryReplay(uncut, file, timeoutMs);
+  const { cutAtMs } = artifact;
+  const whole = cutAtMs === undefined ? result : await saved.uncut.tryRerun(timeoutS);
   const doubt =
     typeof whole === 'string'
       ? `the run cannot continue after ${cutAtMs} ms: ${whole}`

@@ -1,25 +1,24 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
-import { readArtifact, writeArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
+import { writeArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { faultHitsOf, idleFaults, type FaultHits } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
 import { isSameFailure } from '../../../sim/properties/broken-property.js';
 import { readRegressions, type KeptRegression } from '../../../sim/artifact/regressions.js';
 import { EXIT } from '../../../terminal/exit-code.js';
-import { originOf } from '../../../testing/simulate/failure-artifact.js';
-import { openOrigin } from '../../../testing/simulate/open-scenario.js';
+import { originOf } from '../../../sim/saved-run/failure-artifact.js';
 import { formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
 import { quoted } from '../../../terminal/orrery-command.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import type { RegressionsFlags } from './flags.js';
 import { checkRegression, type RegressionReport } from './check-regression.js';
-import { tryReplay } from './replay-artifact.js';
-import { describeMisses } from '../../runs/staleness.js';
-import { timeoutOf } from '../replay/hang.js';
-import { describeVerdict, hasDied, recordedViolation } from '../../runs/verdict.js';
+import { describeMisses } from '../../../sim/saved-run/staleness.js';
+import { describeVerdict } from '../../../sim/saved-run/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { openSavedRun } from '../../runs/open-run.js';
+import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
 const SCHEMA_VERSION = 1;
 const NAME = /^[a-z0-9-]{3,80}$/;
@@ -39,7 +38,7 @@ export async function runRegressions(given: string | undefined, flags: Regressio
     return EXIT.fine;
   }
   const reports: RegressionReport[] = [];
-  for (const kept of all) reports.push(await checkRegression(kept, timeoutOf(flags.seedTimeout, kept.artifact)));
+  for (const kept of all) reports.push(await checkRegression(kept, flags.seedTimeout));
   print(output, reports);
   const files = new OutputFiles(output);
   files.write(flags.json, () => documentOf(reports));
@@ -117,7 +116,8 @@ function selected(all: readonly KeptRegression[], only: readonly string[] | unde
  * on this build. A regression that is already in the folder is updated in place.
  */
 async function keep(output: Output, folder: string, file: string, flags: RegressionsFlags): Promise<number> {
-  const artifact = readArtifact(file);
+  const saved = openSavedRun(file);
+  const { artifact } = saved;
   const { name, broke, planted } = { ...artifact.regression, ...flags };
   if (name === undefined || !NAME.test(name)) {
     const given = name === undefined ? '' : `, not ${JSON.stringify(name)}`;
@@ -127,10 +127,10 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
   const target = join(folder, `${name}.json`);
   if (existsSync(target) && resolve(target) !== resolve(file))
     throw new UsageError(`--name ${name}: ${target} already exists. Choose another name.`);
-  const scenario = await openOrigin(artifact.scenario.origin, file);
-  const result = await replayToKeep(output, artifact, file, timeoutOf(flags.seedTimeout, artifact));
+  const scenario = await saved.openScenario();
+  const result = await replayToKeep(output, saved, flags.seedTimeout);
   const hits = result && faultHitsOf(result);
-  const then = recordedViolation(artifact);
+  const then = saved.violation;
   const showsBug =
     then !== undefined && result?.violations.some((violation) => isSameFailure(violation, then)) === true;
   if (hits !== undefined && !showsBug) warnAboutMisses(output, artifact, hits);
@@ -155,11 +155,10 @@ async function keep(output: Output, folder: string, file: string, flags: Regress
 /** A run that cannot be replayed here, for example without its database server, is still worth keeping. */
 async function replayToKeep(
   output: Output,
-  artifact: Artifact,
-  file: string,
-  timeoutMs: number,
+  saved: SavedRun,
+  timeoutS: number | undefined,
 ): Promise<RunResult | undefined> {
-  const result = hasDied(artifact) ? 'the saved run did not finish' : await tryReplay(artifact, file, timeoutMs);
+  const result = saved.hasDied ? 'the saved run did not finish' : await saved.tryRerun(timeoutS);
   if (typeof result !== 'string') return result;
   output.note(`warning: could not record what the faults hit: ${result}`);
   return undefined;

@@ -1,13 +1,13 @@
-import type { Artifact } from '../../../sim/artifact/artifact.js';
 import { faultHitsOf, idleFaults } from '../../../sim/artifact/fault-hits.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { RunSpec } from '../../../sim/scenario.js';
-import { staleReasons } from '../../runs/staleness.js';
+import { staleReasons } from '../../../sim/saved-run/staleness.js';
 import type { ReplayFlags } from './flags.js';
+import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
 /** Returns the reasons why a replay may have passed although its bug is still there. */
 export function doubtsAbout(
-  { spec, source }: { readonly spec: RunSpec; readonly source?: Artifact },
+  { spec, source }: { readonly spec: RunSpec; readonly source?: SavedRun },
   result: RunResult,
   flags: ReplayFlags,
 ): readonly string[] {
@@ -20,9 +20,9 @@ export function doubtsAbout(
   if (flags.plan !== undefined) {
     const idle = idleFaults(result.plan, faultHitsOf(result));
     if (idle.length > 0) doubts.push(`warning: these faults hit nothing: ${idle.join(', ')}`);
-  } else if (source?.regression !== undefined) {
-    const { name } = source.regression;
-    doubts.push(...staleReasons(source, result).map((reason) => `warning: ${name} may be stale: ${reason}`));
+  } else if (source?.artifact.regression !== undefined) {
+    const { name } = source.artifact.regression;
+    doubts.push(...staleReasons(source.artifact, result).map((reason) => `warning: ${name} may be stale: ${reason}`));
   }
   return doubts;
 }

@@ -1,17 +1,12 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import {
-  hasProcessSteps,
   isBetweenProcesses,
   nodesWithProcess,
   processStepsOf,
   PROCESS_PATH,
 } from '../../../sim/explanation/process/process-steps.js';
 import { stepSummary } from '../../../sim/explanation/process/step-lines.js';
-import type { GuardedResult, PlacedRun } from '../../../sim/placement/placed-run.js';
-import { runWithin } from '../../../sim/placement/run-within.js';
-import { fromEventLoop } from '../../../sim/process/microtasks.js';
-import type { RunResult, RunSettings, TraceRecord } from '../../../sim/run.js';
-import type { RunSpec } from '../../../sim/scenario.js';
+import type { RunResult, TraceRecord } from '../../../sim/run.js';
 import { formatMs } from '../../../sim/trace/trace-lines.js';
 import { formatCount, renderTable, type Output } from '../../../terminal/output.js';
 
@@ -21,20 +16,6 @@ export interface ConsoleLine {
   readonly step: string;
   readonly stream: 'stdout' | 'stderr';
   readonly text: string;
-}
-
-/** If the run has processes, repeats it to record what they did. Runs of actors are not narrated, which is faster. */
-export async function withNarration(
-  placed: PlacedRun,
-  spec: RunSpec,
-  { maxSteps, untilStep }: RunSettings,
-  run: GuardedResult,
-  timeoutMs: number,
-): Promise<GuardedResult> {
-  if (run.result.narration !== undefined || !hasProcessSteps(run.result)) return run;
-  const again = await fromEventLoop(() => runWithin(placed, spec, { maxSteps, untilStep, narrate: true }, timeoutMs));
-  if (typeof again !== 'object') return run;
-  return { ...run, result: { ...run.result, narration: again.ended.result.narration ?? [] } };
 }
 
 export function consoleOf(narration: readonly ObservedRecord[]): readonly ConsoleLine[] {

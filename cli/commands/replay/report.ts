@@ -12,7 +12,7 @@ import { aroundStep, describeMoment, describeTarget, formatMs, traceLine } from 
 import { reportDeadLetters } from '../../runs/dead-letter-report.js';
 import { formatCount, formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { reportStory } from '../../runs/story-report.js';
-import { describeSteps, describeVerdict, type ReplayVerdict } from '../../runs/verdict.js';
+import { describeSteps, describeVerdict, type ReplayVerdict } from '../../../sim/saved-run/verdict.js';
 import { readableTrace, reportConsole } from './processes.js';
 import { describeSeed } from '../../../sim/minimise/describe-seed.js';
 import { nodesWithProcess } from '../../../sim/explanation/process/process-steps.js';

@@ -1,43 +1,40 @@
-import { readArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { readPlan } from '../../../sim/artifact/plan-file.js';
-import { runSpecOf } from '../../../sim/artifact/regressions.js';
 import { toJson } from '../../../sim/artifact/plain-json.js';
 import { asPlain } from '../../../runtime/schema/data.js';
 import { plainDocument } from '../../runs/plain-document.js';
 import type { Story } from '../../../sim/explanation/index.js';
 import { PlacedRun, type GuardedResult, type PlacedOptions } from '../../../sim/placement/placed-run.js';
-import type { RunLimits } from '../../../sim/hunt/job.js';
 import type { RunSpec } from '../../../sim/scenario.js';
 import { findFirstDifference } from '../../../sim/trace/first-difference.js';
 import { EXIT, exitCodeOf } from '../../../terminal/exit-code.js';
-import { madeByThis } from '../../../sim/artifact/made-by.js';
-import { differencesOf, serverWarnings } from '../../runs/made-by.js';
-import { openOrigin, openScenario, type OpenedScenario } from '../../../testing/simulate/open-scenario.js';
+import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
+import { openRun } from '../../runs/open-run.js';
 import { shortest } from '../../../terminal/orrery-command.js';
 import { processOutput, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
-import { findDeath, runOrHang, timeoutOf, type Hang } from './hang.js';
+import { limitsOf, rerun, withNarration, type Hang } from '../../../sim/saved-run/rerun.js';
 import { doubtsAbout } from './doubts.js';
 import { exportEvents, fileOfExport } from './export.js';
 import type { ReplayFlags } from './flags.js';
 import { reportDifference, reportFingerprint, reportRun, reportVerdict, reportViolation } from './report.js';
 import { reportState } from './state.js';
 import { storyOfReplay } from './story.js';
-import { hasDied, recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
+import type { ReplayVerdict } from '../../../sim/saved-run/verdict.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
-import { consoleOf, withNarration } from './processes.js';
+import { consoleOf } from './processes.js';
+import { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
 /** The run to replay. */
 interface Replay {
   readonly scenario: OpenedScenario;
   readonly spec: RunSpec;
-  /** The artifact that the run is based on, even if the options change the run. */
-  readonly source?: Artifact;
-  /** The artifact to compare the result with. */
-  readonly artifact?: Artifact;
+  /** The saved run that this one is based on, even if the options change the run. */
+  readonly source?: SavedRun;
+  /** The saved run to compare the result with. */
+  readonly expected?: SavedRun;
 }
 
 /** Runs `orrery replay` and returns the exit code. */
@@ -50,12 +47,15 @@ export async function runReplay(what: string, flags: ReplayFlags): Promise<numbe
 
 async function runOnce(what: string, flags: ReplayFlags, output: Output): Promise<number> {
   const replay = await replayOf(what, flags);
-  if (replay.source !== undefined) warnOfChanges(output, replay.source, replay.scenario);
+  const { source, expected } = replay;
+  const changes = source?.changes(replay.scenario, shortest) ?? [];
+  for (const change of changes) output.note(`warning: ${change}, so the run may differ from the recorded one`);
   // An actor that creates a promise is reported as nondeterministic at the end of the run. If that promise rejects, the
   // unhandled rejection must not end the process before the report is printed.
   process.on('unhandledRejection', () => undefined);
-  const settings = runSettingsOf(flags, replay.source);
-  const { limits, isGuarded } = settings;
+  const given = { timeoutS: flags.seedTimeout, maxSteps: flags.maxSteps, memoryMb: flags.seedMemory };
+  const limits = limitsOf(source?.artifact, given);
+  const isGuarded = flags.guard && source?.artifact.isGuarded !== false;
   const { reference } = replay.scenario;
   const placed = await PlacedRun.load(reference, { kind: 'inline' }, isGuarded);
   const options: PlacedOptions = {
@@ -67,28 +67,25 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
       ? {}
       : (await import('./break.js')).breakOptions(output, placed.scenario, replay.spec, flags.break)),
   };
+  const mayDie = flags.until === undefined && (source?.hasDied === true || limits.memoryMb !== undefined);
   // No timeout applies while the user is in a debugger.
-  const timeoutMs = flags.break === undefined ? limits.timeoutMs : undefined;
-  const hasDiedOnce = replay.source !== undefined && hasDied(replay.source);
-  if (timeoutMs !== undefined && flags.until === undefined && (hasDiedOnce || limits.memoryMb !== undefined)) {
-    const death = await findDeath(placed, reference, replay.spec, options, settings);
-    if (death !== undefined) return reportHang(output, replay, death, flags);
-  }
-  const outcome = await runOrHang(placed, replay.spec, options, timeoutMs, isGuarded);
+  const outcome =
+    flags.break === undefined
+      ? await rerun(placed, reference, replay.spec, options, { limits, isGuarded, mayDie })
+      : { ended: await placed.run(replay.spec, options) };
   if ('hang' in outcome) return reportHang(output, replay, outcome.hang, flags);
   const first = await withNarration(placed, replay.spec, options, outcome.ended, limits.timeoutMs);
-  for (const warning of serverWarnings(replay.source, first.result, replay.artifact !== undefined))
-    output.note(warning);
+  for (const warning of source?.serverWarnings(first.result, expected !== undefined) ?? []) output.note(warning);
   const isStoryWanted = (flags.lines === undefined && flags.state === undefined) || flags.json !== undefined;
-  const hasStory = isStoryWanted && flags.until === undefined && timeoutMs !== undefined;
+  const hasStory = isStoryWanted && flags.until === undefined && flags.break === undefined;
   const story = hasStory
-    ? await fromEventLoop(() => storyOfReplay(placed, replay, first, options, timeoutMs))
+    ? await fromEventLoop(() => storyOfReplay(placed, replay, first, options, limits.timeoutMs))
     : undefined;
   const { state } = flags;
   if (state === undefined)
     reportRun(output, replay.scenario.name, first, {
       ...flags,
-      originalSeed: replay.source?.minimised?.original.seed,
+      originalSeed: source?.artifact.minimised?.original.seed,
       story: flags.lines === undefined ? story : undefined,
     });
   else await fromEventLoop(() => reportState(output, placed, replay.spec, first.result, state, flags));
@@ -101,34 +98,20 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   const verdict = compare(output, replay, first, flags);
   for (const doubt of doubtsAbout(replay, first.result, flags)) output.note(doubt);
   files.write(flags.json, () => documentOf(replay.scenario.name, first, verdict, story));
-  return files.exitCode(exitCodeFor(replay, first, isRepeated, verdict, flags.until === undefined));
-}
-
-/**
- * Returns the resource limits for the replay, and whether to detect nondeterministic calls. Command-line options
- * override the saved values.
- */
-function runSettingsOf(flags: ReplayFlags, artifact: Artifact | undefined): { limits: RunLimits; isGuarded: boolean } {
-  const maxSteps = flags.maxSteps ?? artifact?.limits?.maxSteps;
-  const memoryMb = flags.seedMemory ?? artifact?.limits?.memoryMb;
-  const limits = {
-    timeoutMs: timeoutOf(flags.seedTimeout, artifact),
-    ...(maxSteps === undefined ? {} : { maxSteps }),
-    ...(memoryMb === undefined ? {} : { memoryMb }),
-  };
-  return { limits, isGuarded: flags.guard && artifact?.isGuarded !== false };
+  const mustMatch = changes.length === 0 && flags.until === undefined;
+  return files.exitCode(exitCodeFor(first, isRepeated && !(mustMatch && isOtherRun(replay, first)), verdict));
 }
 
 /** Prints a run that did not finish, up to the point where it hung. Returns the exit code. */
 function reportHang(
   output: Output,
-  { scenario, artifact }: Replay,
+  { scenario, expected }: Replay,
   { violation, before }: Hang,
   flags: ReplayFlags,
 ): number {
   if (before !== undefined) reportRun(output, scenario.name, { ...before, escapes: [] }, { ...flags, isPart: true });
   reportViolation(output, violation);
-  const then = artifact === undefined ? undefined : recordedViolation(artifact);
+  const then = expected?.violation;
   if (then?.property === violation.property) {
     output.print(
       then.step === violation.step
@@ -175,45 +158,22 @@ function warnOfStepNotReached(
 }
 
 async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
-  if (what.endsWith('.json')) {
-    if (flags.seed !== undefined)
-      throw new UsageError('--seed cannot be used with an artifact, which already contains its seed');
-    const written = readArtifact(what);
-    const artifact = flags.original === true ? originalOf(what, written) : written;
-    const scenario = await openOrigin(artifact.scenario.origin, what);
-    const spec = runSpecOf(artifact);
-    const { cutAtMs, ...uncut } = spec;
-    const base = { scenario, source: artifact };
-    // A longer run or a different fault plan gives a different run, so the result is not compared with the saved run.
-    if (flags.plan === undefined)
-      return flags.uncut === true && cutAtMs !== undefined ? { ...base, spec: uncut } : { ...base, spec, artifact };
-    const plan = readPlan(flags.plan);
-    return { ...base, spec: { ...(flags.uncut === true ? uncut : spec), plan } };
+  if (flags.original === true && !what.endsWith('.json'))
+    throw new UsageError('--original requires a minimised artifact');
+  const opened = await openRun('replay', what, flags.seed);
+  const plan = flags.plan === undefined ? undefined : { plan: readPlan(flags.plan) };
+  if (!(opened instanceof SavedRun)) {
+    const { scenario, seed } = opened;
+    return { scenario, spec: { seed, params: scenario.reference.params, ...plan } };
   }
-  if (flags.original === true) throw new UsageError('--original requires a minimised artifact');
-  if (flags.seed === undefined) {
-    throw new UsageError(`replay ${what}: specify a seed with --seed N, or pass an artifact (.json) from a hunt`);
-  }
-  const scenario = await openScenario(what);
-  const plan = flags.plan === undefined ? {} : { plan: readPlan(flags.plan) };
-  return { scenario, spec: { seed: flags.seed, params: scenario.reference.params, ...plan } };
-}
-
-/** A minimised artifact also records the original failure. Returns that failure as a separate artifact. */
-function originalOf(file: string, { minimised, cause: _cause, regression: _regression, ...small }: Artifact): Artifact {
-  if (minimised === undefined)
-    throw new UsageError(`--original does not apply, because ${file} is not a minimised artifact`);
-  const { arrivals: _arrivals, cutAtMs: _cut, digest: _digest, recordings: _recordings, ...rest } = small;
-  return { ...rest, ...minimised.original };
-}
-
-function warnOfChanges(output: Output, artifact: Artifact, scenario: OpenedScenario): void {
-  const changes = [...differencesOf(artifact.madeBy, madeByThis())];
-  const { origin } = artifact.scenario;
-  if (origin.kind === 'file' && scenario.origin.kind === 'file' && origin.hash !== scenario.origin.hash) {
-    changes.push(`${shortest(scenario.origin.sourceFile)} or a file that it uses has changed`);
-  }
-  for (const change of changes) output.note(`warning: ${change}, so the run may differ from the recorded one`);
+  const source = flags.original === true ? opened.original : opened;
+  if (source === undefined)
+    throw new UsageError(`--original does not apply, because ${what} is not a minimised artifact`);
+  const isLonger = flags.uncut === true && source.artifact.cutAtMs !== undefined;
+  const spec = { ...(isLonger ? source.uncut : source).spec, ...plan };
+  // A longer run or a different fault plan gives a different run, so the result is not compared with the saved run.
+  const isChanged = isLonger || plan !== undefined;
+  return { scenario: await source.openScenario(), spec, source, ...(isChanged ? {} : { expected: source }) };
 }
 
 async function verify(
@@ -232,24 +192,21 @@ async function verify(
   return isEqual;
 }
 
+/**
+ * If the code has not changed since a run was saved, another fingerprint proves nondeterminism. That does not hold for
+ * a run that did not finish, or that has a database, because no hash covers the server and its schema.
+ */
+function isOtherRun({ expected }: Replay, { result }: GuardedResult): boolean {
+  if (expected === undefined || expected.hasDied || expected.artifact.recordings !== undefined) return false;
+  return expected.artifact.fingerprint !== result.fingerprint;
+}
+
 function exitCodeFor(
-  replay: Replay,
   { result, escapes }: GuardedResult,
   isRepeated: boolean,
   verdict: ReplayVerdict | undefined,
-  isWhole: boolean,
 ): number {
-  const isSameCode =
-    replay.artifact !== undefined &&
-    // The hashes cover neither a database's server nor its schema.
-    replay.artifact.recordings === undefined &&
-    differencesOf(replay.artifact.madeBy, madeByThis()).length === 0 &&
-    isSameSource(replay);
-  // If the code is unchanged since the artifact was saved, a different fingerprint proves nondeterminism. This
-  // comparison needs both runs to be complete: it is skipped with `--until`, or if the saved run hung or crashed.
-  const isComparable = isSameCode && isWhole && replay.artifact !== undefined && !hasDied(replay.artifact);
-  const isOtherRun = isComparable && replay.artifact.fingerprint !== result.fingerprint;
-  const nondeterministic = escapes.length > 0 || !isRepeated || isOtherRun;
+  const nondeterministic = escapes.length > 0 || !isRepeated;
   const failed = result.verdict === 'failed';
   if (!nondeterministic && !failed) return verdict?.kind === 'diverged' ? EXIT.diverged : EXIT.fine;
   return exitCodeOf({ nondeterministic, failed, vacuous: false, interrupted: false });
@@ -258,24 +215,15 @@ function exitCodeFor(
 /** Prints how the run compares with the recorded one. Does nothing without an artifact, or with `--until`. */
 function compare(
   output: Output,
-  { artifact }: Replay,
+  { expected }: Replay,
   { result }: GuardedResult,
   flags: ReplayFlags,
 ): ReplayVerdict | undefined {
-  if (artifact === undefined || flags.until !== undefined) return undefined;
-  const then = recordedViolation(artifact);
-  if (then === undefined) {
-    reportFingerprint(output, artifact, result);
-    return undefined;
-  }
-  const verdict = verdictOf(artifact, then, result);
-  reportVerdict(output, artifact, result, verdict);
+  if (expected === undefined || flags.until !== undefined) return undefined;
+  const verdict = expected.compare(result);
+  if (verdict === undefined) reportFingerprint(output, expected.artifact, result);
+  else reportVerdict(output, expected.artifact, result, verdict);
   return verdict;
-}
-
-function isSameSource({ artifact, scenario }: Replay): boolean {
-  const origin = artifact?.scenario.origin;
-  return origin?.kind !== 'file' || scenario.origin.kind !== 'file' || origin.hash === scenario.origin.hash;
 }
 
 async function drawPicture(

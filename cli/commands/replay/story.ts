@@ -1,9 +1,10 @@
-import { recordedCause, type Artifact } from '../../../sim/artifact/artifact.js';
+import { recordedCause } from '../../../sim/artifact/artifact.js';
 import { explainRun, type Story } from '../../../sim/explanation/index.js';
 import type { GuardedResult, PlacedOptions, PlacedRun } from '../../../sim/placement/placed-run.js';
 import { runWithin } from '../../../sim/placement/run-within.js';
 import { endedWithin } from '../explain/deadline.js';
 import type { RunSpec } from '../../../sim/scenario.js';
+import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
 /**
  * The causes of a failure are traced only if the run has at most this many steps. Longer runs must be minimised first.
@@ -16,7 +17,7 @@ const STEPS_MAX = 200_000;
  */
 export function storyOfReplay(
   placed: PlacedRun,
-  { spec, artifact }: { readonly spec: RunSpec; readonly artifact?: Artifact | undefined },
+  { spec, expected }: { readonly spec: RunSpec; readonly expected?: SavedRun },
   { result, escapes }: GuardedResult,
   options: PlacedOptions,
   timeoutMs: number,
@@ -33,7 +34,7 @@ export function storyOfReplay(
       return typeof outcome === 'object' ? outcome.ended.result : undefined;
     },
     (work) => endedWithin(work, timeoutMs),
-    recordedCause(artifact, fingerprint, target.property),
+    recordedCause(expected?.artifact, fingerprint, target.property),
   );
   return traced?.result.fingerprint === fingerprint ? traced.story : undefined;
 }

@@ -1,7 +1,7 @@
-import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
+import { SEED_TIMEOUT_S } from '../../../sim/hunt/seed-timeout.js';
 import type { HuntFlags } from '../hunt/flags.js';
 import { startHunt } from '../hunt/start-hunt.js';
-import { openScenario } from '../../../testing/simulate/open-scenario.js';
+import { openScenario } from '../../runs/open-run.js';
 import { processOutput } from '../../../terminal/output.js';
 import { seedsNeeded } from '../../../testing/simulate/simulate-tasks.js';
 

@@ -1,8 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { readArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
-import { runSpecOf } from '../../../sim/artifact/regressions.js';
 import { packageLinesOf } from '../../../sim/explanation/process/process-steps.js';
 import { runInline, type InlineOptions, type RunResult, type RunSpec } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
@@ -17,11 +15,11 @@ import {
 } from '../../../web/debugger/timeline/simulated-run.js';
 import { EVENTS_MAX } from '../../../web/debugger/timeline/timeline.js';
 import { TraceTimeline } from '../../../web/debugger/timeline/trace-timeline.js';
-import { openOrigin, openScenario, type OpenedScenario } from '../../../testing/simulate/open-scenario.js';
+import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
+import { openSavedRun, openScenario } from '../../runs/open-run.js';
 import { quoted } from '../../../terminal/orrery-command.js';
 import { formatDuration, type Output } from '../../../terminal/output.js';
 import { causeOfRun } from '../../runs/run-cause.js';
-import { hasDied, recordedViolation } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
 import { describeSeed } from '../../../sim/minimise/describe-seed.js';
@@ -32,6 +30,7 @@ import type { ShownRun } from '../../../web/debugger/timeline/shown-run.js';
 import type { UiFlags } from './flags.js';
 import type { Rerun } from './serve-page.js';
 import type { FaultPlan } from '../../../sim/faults/plan.js';
+import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
 /**
  * The timeout for the simulation. It leaves enough time for the largest supported simulation, even on a busy machine.
@@ -42,7 +41,7 @@ const PROGRESS_EVERY_MS = 3000;
 interface NamedRun {
   readonly opened: OpenedScenario;
   readonly spec: RunSpec;
-  readonly artifact?: Artifact;
+  readonly saved?: SavedRun;
 }
 
 /** The debugger's data. If the browser cannot run the scenario, `rerun` runs it with another fault plan. */
@@ -57,7 +56,8 @@ type RunOnce = (run: RunSpec, options: Partial<InlineOptions>) => RunResult;
  * Runs an artifact, or a scenario with a seed, and returns the debugger's data. Throws `UsageError` or `BadInputError`.
  */
 export async function simulationData(what: string, { seed, html }: UiFlags, output: Output): Promise<DebuggerData> {
-  const { opened, spec, artifact } = await openRun(what, seed);
+  const { opened, spec, saved } = await openRun(what, seed);
+  const artifact = saved?.artifact;
   const scenario = await loadScenario(opened.reference);
   const calendar = createCalendar();
   const maxSteps = Math.min(artifact?.limits?.maxSteps ?? Infinity, EVENTS_MAX);
@@ -68,7 +68,7 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
       `${what}: the run did not finish within ${formatDuration(RUN_MAX_MS)}. Use \`orrery replay\` to see where it hangs.`,
     );
   };
-  const property = artifact && recordedViolation(artifact)?.property;
+  const property = saved?.violation?.property;
   const show = async (wanted: RunSpec): Promise<ReturnType<typeof showRun>> => {
     const trace = new TraceTimeline();
     const options = { keepTrace: true, onArrival: trace.onArrival, onSend: progressNotes(output) };
@@ -82,7 +82,8 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
   };
   output.note('running the simulation');
   const { run, runCase, hasProcesses } = await show(spec);
-  if (artifact !== undefined && artifact.fingerprint !== run.fingerprint) {
+  const differs = artifact !== undefined && artifact.fingerprint !== run.fingerprint;
+  if (differs) {
     output.note(
       `warning: the run differs from the recorded one, and the debugger shows the new run. Use \`orrery replay ${what}\` to see where they diverge.`,
     );
@@ -97,7 +98,7 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
     : await bundleOf(opened, output);
   const simulation = { order: { runCase, maxSteps, property }, timing: timingOf(scenario), runner, replayCommand };
   const data: PageData = {
-    title: `${opened.name}, ${describeSeed(spec.seed, artifact?.minimised?.original.seed)}`,
+    title: `${opened.name}, ${describeSeed(spec.seed, artifact?.minimised?.original.seed)}${differs ? ' (differs from the recorded run)' : ''}`,
     axis: 'time',
     run,
     simulation,
@@ -151,10 +152,9 @@ async function openRun(what: string, seed: number | undefined): Promise<NamedRun
     const opened = await openScenario(what);
     return { opened, spec: { seed, params: opened.reference.params } };
   }
-  const artifact = readArtifact(what);
-  if (hasDied(artifact))
-    throw new UsageError(`${what}: this run did not finish. Use \`orrery replay ${what}\` to see where it stopped.`);
-  return { opened: await openOrigin(artifact.scenario.origin, what), spec: runSpecOf(artifact), artifact };
+  const saved = openSavedRun(what);
+  saved.requireFinished();
+  return { opened: await saved.openScenario(), spec: saved.spec, saved };
 }
 
 async function bundleOf({ origin, reference }: OpenedScenario, output: Output): Promise<SimulatorBundle> {

@@ -1,8 +1,12 @@
 import { dirname, join } from 'node:path';
-import { fileOrigin, keepArtifact } from '../../sim/artifact/artifact-folder.js';
-import type { Artifact, MadeBy, ScenarioOrigin } from '../../sim/artifact/artifact.js';
-import type { FailureDetails, RunSummary } from '../../sim/hunt/outcomes/seed-outcome.js';
-import type { OpenedScenario } from './open-scenario.js';
+import { fileOrigin, keepArtifact } from '../artifact/artifact-folder.js';
+import type { Artifact, MadeBy, ScenarioOrigin } from '../artifact/artifact.js';
+import type { FailureDetails, RunSummary } from '../hunt/outcomes/seed-outcome.js';
+import type { OpenedScenario } from '../loading/opened-scenario.js';
+import { madeByThis } from '../artifact/made-by.js';
+import { recordedRun } from '../artifact/run-artifact.js';
+import type { MinimisedRun } from '../hunt/minimise-failure.js';
+import type { Violation } from '../properties/property.js';
 
 /**
  * The settings of a simulation. They cover the assignment of nodes to threads, the resource limits and the detection of
@@ -51,6 +55,45 @@ export function writeFailure(
     ...(nondeterminism === undefined ? {} : { nondeterminism }),
   };
   return keepArtifact(folder, run.seed, artifact);
+}
+
+/** Builds the artifact of a minimised run. `file` is where it will be written. */
+export function minimisedArtifact(
+  artifact: Artifact,
+  scenario: OpenedScenario,
+  file: string,
+  target: Violation,
+  { runCase, result, digest, runs, ending }: MinimisedRun,
+): Artifact {
+  const { fingerprint, steps, simulatedMs, violations, reached, faults } = result;
+  const { seed, setup, plan, arrivals, cutAtMs } = runCase;
+  return {
+    scenario: { ...artifact.scenario, origin: originOf(scenario, file) },
+    seed,
+    placement: 'inline',
+    fingerprint,
+    steps,
+    simulatedMs,
+    violations,
+    reached,
+    faults,
+    setup,
+    plan,
+    digest,
+    ...(result.recordings && { recordings: result.recordings }),
+    ...(arrivals === undefined ? {} : { arrivals }),
+    ...(cutAtMs === undefined ? {} : { cutAtMs }),
+    ...(artifact.limits === undefined ? {} : { limits: artifact.limits }),
+    ...(artifact.isGuarded === undefined ? {} : { isGuarded: artifact.isGuarded }),
+    minimised: {
+      // The input may already be minimised. In that case, keep its record of the original failure.
+      original: artifact.minimised?.original ?? recordedRun(artifact, artifact.cutAtMs),
+      property: target.property,
+      runs,
+      isMinimal: ending === 'minimal',
+    },
+    madeBy: madeByThis(),
+  };
 }
 
 export function originOf({ name, origin }: OpenedScenario, artifactFile: string): ScenarioOrigin {

@@ -1,7 +1,7 @@
-import type { Artifact } from '../../sim/artifact/artifact.js';
-import { faultHitsOf, missedHits, type FaultHits } from '../../sim/artifact/fault-hits.js';
-import type { RunResult } from '../../sim/run.js';
-import { findDivergence } from '../../sim/trace/run-digest.js';
+import type { Artifact } from '../artifact/artifact.js';
+import { faultHitsOf, missedHits, type FaultHits } from '../artifact/fault-hits.js';
+import type { RunResult } from '../run.js';
+import { findDivergence } from '../trace/run-digest.js';
 import { describeSteps } from './verdict.js';
 
 const HITS_SHOWN = 3;

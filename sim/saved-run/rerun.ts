@@ -1,16 +1,18 @@
-import type { Artifact } from '../../../sim/artifact/artifact.js';
-import { threadGuard } from '../../../sim/guard/guard.js';
-import { diedAt } from '../../../sim/hunt/outcomes/died-seed.js';
-import type { GuardedResult, PlacedOptions, PlacedRun } from '../../../sim/placement/placed-run.js';
-import type { RunLimits } from '../../../sim/hunt/job.js';
-import { runWithin } from '../../../sim/placement/run-within.js';
-import { runWatched } from '../../../sim/hunt/watched-run.js';
-import type { Violation } from '../../../sim/properties/property.js';
-import type { RunSpec, ScenarioReference } from '../../../sim/scenario.js';
-import { RunPosition } from '../../../sim/placement/run-position.js';
-import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
-import { fromEventLoop } from '../../../sim/process/microtasks.js';
-import { withNarration } from './processes.js';
+// Repeats a run that may hang or end its thread, and says where it did.
+import type { Artifact } from '../artifact/artifact.js';
+import { threadGuard } from '../guard/guard.js';
+import { diedAt } from '../hunt/outcomes/died-seed.js';
+import type { GuardedResult, PlacedOptions, PlacedRun } from '../placement/placed-run.js';
+import type { RunLimits } from '../hunt/job.js';
+import { runWithin } from '../placement/run-within.js';
+import { runWatched } from '../hunt/watched-run.js';
+import type { Violation } from '../properties/property.js';
+import type { RunSpec, ScenarioReference } from '../scenario.js';
+import { RunPosition } from '../placement/run-position.js';
+import { SEED_TIMEOUT_S } from '../hunt/seed-timeout.js';
+import { fromEventLoop } from '../process/microtasks.js';
+import { hasProcessSteps } from '../explanation/process/process-steps.js';
+import type { RunSettings } from '../run.js';
 
 /** A timeout does not count if more than this share of it was spent on compiling the modules of processes. */
 const COMPILE_SHARE_MAX = 0.1;
@@ -23,13 +25,44 @@ export interface Hang {
   readonly before: GuardedResult | undefined;
 }
 
-/** Returns the hang timeout in milliseconds: from the option, else from the artifact, else the default. */
-export function timeoutOf(givenS: number | undefined, artifact: Artifact | undefined): number {
-  return givenS === undefined ? (artifact?.limits?.timeoutMs ?? SEED_TIMEOUT_S * 1000) : givenS * 1000;
+type Outcome = { readonly ended: GuardedResult } | { readonly hang: Hang };
+
+interface Precautions {
+  readonly limits: RunLimits;
+  readonly isGuarded: boolean;
+  /** Whether the run may end its thread, so that it has to be tried in another thread first. */
+  readonly mayDie: boolean;
+}
+
+/** Takes each limit from the options, else from the artifact, else from the default. */
+export function limitsOf(
+  artifact: Artifact | undefined,
+  given: { readonly [Name in 'timeoutS' | 'maxSteps' | 'memoryMb']?: number | undefined },
+): RunLimits {
+  const saved = artifact?.limits;
+  const { timeoutS, maxSteps = saved?.maxSteps, memoryMb = saved?.memoryMb } = given;
+  return {
+    timeoutMs: timeoutS === undefined ? (saved?.timeoutMs ?? SEED_TIMEOUT_S * 1000) : timeoutS * 1000,
+    ...(maxSteps === undefined ? {} : { maxSteps }),
+    ...(memoryMb === undefined ? {} : { memoryMb }),
+  };
+}
+
+/** Runs the scenario in this thread, within the limits. */
+export async function rerun(
+  placed: PlacedRun,
+  reference: ScenarioReference,
+  spec: RunSpec,
+  options: PlacedOptions,
+  precautions: Precautions,
+): Promise<Outcome> {
+  const { limits, isGuarded, mayDie } = precautions;
+  const death = mayDie ? await findDeath(placed, reference, spec, options, precautions) : undefined;
+  return death === undefined ? runOrHang(placed, spec, options, limits.timeoutMs, isGuarded) : { hang: death };
 }
 
 /**
- * Runs the scenario in this thread, and aborts it after `timeoutMs` if that is set.
+ * Runs the scenario in this thread, and aborts it after `timeoutMs`.
  *
  * @param setUpMs The time that the previous attempt spent on set-up, which this one gets in addition.
  */
@@ -37,11 +70,10 @@ export async function runOrHang(
   placed: PlacedRun,
   spec: RunSpec,
   options: PlacedOptions,
-  timeoutMs: number | undefined,
+  timeoutMs: number,
   isGuarded: boolean,
   setUpMs = 0,
-): Promise<{ readonly ended: GuardedResult } | { readonly hang: Hang }> {
-  if (timeoutMs === undefined) return { ended: await placed.run(spec, options) };
+): Promise<Outcome> {
   const limitMs = timeoutMs + setUpMs;
   const position = new RunPosition();
   let lastLine = '';
@@ -66,12 +98,12 @@ export async function runOrHang(
  * step at which that happened. Returns undefined if the run finishes, in which case it is safe to repeat in the main
  * thread.
  */
-export async function findDeath(
+async function findDeath(
   placed: PlacedRun,
   reference: ScenarioReference,
   spec: RunSpec,
   options: PlacedOptions,
-  { limits, isGuarded }: { readonly limits: RunLimits; readonly isGuarded: boolean },
+  { limits, isGuarded }: Precautions,
 ): Promise<Hang | undefined> {
   const { run, isOutOfMemory } = await runWatched(reference, spec, isGuarded, limits);
   const [violation] = run.violations;
@@ -101,9 +133,23 @@ async function partBefore(
     : undefined;
 }
 
+/** If the run has processes, repeats it to record what they did. Runs of actors are not narrated, which is faster. */
+export async function withNarration(
+  placed: PlacedRun,
+  spec: RunSpec,
+  { maxSteps, untilStep }: RunSettings,
+  run: GuardedResult,
+  timeoutMs: number,
+): Promise<GuardedResult> {
+  if (run.result.narration !== undefined || !hasProcessSteps(run.result)) return run;
+  const again = await fromEventLoop(() => runWithin(placed, spec, { maxSteps, untilStep, narrate: true }, timeoutMs));
+  if (typeof again !== 'object') return run;
+  return { ...run, result: { ...run.result, narration: again.ended.result.narration ?? [] } };
+}
+
 /**
  * Switches off the detection of nondeterministic calls, such as `Date.now()`. Detection is on while an actor's handler
- * runs, and stays on if a timeout aborts the handler. It would then interfere with the CLI's own code.
+ * runs, and stays on if a timeout aborts the handler. It would then interfere with the caller's code.
  */
 function leaveTurn(): void {
   try {

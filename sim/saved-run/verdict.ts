@@ -1,10 +1,9 @@
-import type { Artifact } from '../../sim/artifact/artifact.js';
-import { NO_FINGERPRINT } from '../../sim/hunt/outcomes/died-seed.js';
-import { isSameFailure } from '../../sim/properties/broken-property.js';
-import type { Violation } from '../../sim/properties/property.js';
-import { describePlace } from '../../sim/properties/violation-place.js';
-import type { RunResult } from '../../sim/run.js';
-import { findDivergence, type Divergence } from '../../sim/trace/run-digest.js';
+import type { Artifact } from '../artifact/artifact.js';
+import { isSameFailure } from '../properties/broken-property.js';
+import type { Violation } from '../properties/property.js';
+import { describePlace } from '../properties/violation-place.js';
+import type { RunResult } from '../run.js';
+import { findDivergence, type Divergence } from '../trace/run-digest.js';
 
 /**
  * How a replay compares with a recorded failure.
@@ -26,16 +25,6 @@ export interface ReplayVerdict {
   readonly missedFaults: readonly string[];
   /** Where the replay first differed, if the artifact has enough detail to find that. */
   readonly divergence: Divergence | undefined;
-}
-
-/** Returns the violation that an artifact was saved for, or undefined if it has none. */
-export function recordedViolation({ violations, minimised }: Artifact): Violation | undefined {
-  return violations.find(({ property }) => property === minimised?.property) ?? violations[0];
-}
-
-/** True if the artifact's run did not finish. Such an artifact records only where the run stopped. */
-export function hasDied({ fingerprint }: Artifact): boolean {
-  return fingerprint === NO_FINGERPRINT;
 }
 
 /**

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { PlacedRun } from '../../../sim/placement/placed-run.js';
-import { runWithin } from '../../../sim/placement/run-within.js';
-import { fromEventLoop } from '../../../sim/process/microtasks.js';
-import { processScenario, simulateProgram, writeProject } from '../../../sim/process/simulate.fixture.js';
-import { runOrHang } from './hang.js';
-import { consoleOf } from './processes.js';
+import { PlacedRun } from '../placement/placed-run.js';
+import { runWithin } from '../placement/run-within.js';
+import { fromEventLoop } from '../process/microtasks.js';
+import { processScenario, simulateProgram, writeProject } from '../process/simulate.fixture.js';
+import { runOrHang } from './rerun.js';
+import { consoleOf } from '../../cli/commands/replay/processes.js';
 
 function placedOf(files: Record<string, string>): PlacedRun {
   return PlacedRun.inline(processScenario(writeProject(files), { n1: Object.keys(files)[0]! }), false);
