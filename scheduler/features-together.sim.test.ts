@@ -132,7 +132,7 @@ test("a step's timeout is limited to the time that its run has left", () => {
 });
 
 test('a step that is assigned after its deadline does not start', () => {
-  node.write(putInPlace({ ...execution('late=1', 'PENDING', 1), deadlineMs: 2 }, 1, 0, 'packed'));
+  node.write(putInPlace({ ...execution('late=1', 'PENDING', 1), deadlineMs: 2 }, 1, 0));
   expect(node.running()).toEqual([]);
   expect(node.shown('late=1')).toMatchObject({
     state: 'FAILED',

@@ -3,13 +3,11 @@ import { raftCoordinator } from '../protocols/raft/coordinator/coordinator.js';
 import { createCalendar } from '../runtime/node/calendar.js';
 import type { Calendar } from '../runtime/ports.js';
 import type { Message } from '../runtime/schema/data.js';
-import { NEWEST_VERSION } from './model/cluster-versions.js';
 import type { AttemptResult } from './model/executors/work.js';
 import { DEFAULT_RETRY, type TaskDefinition } from './model/task.js';
 import { schedulerActors } from './program.js';
 import { SingleNode, taskOf } from './single-node.fixture.js';
 import { KEYS } from './store/keys.js';
-import { upgrader, UPGRADER_ACTOR } from './upgrade/index.js';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -31,7 +29,6 @@ class SleepingNode extends SingleNode {
         memberActors: (node, cluster) => raftCoordinator.memberActors(node, cluster, { sleepsWhenIdle: true }),
       },
       ...schedulerActors(raftCoordinator.guarantees, { isSole: true, slots: 2, retentionCount: 50 }),
-      { name: UPGRADER_ACTOR, definition: upgrader, params: { newest: NEWEST_VERSION, members: ['n1'], stores: [] } },
     );
     this.skipMs(10 * MINUTE - this.nowMs);
   }
@@ -252,11 +249,7 @@ describe('a sleeping node', () => {
     const changes = [{ change: 'add-learner', node: 'n3' }];
     node.ask('n1/raft', { type: 'change-configuration', requestId: 'c', changes, transition: 'auto' } as Message);
     node.run(2 * MINUTE);
-    const awake = new SingleNode(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { isSole: true }), {
-      name: UPGRADER_ACTOR,
-      definition: upgrader,
-      params: { newest: NEWEST_VERSION, members: ['n1'], stores: [] },
-    });
+    const awake = new SingleNode(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { isSole: true }));
     awake.skipMs(2 * MINUTE);
     const timersOf = (one: SingleNode): readonly string[] =>
       one.node.node

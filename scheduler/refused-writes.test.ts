@@ -9,9 +9,6 @@ import { flowOf } from '../service/node/driven-run.fixture.js';
 import type { TaskDefinition } from './model/task.js';
 import { SingleNode, taskOf, withCoordinatorHandlers } from './single-node.fixture.js';
 import { schedulerActors } from './program.js';
-import { KEYS } from './store/keys.js';
-import { put } from './store/operations.js';
-import { NEWEST_VERSION } from './model/cluster-versions.js';
 
 const EVERY_SECOND = {
   kind: 'cron',
@@ -34,7 +31,6 @@ class RefusingNode extends SingleNode {
       context.reply({ type: 'failed', requestId, error: 'invalid', detail: 'request is too large' } as Message);
     });
     super(coordinator, ...schedulerActors(raftCoordinator.guarantees));
-    this.write([put(KEYS.clusterVersion, { version: NEWEST_VERSION })]);
     this.passMs(5_000, 50);
   }
   protected override calendar(): Calendar {

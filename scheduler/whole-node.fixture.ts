@@ -4,19 +4,11 @@ import type { SchedulerAnswer, SchedulerRequest } from './requests/messages.js';
 import { SingleNode } from './single-node.fixture.js';
 import type { SchedulerOptions } from './options.js';
 import { schedulerActors } from './program.js';
-import { KEYS } from './store/keys.js';
-import { put } from './store/operations.js';
-import { NEWEST_VERSION } from './model/cluster-versions.js';
 
-/** A member with all scheduler actors, in virtual time. Its cluster has been at `version` for 16 seconds. */
+/** A member with all scheduler actors, in virtual time. It has been running for 18 seconds. */
 export class WholeNode extends SingleNode {
-  constructor(
-    version = NEWEST_VERSION,
-    options: Partial<SchedulerOptions> = {},
-    changed = (actor: ActorSpec) => actor,
-  ) {
+  constructor(options: Partial<SchedulerOptions> = {}, changed = (actor: ActorSpec) => actor) {
     super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, options).map(changed));
-    this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(16_000, 100);
   }
   request(request: SchedulerRequest): SchedulerAnswer | undefined {

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
-import { NEWEST_VERSION } from '../model/cluster-versions.js';
 import { withCoordinatorHandlers } from '../single-node.fixture.js';
 import { Member, SLOTS } from './member.fixture.js';
 
@@ -11,7 +10,7 @@ it('reports a cancellation that conflicts every time as unavailable, and not as 
     const { requestId } = message;
     context.answer(context.replyTo(), { type: 'txn-done', requestId, succeeded: false, revision: 1, results: [] });
   });
-  const member = new Member(SLOTS, NEWEST_VERSION, {}, coordinator);
+  const member = new Member(SLOTS, {}, coordinator);
   member.send('one');
   member.passMs(100);
   const cancel = () => member.ask('n1/scheduler', { type: 'cancel', executionId: member.running[0] });

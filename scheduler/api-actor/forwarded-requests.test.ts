@@ -28,14 +28,11 @@ const REQUESTS: readonly SchedulerRequest[] = [
   { type: 'instances' },
 ];
 
-test.each([
-  [2, true, 'needs cluster version 11, but the cluster is at version 2'],
-  [11, false, 'raft, lease or etcd'],
-])(
-  'rejects rollouts, retry budgets, expiring keys and services at version %i (dispatcher: %s)',
-  (version, assigns, expected) => {
-    const node = new WholeNode(version, { assigns });
-    for (const request of REQUESTS)
-      expect(node.request(request)).toMatchObject({ type: 'rejected', reason: expect.stringContaining(expected) });
-  },
-);
+test('rejects rollouts, retry budgets, expiring keys and services without a dispatcher', () => {
+  const node = new WholeNode({ assigns: false });
+  for (const request of REQUESTS)
+    expect(node.request(request)).toMatchObject({
+      type: 'rejected',
+      reason: expect.stringContaining('raft, lease or etcd'),
+    });
+});

@@ -3,7 +3,7 @@ import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { leaseCoordinator } from '../../protocols/lease/index.js';
 import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
-import { CLUSTER_VERSION_KEY, FULLNESS_VERSION, type Coordinator } from '../../protocols/coordinator/index.js';
+import { type Coordinator } from '../../protocols/coordinator/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { schedulerActors } from '../program.js';
@@ -29,7 +29,6 @@ it.each(SMALL)(
   (_, coordinator, options) => {
     const node = alone(coordinator, options);
     node.passMs(3_000, 20);
-    if (coordinator.name === 'lease') node.write([put(CLUSTER_VERSION_KEY, { version: FULLNESS_VERSION })]);
     let submissions = 0;
     const submit = () => {
       const submissionId = `s${++submissions}`;

@@ -4,9 +4,6 @@ import { DEFAULT_LEASE_MS } from '../model/fields.js';
 import { SingleNode, taskOf } from '../single-node.fixture.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
-import { KEYS } from '../store/keys.js';
-import { put } from '../store/operations.js';
-import { NEWEST_VERSION } from '../model/cluster-versions.js';
 
 export const SLOTS = 2;
 /** A task with the default lease. With a shorter lease, the worker would register again and lose its reserved slots. */
@@ -14,14 +11,8 @@ export const MAIL = { ...taskOf('mail'), leaseMs: DEFAULT_LEASE_MS };
 
 /** A member with a dispatcher and a worker. */
 export class Member extends SingleNode {
-  constructor(
-    slots = SLOTS,
-    version = NEWEST_VERSION,
-    options: Partial<SchedulerOptions> = {},
-    coordinator = raftCoordinator,
-  ) {
+  constructor(slots = SLOTS, options: Partial<SchedulerOptions> = {}, coordinator = raftCoordinator) {
     super(coordinator, ...schedulerActors(coordinator.guarantees, { slots, ...options }));
-    this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(5_000, 20);
   }
   submit(submissionId: string): Message | undefined {

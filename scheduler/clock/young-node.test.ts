@@ -10,7 +10,7 @@ const DAY_MS = 86_400_000;
 
 /** Returns a node whose wall clock is a day ahead. The named actor has not received the cluster time yet. */
 function nodeWithYoung(name: string): WholeNode {
-  return new WholeNode(undefined, {}, (actor) => {
+  return new WholeNode({}, (actor) => {
     if (actor.name !== name) return actor;
     const ahead = withClockAhead(actor, () => DAY_MS);
     return withHandlers(ahead, (handle, context, { type }) => void (type !== 'cluster-time' && handle(context)));
@@ -29,15 +29,12 @@ test.each<SchedulerRequest>([
   expect(answer).toEqual({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
 });
 
-test.each([
-  [13, ['wallMs']],
-  [14, ['incarnation', 'wallMs']],
-])('at version %i, the clock record of a sole node that gains a peer has the fields %j', (version, fields) => {
-  const member = new WholeNode(version, { isSole: true });
+test('the clock record of a sole node that gains a peer has its incarnation', () => {
+  const member = new WholeNode({ isSole: true });
   member.write([put(clockKey('n2'), { wallMs: 0 })]);
   member.passMs(5_000, 100);
   const [record] = member.read(clockKey('n1'));
-  expect(Object.keys(record!.value as object).sort()).toEqual(fields);
+  expect(Object.keys(record!.value as object).sort()).toEqual(['incarnation', 'wallMs']);
 });
 
 test('a worker without the cluster time measures from when the attempt was assigned', () => {
@@ -59,7 +56,7 @@ test('a worker without the cluster time measures from when the attempt was assig
 function retriesOnYoungWorker(clockAheadMs: number): (id: string, delayMs: number) => number {
   let isHolding = false;
   const held: Message[] = [];
-  const member = new WholeNode(undefined, {}, (actor) => {
+  const member = new WholeNode({}, (actor) => {
     if (actor.name !== 'runner') return actor;
     const ahead = withClockAhead(actor, () => clockAheadMs);
     return withHandlers(ahead, (handle, context, message) => {

@@ -3,7 +3,6 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import { withCoordinatorHandlers } from '../single-node.fixture.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { workerKey } from '../store/keys.js';
-import { VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import { Dispatching } from './dispatching.fixture.js';
 import type { DispatcherState } from './state.js';
 
@@ -18,7 +17,7 @@ function resign(cluster: Dispatching): void {
   expect(stateOf(cluster).leadership).toBeNull();
 }
 
-test('a dispatcher that steps down while a worker is missing keeps only its mirror of the cluster version', () => {
+test('a dispatcher that steps down while a worker is missing keeps no mirror', () => {
   const cluster = new Dispatching();
   cluster.announce('w', 1);
   cluster.submit('mail');
@@ -28,7 +27,7 @@ test('a dispatcher that steps down while a worker is missing keeps only its mirr
   for (let steps = 0; steps < 100 && !mirrors.has('short-leases'); steps++) cluster.passMs(20, 20);
   expect(mirrors.has('short-leases')).toBe(true);
   resign(cluster);
-  expect([...mirrors.keys()]).toEqual([VERSION_MIRROR]);
+  expect([...mirrors.keys()]).toEqual([]);
 });
 
 test('a dispatcher whose resignation is lost does not resume the same term', () => {
@@ -36,7 +35,7 @@ test('a dispatcher whose resignation is lost does not resume the same term', () 
   const coordinator = withCoordinatorHandlers(raftCoordinator, (handle, context, { type }) => {
     if (type !== 'resign' || ++resignations > 1) handle(context);
   });
-  const cluster = new Dispatching(undefined, coordinator);
+  const cluster = new Dispatching(coordinator);
   const { token } = stateOf(cluster).leadership!;
   cluster.takeOver();
   cluster.passMs(2 * stateOf(cluster).options.campaignEveryMs, 20);

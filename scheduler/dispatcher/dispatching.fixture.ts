@@ -8,7 +8,6 @@ import type { Offer } from '../model/routing/offer.js';
 import { KEYS, workerKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { putInPlace } from '../store/places.js';
-import { NEWEST_VERSION } from '../model/cluster-versions.js';
 import { dispatcher } from './dispatcher.js';
 
 /** A dispatcher with remote workers that respond to probes while they are alive but never report results. */
@@ -21,7 +20,7 @@ export class Dispatching extends SingleNode {
   #sequence = 100_000;
   #dueMs = 0;
 
-  constructor(version = NEWEST_VERSION, coordinator = raftCoordinator, options: Partial<SchedulerOptions> = {}) {
+  constructor(coordinator = raftCoordinator, options: Partial<SchedulerOptions> = {}) {
     const params = { ...DEFAULT_SCHEDULER_OPTIONS, ...options };
     const wallClock = { aheadMs: 0 };
     const watches = { areLossy: false };
@@ -34,7 +33,6 @@ export class Dispatching extends SingleNode {
     );
     this.#clock = wallClock;
     this.#watches = watches;
-    this.write([put(KEYS.clusterVersion, { version }), put(KEYS.allAssigned, {})]);
     this.passMs(2_000, 20);
   }
   override passMs(ms: number, stepMs = 1): void {
@@ -56,7 +54,7 @@ export class Dispatching extends SingleNode {
   }
   submit(taskId: string, task: Partial<TaskDefinition> = {}, count = 1): void {
     const runs = Array.from({ length: count }, () => execution(`${taskId}=${this.#dueMs}`, 'PENDING', ++this.#dueMs));
-    this.write(runs.flatMap((run) => putInPlace({ ...run, task: { ...run.task, ...task } }, 1, 0, 'packed')));
+    this.write(runs.flatMap((run) => putInPlace({ ...run, task: { ...run.task, ...task } }, 1, 0)));
   }
   announce(worker: string, slots: number, offer: Offer = {}, session = 's'): void {
     this.alive.set(worker, session);

@@ -23,12 +23,11 @@ class Cluster extends SingleNode {
       { name: CLOCK_ACTOR, definition: clock, params },
       { name: 'dispatcher', definition: dispatcher, params },
     );
-    this.write([put(KEYS.clusterVersion, { version: 8 }), put(KEYS.allAssigned, {})]);
     this.passMs(2_000, 20);
   }
   submit(taskId: string, task: Partial<TaskDefinition> = {}, count = 1): void {
     const plain = Array.from({ length: count }, (_, n) => execution(`${taskId}=${n}`, 'PENDING', ++this.#dueMs));
-    this.write(plain.flatMap((one) => putInPlace({ ...one, task: { ...one.task, ...task } }, 1, 0, 'packed')));
+    this.write(plain.flatMap((one) => putInPlace({ ...one, task: { ...one.task, ...task } }, 1, 0)));
   }
   announce(worker: string, slots: number, offer: Offer = {}): void {
     this.write([put(workerKey(worker), { session: 's', slots, offer })]);

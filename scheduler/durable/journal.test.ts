@@ -66,29 +66,21 @@ it('an invalid append is refused with the reason, and has no effect', () => {
   expect(member.read(KEYS.durable)).toEqual([]);
 });
 
-it.each([
-  { version: 12, task: ORDER, scopeCount: 2 },
-  { version: 13, task: ORDER, scopeCount: 1 },
-  { version: 12, task: MAIL, scopeCount: 2 },
-  { version: 13, task: MAIL, scopeCount: 1 },
-])(
-  'at version $version, a $task.id child that is created at two different times has $scopeCount scopes',
-  ({ version, task, scopeCount }) => {
-    const scopes = [0, 100].map((delayMs) => {
-      const member = new DurableMember(undefined, version);
-      const work = member.start('a');
-      member.passMs(delayMs);
-      member.call(work, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task }] });
-      member.passMs(100);
-      const childId = childRunId(work.durable!.scope, 's', task.id);
-      // The parent does not mark `MAIL` as durable, so the child's first attempt does.
-      if (task === MAIL) member.end(member.attemptOf(childId)!, { kind: 'suspended', untilMs: 0, seen: 0 });
-      member.passMs(100);
-      return member.attemptOf(childId)!.durable!.scope;
-    });
-    expect(new Set(scopes).size).toBe(scopeCount);
-  },
-);
+it.each([ORDER, MAIL])('a $id child that is created at two different times has one scope', (task) => {
+  const scopes = [0, 100].map((delayMs) => {
+    const member = new DurableMember();
+    const work = member.start('a');
+    member.passMs(delayMs);
+    member.call(work, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task }] });
+    member.passMs(100);
+    const childId = childRunId(work.durable!.scope, 's', task.id);
+    // The parent does not mark `MAIL` as durable, so the child's first attempt does.
+    if (task === MAIL) member.end(member.attemptOf(childId)!, { kind: 'suspended', untilMs: 0, seen: 0 });
+    member.passMs(100);
+    return member.attemptOf(childId)!.durable!.scope;
+  });
+  expect(new Set(scopes).size).toBe(1);
+});
 
 it("a child must be in its parent's namespace", () => {
   const member = new DurableMember();
@@ -111,7 +103,7 @@ it("a parent frees the only slot for its child, and is woken by the child's resu
 });
 
 it('a parent hears of a cancelled child only when its handler has stopped', () => {
-  const member = new DurableMember(2, undefined, { abortGraceMs: 10_000 });
+  const member = new DurableMember(2, { abortGraceMs: 10_000 });
   const parent = member.start('a');
   member.call(parent, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: MAIL }] });
   member.call(parent, { kind: 'append', at: 1, records: [2], cancel: [{ step: 's', taskId: 'mail' }] });
@@ -141,17 +133,6 @@ it('the first attempt marks a run as durable if its producer did not', () => {
   member.end(first, { kind: 'suspended', seen: 0, untilMs: 0 });
   expect([first.durable, first.timeoutMs]).toEqual([undefined, 1_000]);
   expect(member.attemptOf('order=a')).toMatchObject({ attempt: 1, durable: {}, timeoutMs: 7 * 86_400_000 });
-});
-
-it('a cluster below version 12 refuses durable runs and signals with the reason', () => {
-  const member = new DurableMember(2, 11);
-  member.passMs(16_000, 200);
-  const refusal = { type: 'rejected', reason: expect.stringContaining('needs cluster version 12') };
-  expect(member.request({ type: 'submit', submissionId: 'a', task: ORDER })).toMatchObject(refusal);
-  expect(member.signal('order=a', 's')).toMatchObject(refusal);
-  member.end(member.start('b', { ...MAIL, id: 'order' }), { kind: 'suspended', seen: 0, untilMs: 0 });
-  expect(member.show('order=b').history).toMatchObject([{ detail: expect.stringContaining('cluster version 12') }]);
-  expect(member.show('order=b').task.durable).toBeUndefined();
 });
 
 it('continuing as new empties the journal, changes the input and the scope, and keeps the inbox', () => {
@@ -196,11 +177,13 @@ it('a failed function is not retried, and `retry-run` starts it again with an em
   expect(member.attemptOf('order=b')?.durable?.isFirstStart).toBe(true);
 });
 
-it('at version 12, a run that resumes a failed compensation reads the old journal, until retention deletes it', () => {
-  const member = new DurableMember(3, 12, { retentionMs: 5_000, retentionLeastMs: 1_000 });
+it('a stored run that resumes a failed compensation without a copy of the journal reads the original, until retention deletes it', () => {
+  const member = new DurableMember(3, { retentionMs: 5_000, retentionLeastMs: 1_000 });
+  // The request claims that the journal has been copied, so the run is stored without one.
   const retry = (executionId: string, submissionId: string) =>
     member.attemptOf(
-      (member.request({ type: 'retry-run', executionId, submissionId }) as { executionId: string }).executionId,
+      (member.request({ type: 'retry-run', executionId, submissionId, hasJournal: true }) as { executionId: string })
+        .executionId,
     )!;
   const first = member.start('a');
   member.call(first, { kind: 'append', at: 0, records: [1] });
@@ -220,7 +203,7 @@ it('at version 12, a run that resumes a failed compensation reads the old journa
   const late = member.attemptOf(work.executionId)!;
   expect(member.call(late, { kind: 'read', ofRetriedRun: true })()).toMatchObject({ code: 'invalid', message: reason });
   const again = { type: 'retry-run', executionId: 'order=a', submissionId: 'd', archived } as const;
-  expect(member.request(again)).toMatchObject({ type: 'not-retried', reason });
+  expect(member.request(again)).toMatchObject({ type: 'journal-needed' });
 });
 
 it('shutdowns and lost workers use up no attempts', () => {
@@ -235,7 +218,7 @@ it('shutdowns and lost workers use up no attempts', () => {
 });
 
 it('retention deletes the journal and the inbox with the run, and the inbox of a run that was never durable', () => {
-  const member = new DurableMember(3, undefined, { retentionMs: 5_000, retentionLeastMs: 1_000 });
+  const member = new DurableMember(3, { retentionMs: 5_000, retentionLeastMs: 1_000 });
   const ids = ['order=a', 'order~k', 'order=plain'];
   member.start('a');
   member.start('b', { ...ORDER, dedupeKey: 'k' });

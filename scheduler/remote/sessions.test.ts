@@ -9,20 +9,16 @@ import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import type { SessionHandle, WorkerResponse } from '../remote-client/protocol.js';
 import { intercepted, SingleNode, taskOf, withHandlers } from '../single-node.fixture.js';
-import { KEYS } from '../store/keys.js';
-import { put } from '../store/operations.js';
 
 const OPEN = { type: 'open', name: 'web', slots: 2, offer: {} };
 
 class Member extends SingleNode {
   constructor(
-    version = 12,
     options: Partial<SchedulerOptions> = {},
     coordinator = raftCoordinator,
     wrap = (actor: ActorSpec) => actor,
   ) {
     super(coordinator, ...schedulerActors(raftCoordinator.guarantees, { slots: 0, ...options }).map(wrap));
-    this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(500, 20);
   }
   request(request: object, token: object = { owner: 'a' }): WorkerResponse {
@@ -45,15 +41,14 @@ function refusal(code: string, text: string): object {
   return { type: 'refused', code, message: expect.stringContaining(text) as unknown };
 }
 
-test('a cluster on gossip or below version 12 refuses a worker with the reason', () => {
+test('a cluster on gossip refuses a worker with the reason', () => {
   const gossip = new SingleNode(gossipCoordinator, ...schedulerActors(gossipCoordinator.guarantees));
   const request = { type: 'worker-request', owner: 'a', request: OPEN } as Message;
   expect(gossip.ask('n1/sessions', request)).toEqual(refusal('unsupported', 'instead of gossip'));
-  expect(new Member(11).request(OPEN)).toEqual(refusal('unavailable', 'is at version 11'));
 });
 
 test('requests beyond the limits are refused', () => {
-  const member = new Member(12, { sessionsMax: 1 });
+  const member = new Member({ sessionsMax: 1 });
   expect(member.request({ ...OPEN, name: 'a/b' })).toEqual(refusal('invalid', 'name is "a/b"'));
   expect(member.request({ ...OPEN, slots: -1 })).toEqual(refusal('invalid', 'slots is -1'));
   expect(member.request({ ...OPEN, leaseMs: 1 })).toEqual(refusal('invalid', 'leaseMs is 1'));
@@ -109,7 +104,7 @@ test('a resume succeeds although an abandoned one with a lower epoch is written 
 });
 
 test.each([true, false])('a resume renews the lease only with a heartbeat (%s)', (heartbeat) => {
-  const member = new Member(13);
+  const member = new Member();
   const { session } = member.open();
   const resume = { type: 'resume', session, attempts: [], slots: 1, offer: {}, heartbeat };
   member.passMs(10_000, 100);
@@ -118,30 +113,23 @@ test.each([true, false])('a resume renews the lease only with a heartbeat (%s)',
   expect(member.request({ ...resume, epoch: 3 }).type).toBe(heartbeat ? 'session' : 'refused');
 });
 
-test('a member does not invite heartbeats in resumes while older members may reject them', () => {
-  expect(new Member(12).request(OPEN)).not.toHaveProperty('isRenewed');
+test('a session has opaque inputs, and takes opaque results', () => {
+  const member = new Member();
+  const handle = member.open();
+  const input = { text: 'x'.repeat(300) };
+  const task = { ...taskOf('mail'), executor: { kind: 'function', name: 'mail', input } };
+  member.ask('n1/scheduler', { type: 'submit', submissionId: '1', task } as Message);
+  member.passMs(200, 5);
+  const { commands } = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
+  const { executionId, fencingToken, executor } = commands[0].work;
+  expect(executor.input).toEqual(JSON.stringify(input));
+  const result = { executionId, fencingToken, ok: true, value: '["1"]', types: ['json', { 0: 'BigInt' }] };
+  member.request({ type: 'report', ...handle, results: [result] });
+  expect(member.show()).toMatchObject({ execution: { result: ['1'], resultTypes: { 0: 'BigInt' } } });
 });
 
-test.each([12, 13, 14])(
-  'a session has opaque inputs only from version 14, and takes opaque results at %i',
-  (version) => {
-    const member = new Member(version);
-    const handle = member.open();
-    const input = { text: 'x'.repeat(300) };
-    const task = { ...taskOf('mail'), executor: { kind: 'function', name: 'mail', input } };
-    member.ask('n1/scheduler', { type: 'submit', submissionId: '1', task } as Message);
-    member.passMs(200, 5);
-    const { commands } = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
-    const { executionId, fencingToken, executor } = commands[0].work;
-    expect(executor.input).toEqual(version < 14 ? input : JSON.stringify(input));
-    const result = { executionId, fencingToken, ok: true, value: '["1"]', types: ['json', { 0: 'BigInt' }] };
-    member.request({ type: 'report', ...handle, results: [result] });
-    expect(member.show()).toMatchObject({ execution: { result: ['1'], resultTypes: { 0: 'BigInt' } } });
-  },
-);
-
 /** Returns a member whose worker has started an attempt, and the report that ends the attempt with `result`. */
-function withReport(result: object, member = new Member(14), task: object = {}) {
+function withReport(result: object, member = new Member(), task: object = {}) {
   const handle = member.open();
   member.submit('durable' in result ? { durable: true } : task);
   const { commands } = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
@@ -181,8 +169,8 @@ test('a worker that does not ask for outcomes gets none for a repeated report', 
   expect(member.request(request), 'after the write').toMatchObject({ stored: [] });
 });
 
-test.each([13, 14])('a cluster offers outcomes only from version 14: %i', (version) => {
-  expect('offersOutcomes' in new Member(version).request(OPEN)).toBe(version === 14);
+test('a member invites heartbeats in resumes, and offers outcomes', () => {
+  expect(new Member().request(OPEN)).toMatchObject({ isRenewed: expect.any(Boolean), offersOutcomes: true });
 });
 
 test.each([
@@ -192,7 +180,7 @@ test.each([
   let isStalled = false;
   const isLost = (message: Message) =>
     isStalled && message.type === 'read' && JSON.stringify(message).includes(executionId);
-  const { member, report } = withReport({ ok: true }, new Member(14, {}, intercepted(raftCoordinator, isLost)));
+  const { member, report } = withReport({ ok: true }, new Member({}, intercepted(raftCoordinator, isLost)));
   isStalled = true;
   const request = { ...report, results: [{ executionId, fencingToken: 1, ok: false }] };
   member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request } as Message, { correlation: 99 });
@@ -210,7 +198,7 @@ test('repeated reports of one run get their responses in order', () => {
   let isStalled = false;
   const isLost = (message: Message) =>
     isStalled && message.type === 'read' && JSON.stringify(message).includes('other=1');
-  const { member, report } = withReport({ ok: true }, new Member(14, {}, intercepted(raftCoordinator, isLost)));
+  const { member, report } = withReport({ ok: true }, new Member({}, intercepted(raftCoordinator, isLost)));
   member.request(report);
   isStalled = true;
   const request = { ...report, results: [...report.results, { executionId: 'other=1', fencingToken: 1, ok: false }] };
@@ -223,7 +211,7 @@ test('repeated reports of one run get their responses in order', () => {
 function withoutClusterTime(result: object, task: object = {}) {
   const held: Message[] = [];
   let knowsTime = false;
-  const member = new Member(14, {}, raftCoordinator, (actor) =>
+  const member = new Member({}, raftCoordinator, (actor) =>
     withHandlers(actor, (handle, context, message) => {
       if (!knowsTime && actor.name === 'sessions' && message.type === 'cluster-time') held.push(message);
       else handle(context);

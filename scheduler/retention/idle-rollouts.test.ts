@@ -4,7 +4,6 @@ import type { TaskDefinition } from '../model/task.js';
 import { taskOf } from '../single-node.fixture.js';
 import { KEYS, lastPartOf, rolloutKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
-import { NEWEST_VERSION } from '../model/cluster-versions.js';
 
 const KEPT_MS = 5_000;
 const HISTORY = { retentionMs: KEPT_MS, dedupeKeyMs: KEPT_MS, pruneEveryMs: 1_000 };
@@ -39,7 +38,7 @@ function namesUnder(node: PlanningNode, prefix: string): readonly string[] {
 }
 
 test('an idle rollout is removed, unless it has a schedule or a rollback', () => {
-  const node = new PlanningNode(NEWEST_VERSION, HISTORY);
+  const node = new PlanningNode(HISTORY);
   node.request({ type: 'submit', submissionId: 's', task: withRollout(taskOf('scheduled', YEARLY)) });
   node.request({ type: 'change-schedule', taskId: 'scheduled', change: 'pause' });
   node.request({ type: 'change-version', name: 'resumed', version: 'v2', change: 'roll-back', force: true });
@@ -56,7 +55,7 @@ test('an idle rollout is removed, unless it has a schedule or a rollback', () =>
 });
 
 test('a rollback is removed after 400 idle days, and a dispatcher that cached it still assigns the task', () => {
-  const node = new PlanningNode(NEWEST_VERSION, HISTORY);
+  const node = new PlanningNode(HISTORY);
   node.request({ type: 'change-version', name: 'old', version: 'v2', change: 'roll-back', force: true });
   runOnce(node, 'old');
   const record = node.read(rolloutKey('old'))[0]!.value as object;
@@ -65,11 +64,4 @@ test('a rollback is removed after 400 idle days, and a dispatcher that cached it
   expect([...node.read(KEYS.rollouts), ...node.read(KEYS.rolledBack)]).toEqual([]);
   runOnce(node, 'old', '2');
   expect(node.completed).toHaveLength(2);
-});
-
-test('leaves rollouts unchanged while older nodes may read them', () => {
-  const node = new PlanningNode(11, HISTORY);
-  runOnce(node, 'idle');
-  node.passMs(2 * KEPT_MS, 50);
-  expect(node.read(KEYS.rollouts).map(({ value }) => Object.keys(value as object))).toEqual([['standing', 'batches']]);
 });

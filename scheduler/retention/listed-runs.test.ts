@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Coordinator, Operation } from '../../protocols/coordinator/index.js';
+import type { Operation } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
@@ -15,17 +15,13 @@ import { retention } from './retention.js';
 
 const NOW_MS = 100_000_000;
 const MINUTE_MS = 60_000;
-const SMALL_STORE: Coordinator = {
-  ...raftCoordinator,
-  memberActors: (node, cluster) => raftCoordinator.memberActors(node, cluster, { maxStateBytes: 100_000 }),
-};
 
 class History extends SingleNode {
   readonly #reads: { scans: number; markers: number; deletions: number };
 
-  constructor(options: Partial<SchedulerOptions>, scanFails = (): boolean => false, coordinator = raftCoordinator) {
+  constructor(options: Partial<SchedulerOptions>, scanFails = (): boolean => false) {
     const reads = { scans: 0, markers: 0, deletions: 0 };
-    const counting = withCoordinatorHandlers(coordinator, (handle, context, message) => {
+    const counting = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
       if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) {
         reads.scans++;
@@ -66,8 +62,8 @@ class History extends SingleNode {
     return this.#reads.scans > 0;
   }
   requestPrune(minutesLater = 0, leader = 'first'): void {
-    const request = { guard: isAbsent(leader), nowMs: NOW_MS + minutesLater * MINUTE_MS, readsIndex: true };
-    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', includesRollouts: true, ...request } as Message);
+    const request = { guard: isAbsent(leader), nowMs: NOW_MS + minutesLater * MINUTE_MS };
+    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', ...request } as Message);
   }
   answerForArchive(isArchived: boolean): void {
     const { observation } = this.node.observed.findLast((one) => one.observation.type === 'retention-waits');
@@ -136,45 +132,7 @@ it('an old index entry does not delete a newer run with the same id', () => {
   expect(history.ids(KEYS.ended)).toEqual(['a=1']);
 });
 
-it('runs from before the index are read on every pass until they are gone', () => {
-  const history = new History({ retentionMs: 30 * MINUTE_MS });
-  history.end('a=old', 28, false);
-  history.end('a=new', 0);
-  history.age();
-  expect([history.prune(0, 'second'), history.prune(1, 'second'), history.prune(3, 'second')]).toEqual([
-    true,
-    true,
-    true,
-  ]);
-  expect(history.ids()).toEqual(['a=new']);
-  expect(history.prune(4, 'second')).toBe(false);
-});
-
-it('runs from before the index give way in a full store, without a periodic cleanup', () => {
-  const history = new History({}, undefined, SMALL_STORE);
-  for (let n = 10; n < 30; n++) history.end(`a=${n}`, 0, false, 'x'.repeat(10_000));
-  for (const id of ['b=1', 'b=2']) history.end(id, 0, false);
-  history.write([put(endedKey(NOW_MS, 'b=1'), '1000 b=1\n1000 b=2\n'), put(KEYS.clusterVersion, { version: 13 })]);
-  history.write([put(KEYS.spaceWanted, '')]);
-  history.passMs(500, 5);
-  expect(JSON.stringify(history.read(KEYS.doneExecutions)).length).toBeLessThan(60_000);
-  const listed = history.read(KEYS.ended).flatMap(endedRunsIn);
-  expect(listed.map(({ executionId }) => executionId)).toEqual(history.ids());
-  expect(listed).toHaveLength(22);
-});
-
-it('runs from before the index wait for the archive once, up to the revision at which they ended', () => {
-  const history = new History({ hasArchive: true }, undefined, SMALL_STORE);
-  for (let n = 10; n < 30; n++) history.end(`a=${n}`, 0, false, 'x'.repeat(10_000));
-  history.write([put(KEYS.clusterVersion, { version: 13 })]);
-  history.write([put(KEYS.spaceWanted, '')]);
-  history.passMs(500, 5);
-  const waits = history.node.observed.filter(({ observation }) => observation.type === 'retention-waits');
-  const endRevision = history.read(KEYS.doneExecutions).at(-1).modRevision;
-  expect(waits.map(({ observation }) => observation.revision)).toEqual([endRevision]);
-});
-
-it('a run that a lagging node did not list is found within an hour', () => {
+it('an expired run without an index entry is removed within an hour', () => {
   const history = new History({ retentionMs: 120 * MINUTE_MS });
   history.end('a=unlisted', 100, false);
   history.prune();
@@ -222,7 +180,6 @@ it('runs beyond the count limit are deleted as they turn a minute old, without a
 
 it.each([true, false])('large runs leave the store early only if the archive has them: %s', (isArchived) => {
   const history = new History({ hasArchive: true, isSole: true });
-  history.write([put(KEYS.clusterVersion, { version: 13 })]);
   for (let n = 10; n < 22; n++) history.end(`a=${n}`, 0, true, 'x'.repeat(400_000));
   history.prune();
   const receipts = () => history.read(KEYS.doneExecutions).filter((entry) => isRememberedKey(executionIn(entry).value));
@@ -233,14 +190,12 @@ it.each([true, false])('large runs leave the store early only if the archive has
 });
 
 it.each([
-  [14, { state: 'FAILED' }, 'declined\n    at charge', 'declined'],
-  [14, { state: 'FAILED' }, `a${'😀'.repeat(300)}; undone`, `a${'😀'.repeat(39)}…${'😀'.repeat(19)}; undone`],
-  [14, { state: 'CANCELLED', undo: { state: 'UNDO_FAILED', outcome: 'cancelled', detail: '' } }, 'stuck', 'stuck'],
-  [14, { state: 'CANCELLED' }, 'declined', undefined],
-  [13, { state: 'FAILED' }, 'declined', undefined],
-])('a receipt keeps and counts a short failure reason: version %i, %j', (version, fields, detail, reason) => {
+  [{ state: 'FAILED' }, 'declined\n    at charge', 'declined'],
+  [{ state: 'FAILED' }, `a${'😀'.repeat(300)}; undone`, `a${'😀'.repeat(39)}…${'😀'.repeat(19)}; undone`],
+  [{ state: 'CANCELLED', undo: { state: 'UNDO_FAILED', outcome: 'cancelled', detail: '' } }, 'stuck', 'stuck'],
+  [{ state: 'CANCELLED' }, 'declined', undefined],
+])('a receipt keeps and counts a short failure reason: %j', (fields, detail, reason) => {
   const history = new History({ hasArchive: true, isSole: true });
-  history.write([put(KEYS.clusterVersion, { version })]);
   const attempt = { attempt: 1, worker: 'n1', startedMs: 1, endedMs: 2, outcome: 'failed', detail };
   for (let n = 10; n < 22; n++) history.end(`a=${n}`, 0, true, 'x'.repeat(400_000), { ...fields, history: [attempt] });
   history.prune();

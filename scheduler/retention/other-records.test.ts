@@ -19,7 +19,7 @@ test.each([{ debounceMs: 1_000 }, { dedupeForMs: 1_000 }])(
   'with %o, a resent duplicate is recognised after the clocks jump forward',
   (fields) => {
     let aheadMs = 0;
-    const node = new WholeNode(undefined, { pruneEveryMs: 5_000 }, (actor) => withClockAhead(actor, () => aheadMs));
+    const node = new WholeNode({ pruneEveryMs: 5_000 }, (actor) => withClockAhead(actor, () => aheadMs));
     const submit = (submissionId: string): unknown =>
       node.request({ type: 'submit', submissionId, task: { ...taskOf('a'), dedupeKey: 'k', ...fields } });
     expect(['1', '2'].map(submit)).toMatchObject([{ executionId: 'a=1' }, { executionId: 'a=1' }]);
@@ -41,7 +41,7 @@ test.each([{ debounceMs: 1_000 }, { dedupeForMs: 1_000 }])('with %o, a receipt i
 });
 
 test.each([false, true])('receipts from a slow clock last two minutes, unlike dedupe keys (isSole: %s)', (isSole) => {
-  const node = new WholeNode(undefined, { isSole, pruneEveryMs: 5_000 });
+  const node = new WholeNode({ isSole, pruneEveryMs: 5_000 });
   node.write([put(expiringKey('a~first'), EXPIRED)]);
   node.skipMs(130_000);
   const keys = [expiringKey('a=2'), expiringKey('a~k'), signalKey('a=1', '=s'), signalKey('a=1', '~k')];

@@ -17,8 +17,11 @@ import { retention } from './retention.js';
 
 const NOW_MS = 10_000_000;
 const MINUTE_MS = 60_000;
-/** A node without peers trusts the timestamps of the records that it finds, so these tests can write old ones. */
-const WITHOUT_PEERS = { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true };
+/**
+ * A node without peers trusts the timestamps of the records that it finds, so these tests can write old ones. Without a
+ * dispatcher, retention finds the finished runs by scanning them.
+ */
+const WITHOUT_PEERS = { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true, assigns: false };
 
 class Archive extends SingleNode {
   constructor(

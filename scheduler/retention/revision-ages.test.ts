@@ -25,7 +25,7 @@ test.each([
 ])('with %o, a resent submission is recognised for %i ms after the clocks jump forward', (limits, keptMs) => {
   let aheadMs = 0;
   const options = { pruneEveryMs: 5_000, ...limits };
-  const node = new WholeNode(undefined, options, (actor) => withClockAhead(actor, () => aheadMs));
+  const node = new WholeNode(options, (actor) => withClockAhead(actor, () => aheadMs));
   const submit = (submissionId: string): unknown => node.request({ type: 'submit', submissionId, task: taskOf('a') });
   for (const id of ['1', '2']) {
     submit(id);
@@ -43,9 +43,9 @@ describe.each([
   ['the index', raftCoordinator, true],
   ['scans', raftCoordinator, false],
   ['scans on gossip', gossipCoordinator, false],
-])('when runs are removed through %s', (_, coordinator, readsIndex) => {
+])('when runs are removed through %s', (_, coordinator, assigns) => {
   const NOW_MS = 100 * DAY_MS;
-  const options = { ...DEFAULT_SCHEDULER_OPTIONS, retentionMs: 100_000, assigns: coordinator === raftCoordinator };
+  const options = { ...DEFAULT_SCHEDULER_OPTIONS, retentionMs: 100_000, assigns };
 
   function start(limits = {}, hasClock = false) {
     const params = { ...options, ...limits };
@@ -54,12 +54,12 @@ describe.each([
     let elapsedMs = 0;
     const end = (id: string, ageMs: number, isReceipt = false): void => {
       const run = execution(id, 'SUCCEEDED', 1, NOW_MS + elapsedMs - ageMs);
-      const ending = { compare: [], then: [put(doneKey(id), isReceipt ? receiptOf(run, options, 13) : run)], else: [] };
-      node.write((readsIndex ? withEndListed(ending, run) : ending).then);
+      const ending = { compare: [], then: [put(doneKey(id), isReceipt ? receiptOf(run, options) : run)], else: [] };
+      node.write((assigns ? withEndListed(ending, run) : ending).then);
     };
     const pruneForMs = (forMs: number, leader = 'first'): void => {
       for (const untilMs = elapsedMs + forMs; elapsedMs < untilMs; elapsedMs += 5_000) {
-        const request = { type: 'remove-old', guard: isAbsent(leader), nowMs: NOW_MS + elapsedMs, readsIndex };
+        const request = { type: 'remove-old', guard: isAbsent(leader), nowMs: NOW_MS + elapsedMs };
         node.node.tell(`n1/${RETENTION_ACTOR}`, request as Message);
         node.skipMs(5_000);
       }

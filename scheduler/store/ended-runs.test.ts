@@ -1,27 +1,17 @@
 import { expect, it } from 'vitest';
-import { VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
 import { taskOf } from '../single-node.fixture.js';
 import { WholeNode } from '../whole-node.fixture.js';
 import { endedRunsIn } from './ended-runs.js';
 import { finishedMsOf, KEYS } from './keys.js';
 import { executionIn } from './stored-execution.js';
 
-function cancelOne(version: number): WholeNode {
-  const node = new WholeNode(version);
+it('a finished run is listed under its end time', () => {
+  const node = new WholeNode();
   node.request({ type: 'submit', submissionId: '1', task: taskOf('a', { kind: 'delay', delayMs: 60_000 }) });
   expect(node.request({ type: 'cancel', executionId: 'a=1' })).toMatchObject({ type: 'cancelled' });
-  return node;
-}
-
-it('a finished run is listed under its end time', () => {
-  const node = cancelOne(VERSION_12);
   const [entry] = node.read(KEYS.ended);
   const [done] = node.read(KEYS.doneExecutions);
   expect(endedRunsIn(entry!)).toMatchObject([{ executionId: 'a=1' }]);
   expect(finishedMsOf(entry!.key)).toBe(executionIn(done!)!.value.finishedMs);
   expect(entry!.modRevision).toBe(done!.modRevision);
-});
-
-it('no index is written before cluster version 12', () => {
-  expect(cancelOne(VERSION_11).read(KEYS.ended)).toEqual([]);
 });

@@ -3,7 +3,6 @@ import { findDefinitionFault } from '../definitions/validate/validate-definition
 import type { Execution } from '../model/execution/records.js';
 import type { Notification } from '../model/task.js';
 import { execution, taskOf } from '../single-node.fixture.js';
-import { neededVersion } from '../upgrade/definition-requirements.js';
 import { notificationOf } from './failure-notification.js';
 import { endAttempt } from './operations.js';
 
@@ -15,10 +14,6 @@ function failed(executionId: string, createdMs = 1): Execution {
   const history = [{ attempt: 1, worker: 'n1', startedMs: 2, endedMs: 9, outcome: 'failed', detail: 'no' } as const];
   return { ...run, task: { ...run.task, onFailure }, attempt: 1, history };
 }
-
-test('onFailure needs cluster version 12', () => {
-  expect(neededVersion(failed('job=1').task)).toBe(12);
-});
 
 test('the notification of the longest task id is a valid task in the same namespace', () => {
   const { task } = notificationOf(failed(`acme:${'x'.repeat(59)}=1`))!;

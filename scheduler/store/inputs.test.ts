@@ -15,13 +15,10 @@ function keysWithInput(member: Member): readonly string[] {
     );
 }
 
-test.each([
-  [13, 1],
-  [12, 3],
-])('at cluster version %i, a large input is written %i times while its run waits, runs and ends', (version, writes) => {
-  const member = new Member(1, version);
+test('a large input is written once while its run waits, runs and ends', () => {
+  const member = new Member(1);
   const steps = [() => member.send('a', delayed), () => member.passMs(200), () => member.endOldestWork()];
-  expect(new Set(steps.flatMap((step) => (step(), keysWithInput(member)))).size).toBe(writes);
+  expect(new Set(steps.flatMap((step) => (step(), keysWithInput(member)))).size).toBe(1);
   expect(member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' }).execution.task.executor).toEqual(executor);
 });
 

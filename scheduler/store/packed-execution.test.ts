@@ -7,10 +7,11 @@ import { DEFAULT_TASKS } from '../../props/scheduler/index.js';
 import { limitOf } from '../dispatcher/limits/limits.js';
 import { execution as executionOf } from '../single-node.fixture.js';
 import { withEffect } from '../model/execution/attempt-effect.js';
-import { attemptFailed, claimed, newExecution, succeeded } from '../model/execution/execution.js';
-import { doneKey } from './keys.js';
+import { attemptFailed, claimed, isTerminal, newExecution, succeeded } from '../model/execution/execution.js';
+import { doneKey, openKey } from './keys.js';
+import { put } from './operations.js';
 import { namesOnlyLimit, packExecution } from './packed-execution.js';
-import { claimOf, decodePlaced, moveOn, placeIn, putInPlace } from './places.js';
+import { claimOf, decodePlaced, moveOn, placeIn, placeOf, putInPlace } from './places.js';
 import type { Execution } from '../model/execution/records.js';
 import { executionIn } from './stored-execution.js';
 
@@ -54,24 +55,30 @@ const created = fc
   })
   .map(newExecution);
 
+/** The records of a run that was stored before runs were packed. */
+function unpacked(run: Execution, writes: number, position: number): readonly Operation[] {
+  if (isTerminal(run.state)) return [put(doneKey(run.executionId), run)];
+  const at = placeOf(run);
+  return [put(at, { execution: run, writes, position }), put(openKey(run.executionId), { at })];
+}
+
 it('a run round-trips in every state, packed or not', () => {
   fc.assert(
     fc.property(created, timeMs, data, fc.constantFrom('packed', 'fields'), (first, atMs, result, form) => {
-      const claim = claimOf({ worker: 'n1', session: 's', token: 3 }, atMs, form === 'packed');
+      const claim = claimOf({ worker: 'n1', session: 's', token: 3 }, atMs);
       const plain = attemptFailed(claimed(first, claim), 'failed', atMs + 1, 'why\n"so"', randomStream('test'));
-      const failed = withEffect(plain, atMs % 2 === 0, atMs % 3 > 0);
+      const failed = atMs % 3 > 0 ? withEffect(plain, atMs % 2 === 0) : plain;
       const states: Execution[] = [first, claimed(first, claim), failed];
       if (failed.state === 'PENDING')
         states.push(claimed(failed, claim), succeeded(claimed(failed, claim), atMs, result));
-      let [record, indexEntry] = entriesOf(putInPlace(first, 1, 7, form));
+      let [record, indexEntry] = entriesOf(form === 'packed' ? putInPlace(first, 1, 7) : unpacked(first, 1, 7));
       for (const [index, next] of states.slice(1).entries()) {
         const placed = decodePlaced(record!)!;
         expect(placed.value).toEqual({ execution: states[index], writes: index + 1, position: 7 });
         expect(placeIn(indexEntry!)).toBe(record!.key);
         expect(limitOf(record!)).toEqual(first.task.limit);
         [record, indexEntry] = entriesOf(moveOn(placed, next, 7).then);
-        // This encoding is used while older nodes, which cannot read packed strings, may still be in the cluster.
-        if (form === 'fields') expect(typeof record!.value).toBe('object');
+        if (form === 'fields') [record, indexEntry] = entriesOf(unpacked(next, index + 2, 7));
       }
       expect(executionIn(record!)?.value).toEqual(states.at(-1));
     }),

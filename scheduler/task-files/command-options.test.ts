@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { calendar, tasksFrom } from '../../service/definitions/definitions.fixture.js';
 import { stepsIn } from '../model/workflow/sub-workflows.js';
-import { neededVersion } from '../upgrade/definition-requirements.js';
 import { changedFields } from '../definitions/changed-fields.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
 
@@ -43,14 +42,9 @@ it.each([
   `schedule: manual, ${RUN}`,
   `schedule: { cron: '0 3 * * *' }, enabled: false, ${RUN}`,
   `schedule: { cron: '@every 1h30m' }, ${RUN}`,
-])('%s is valid and needs cluster version 12', (fields) => {
+])('%s is valid', (fields) => {
   const task = tasksFrom(`id: a, ${fields}`)[0]!;
-  expect([findDefinitionFault(task, calendar), neededVersion(task)]).toEqual([undefined, 12]);
-});
-
-it('fields that change nothing do not raise the cluster version', () => {
-  expect(neededVersion(read(`${RUN}, env: {}, enabled: true, timeout: 1h30m`))).toBe(1);
-  expect(neededVersion(tasksFrom(`id: a, schedule: { every: 1h30m }, ${RUN}`)[0]!)).toBe(11);
+  expect(findDefinitionFault(task, calendar)).toBeUndefined();
 });
 
 it.each([

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { parseYamlText, toSourceNode } from '../../service/parsing/yaml-text.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
-import { neededVersion } from '../upgrade/definition-requirements.js';
 import { readDefinitions, type DefinitionsRead } from './read-definitions.js';
 import type { Step, TaskDefinition, Work } from '../model/task.js';
 import { formatFault } from './source.js';
@@ -39,7 +38,6 @@ test('steps have the fields of tasks, and the workflow has one timeout', () => {
     ],
   });
   expect(findDefinitionFault(task, calendar)).toBeUndefined();
-  expect(neededVersion(task)).toBe(11);
 });
 
 test.each([
@@ -103,7 +101,6 @@ test('a step can have a compensation with its own retries', () => {
   expect(tasks[0]?.executor).toMatchObject({
     steps: [{ undo: { executor: { kind: 'shell' }, retry: { maxAttempts: 9 } } }],
   });
-  expect(neededVersion(tasks[0]!)).toBe(11);
   expect(errorsOf(`      - { id: a, ${RUN}, undo: { shell: 'true' } }\n`)).toEqual([
     expect.stringContaining('tasks[0].steps[0].undo: "run" is missing; write { shell: "a command" }'),
   ]);
@@ -124,16 +121,14 @@ test('forEach takes a literal list or the result of an earlier step', () => {
       { forEach: { step: 'b', list: [], atOnce: 3 } },
     ],
   });
-  expect(neededVersion(tasks[0]!)).toBe(11);
   expect(findDefinitionFault(tasks[0]!, calendar)).toBeUndefined();
 });
 
-test('forEach takes a path into a result, from cluster version 11', () => {
+test('forEach takes a path into a result', () => {
   const steps = (forEach: string): string =>
     `      - { id: a, ${RUN} }\n      - { id: b, after: a, forEach: ${forEach}, ${RUN} }\n`;
   const [task] = read(steps('{ of: a, path: data.items }')).tasks;
   expect(task?.executor).toMatchObject({ steps: [{}, { forEach: { step: 'a', path: 'data.items' } }] });
-  expect(neededVersion(task!)).toBe(11);
   expect(errorsOf(steps('a.data.items')).join()).toContain('write { of: a, path: data.items }');
   expect(errorsOf(steps('{ of: a, path: data..items }')).join()).toContain('path: must be names and indexes');
   expect(errorsOf(steps('{ of: [1], path: items }')).join()).toContain('path: applies only to the result of a step');

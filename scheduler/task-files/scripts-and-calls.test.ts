@@ -1,9 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
-import { VERSION_11 } from '../model/cluster-versions.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
-import { neededVersion } from '../upgrade/definition-requirements.js';
 import { GRPC_FIELDS, SCRIPT_FIELDS } from './read-executor.js';
 import { readDefinitions } from './read-definitions.js';
 import type { SourceNode } from './source.js';
@@ -27,10 +25,10 @@ const read = (work: object) =>
   readDefinitions('f', nodeOf({ tasks: [{ id: 'a', schedule: 'now', ...work }] }), calendar);
 
 it.each([{ run: { script } }, { run: { grpc } }, { run: { shell: 'x' }, heartbeat: '1s' }])(
-  '%j needs cluster version 11, also as a step or a compensation',
+  '%j is valid, also as a step or a compensation',
   (work) => {
     const forms = [work, { steps: [{ id: 's', ...work }] }, { steps: [{ id: 's', run: { shell: 'x' }, undo: work }] }];
-    for (const form of forms) expect(read(form).tasks.map(neededVersion)).toEqual([VERSION_11]);
+    for (const form of forms) expect(read(form)).toMatchObject({ tasks: [{}], faults: [] });
   },
 );
 

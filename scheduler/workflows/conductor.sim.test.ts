@@ -4,7 +4,6 @@ import type { ActorSpec, AnyActorDefinition } from '../../runtime/actor/actor.js
 import type { Message } from '../../runtime/schema/data.js';
 import { DrivenRun, flowOf, wrote } from '../../service/node/driven-run.fixture.js';
 import { KEYS } from '../store/keys.js';
-import { NEWEST_VERSION } from '../model/cluster-versions.js';
 import { taskOf } from '../single-node.fixture.js';
 import { WholeNode } from '../whole-node.fixture.js';
 
@@ -17,7 +16,7 @@ class NodeWithRun extends WholeNode {
       const { on } = spec.definition;
       return spec.name === name ? { ...spec, definition: { ...spec.definition, on: { ...on, ...others(on) } } } : spec;
     };
-    super(NEWEST_VERSION, { slots: 64 }, changed);
+    super({ slots: 64 }, changed);
     this.request({ type: 'submit', submissionId: '1', task: flowOf(fields) });
     this.passMs(1_000, 20);
   }

@@ -64,7 +64,7 @@ async function committed<T>(work: (transaction: pg.PoolClient) => Promise<T>): P
 
 /** A cluster in virtual time with a short history, and relays that the test drives step by step. */
 class Cluster {
-  readonly node = new WholeNode(undefined, { retentionMs: 60_000, dedupeKeyMs: 60_000 });
+  readonly node = new WholeNode({ retentionMs: 60_000, dedupeKeyMs: 60_000 });
   readonly ask: Ask = async (request) => ({ ok: true, result: this.node.request(request)! });
 
   relay(ask = this.ask, database: Queryable = pool): Forwarder {

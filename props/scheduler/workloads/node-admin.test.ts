@@ -1,22 +1,17 @@
 import { expect, test } from 'vitest';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/schema/data.js';
-import { NEWEST_VERSION } from '../../../scheduler/model/cluster-versions.js';
 import { schedulerActors } from '../../../scheduler/program.js';
 import { SingleNode, taskOf } from '../../../scheduler/single-node.fixture.js';
-import { KEYS } from '../../../scheduler/store/keys.js';
-import { put } from '../../../scheduler/store/operations.js';
 import { withNodeAdmin } from './node-admin.js';
 
 test.each([
-  ['claimed before the dispatcher takes over', 1, true],
-  ['claimed without a dispatcher', NEWEST_VERSION, false],
-  ['assigned by the dispatcher', NEWEST_VERSION, true],
-])('a node has drained only once its last attempt has ended: %s', (_, version, assigns) => {
+  ['claimed without a dispatcher', false],
+  ['assigned by the dispatcher', true],
+])('a node has drained only once its last attempt has ended: %s', (_, assigns) => {
   const actors = withNodeAdmin(schedulerActors(raftCoordinator.guarantees, { assigns }));
   const member = new SingleNode(raftCoordinator, ...actors);
   const { node } = member;
-  member.write([put(KEYS.clusterVersion, { version })]);
   member.passMs(5_000, 20);
   const task = { ...taskOf('mail'), timeoutMs: 10_000 };
   member.ask('n1/scheduler', { type: 'submit', submissionId: 'a', task } as Message);

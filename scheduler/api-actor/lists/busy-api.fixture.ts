@@ -5,7 +5,7 @@ import { execution, SingleNode } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { DelayedReads } from '../../delayed-reads.fixture.js';
 import { claimed } from '../../model/execution/execution.js';
-import { doneKey, openKey } from '../../store/keys.js';
+import { doneKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { putInPlace } from '../../store/places.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -13,7 +13,7 @@ import { api } from '../api.js';
 import type { ListQuery, SchedulerAnswer, SchedulerRequest } from '../../requests/messages.js';
 
 type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
-export type Where = 'claimable' | 'due' | 'queued' | 'work' | 'done';
+export type Where = 'due' | 'queued' | 'work' | 'done';
 
 const READINGS_MAX = 500;
 const MOVES_IN_TRANSACTION = 30;
@@ -23,14 +23,13 @@ export const ids = (length: number, task = 'a'): readonly string[] =>
 
 function recordsOf(waiting: Execution, where: Where): readonly Operation[] {
   const { executionId, createdMs: atMs } = waiting;
-  if (where === 'claimable') return [put(openKey(executionId), waiting)];
   if (where === 'done') return [put(doneKey(executionId), execution(executionId, 'SUCCEEDED', 1, atMs))];
   const placed = {
     due: waiting,
     queued: { ...waiting, task: { ...waiting.task, priority: 1 } },
     work: claimed(waiting, { worker: `n${atMs}`, session: 's', leaseId: '', claimedMs: atMs }),
   };
-  return putInPlace(placed[where], 1, 0, 'packed');
+  return putInPlace(placed[where], 1, 0);
 }
 
 /** An API actor whose store can be changed by the test after each read. */
@@ -44,9 +43,8 @@ export class BusyApi extends SingleNode {
   #questions = 1_000_000;
 
   constructor(private readonly readings = new DelayedReads(['range', 'get'])) {
-    // Without a dispatcher the API actor watches no keys, so every read belongs to the request under test.
-    const params = { ...DEFAULT_SCHEDULER_OPTIONS, assigns: false };
-    super(readings.of(raftCoordinator), { name: 'scheduler', definition: api, params });
+    super(readings.of(raftCoordinator), { name: 'scheduler', definition: api, params: DEFAULT_SCHEDULER_OPTIONS });
+    // The API actor has filled its caches by now, so every further read belongs to the request under test.
     readings.isKeptBack = () => true;
   }
 

@@ -17,8 +17,8 @@ import type { ListQuery, SchedulerAnswer } from '../../requests/messages.js';
 type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
 
 class ApiNode extends SingleNode {
-  constructor(coordinator: Coordinator) {
-    super(coordinator, { name: 'scheduler', definition: api, params: DEFAULT_SCHEDULER_OPTIONS });
+  constructor(coordinator: Coordinator, { assigns } = { assigns: true }) {
+    super(coordinator, { name: 'scheduler', definition: api, params: { ...DEFAULT_SCHEDULER_OPTIONS, assigns } });
   }
   list(query: ListQuery): Listed {
     const listed = this.ask('n1/scheduler', { type: 'list', ...query } as Message);
@@ -57,7 +57,7 @@ describe.each([
   ['a store with pagination', raftCoordinator],
   ['a store without pagination', gossipCoordinator],
 ])('listing on %s', (_, coordinator) => {
-  const node = new ApiNode(coordinator);
+  const node = new ApiNode(coordinator, { assigns: false });
   node.write([
     ...ENDED.map((one) => put(doneKey(one.executionId), one)),
     ...OPEN.map((one) => put(openKey(one.executionId), one)),
@@ -99,8 +99,7 @@ describe.each([
   it('reads only as many waiting runs as it needs', () => {
     const many = new ApiNode(coordinator);
     const waiting = Array.from({ length: 3_000 }, (_, n) => execution(`w=${n}`, 'PENDING', 10_000 + n));
-    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0, 'packed')]));
-    many.write([put(KEYS.allAssigned, {})]);
+    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0)]));
     const before = many.node.node.step;
     const { open, next } = many.list({ limit: 20, state: 'PENDING' });
     expect([idsOf(open)[0], open.length, next?.executionId]).toEqual(['w=0', 20, 'w=19']);
@@ -116,8 +115,7 @@ describe.each([
     const waiting = Array.from({ length: 2_000 }, (_, n) =>
       withPriority(execution(`w=${n}`, 'PENDING', 10_000 + n), 1 + (n % 2)),
     );
-    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0, 'packed')]));
-    many.write([put(KEYS.allAssigned, {})]);
+    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0)]));
     const before = many.node.node.step;
     const { open, next } = many.list({ limit: 20, state: 'PENDING' });
     expect(idsOf(open)).toEqual(Array.from({ length: 20 }, (_, n) => `w=${n}`));
@@ -171,7 +169,7 @@ it('lists all workflow runs and task runs that are due in the same millisecond',
   node.write(
     waiting('a').map((run) => put(dueRunKey(5_000, run.executionId), { execution: run, writes: 1, position: 0 })),
   );
-  node.write(waiting('z').flatMap((one) => putInPlace(one, 1, 0, 'packed')));
+  node.write(waiting('z').flatMap((one) => putInPlace(one, 1, 0)));
   const { open } = node.list({ state: 'PENDING', limit: 50, before: { atMs: 5_000, executionId: 'a=199' } });
   expect(idsOf(open)).toEqual(idsOf(waiting('a').slice(100)));
 });
@@ -186,8 +184,7 @@ it('finds the few runs of one task without scanning all waiting runs', () => {
     execution('a=2', 'PENDING', 90_000),
   ];
   const others = Array.from({ length: 10_000 }, (_, n) => execution(`w=${n}`, 'PENDING', 10_000 + n));
-  node.write([...few, ...others].flatMap((one) => putInPlace(one, 1, 0, 'packed')));
-  node.write([put(KEYS.allAssigned, {})]);
+  node.write([...few, ...others].flatMap((one) => putInPlace(one, 1, 0)));
   let read = 0;
   readings.isKeptBack = (found) => (read += found.length) < 0;
   expect(idsOf(node.list({ limit: 10, task: 'a' }).open)).toEqual(idsOf(few));

@@ -2,8 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { qualified } from '../../model/namespaces/names.js';
-import { doneKey, KEYS } from '../../store/keys.js';
-import { put } from '../../store/operations.js';
+import { doneKey } from '../../store/keys.js';
 import type { Execution } from '../../model/execution/records.js';
 import type { ListQuery, SchedulerRequest } from '../../requests/messages.js';
 import { BusyApi, ids, type Where } from './busy-api.fixture.js';
@@ -20,14 +19,13 @@ it.each<[string, Omit<ListQuery, 'limit'>, readonly Where[]]>([
   const task = qualified(query.namespace ?? '', 'a');
   const moving = ids(8, task);
   const move = fc.tuple(fc.subarray([...moving]), fc.constantFrom(...places), fc.integer({ min: 98, max: 102 }));
-  const start = fc.constantFrom<Where>('claimable', ...places);
+  const start = fc.constantFrom(...places);
   const moves = fc.array(move, { maxLength: 14, size: 'max' });
   const property = fc.property(start, fc.constantFrom(0, 70), moves, (first, restingCount, later) => {
     const node = new BusyApi();
     const resting = ids(moving.length + restingCount, task).slice(moving.length);
     node.move(resting, 'queued');
     node.move(moving, first);
-    if (first !== 'claimable') node.write([put(KEYS.allAssigned, {})]);
     const { open, done } = node.listAmid({ limit: 100, ...query }, (n) => later[n] && node.move(...later[n]));
     expect(idsOf([...open, ...done]).sort()).toEqual([...moving, ...resting]);
   });
@@ -43,23 +41,10 @@ it('misses no run when whole pages of runs move', () => {
     node.inputLength = 30_000;
     node.move(all.slice(0, 95), 'due');
     node.move(all.slice(95), 'due', 102);
-    node.write([put(KEYS.allAssigned, {})]);
     const { open } = node.listAmid({ limit: 101 }, (n) => moves[n] && node.move(...moves[n]));
     expect(idsOf(open).sort()).toEqual(all);
   });
   fc.assert(property, { numRuns: sized(10, 60), seed: 1 });
-});
-
-it.each(EACH_READING)('a page is complete if an upgrade moves the runs to their places after read %i', (at) => {
-  const node = new BusyApi();
-  node.move(ids(9), 'claimable');
-  const query = { limit: 3, state: 'PENDING', before: { atMs: 100, executionId: 'a=1001' } } as const;
-  const { open } = node.listAmid(query, (reading) => {
-    if (reading !== at) return;
-    node.move(ids(9), 'due');
-    node.write([put(KEYS.allAssigned, {})]);
-  });
-  expect(idsOf(open)).toEqual(ids(5).slice(2));
 });
 
 it.each(EACH_READING)('the next page skips no run if other runs are postponed after read %i', (at) => {
@@ -103,7 +88,6 @@ it('a list finishes even if runs are requeued faster than it reads', () => {
   node.move(ids(70), 'due');
   node.move(['b=1'], 'due', 9_000);
   node.move(['b=2'], 'queued');
-  node.write([put(KEYS.allAssigned, {})]);
   let readings = 0;
   const { open } = node.listAmid({ limit: 100 }, () => {
     if (++readings > 1 && readings < 30) node.move(ids(60), 'due', 100 + readings);

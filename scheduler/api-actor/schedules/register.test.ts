@@ -18,10 +18,9 @@ import { api } from '../api.js';
 import type { ScheduleChange, SchedulerAnswer, SchedulerRequest } from '../../requests/messages.js';
 import { executionIn } from '../../store/stored-execution.js';
 
-const params = DEFAULT_SCHEDULER_OPTIONS;
-
 class Cluster extends SingleNode {
-  constructor({ plans } = { plans: true }) {
+  constructor({ plans = true, assigns = true } = {}) {
+    const params = { ...DEFAULT_SCHEDULER_OPTIONS, assigns };
     const clockActor = { name: CLOCK_ACTOR, definition: clock, params };
     const planners = plans ? [{ name: 'planner', definition: planner, params }] : [];
     super(raftCoordinator, clockActor, ...planners, { name: 'scheduler', definition: api, params });
@@ -114,15 +113,13 @@ test('a paused schedule has no ticks until it is resumed, even if it is submitte
   expect(cluster.manage(run)).toEqual({ type: 'no-schedule', taskId: 'beat' });
 });
 
-test.each([1, 11])(
-  'overlap "replace" cancels the open run and "queue-one" keeps one waiting, at cluster version %i',
-  (version) => {
-    const cluster = new Cluster();
-    cluster.write([put(KEYS.clusterVersion, { version })]);
+test.each([false, true])(
+  'overlap "replace" cancels the open run and "queue-one" keeps one waiting (dispatcher: %s)',
+  (assigns) => {
+    const cluster = new Cluster({ assigns });
     cluster.passMs(1_000, 20);
     const of = (id: string, prefix: string): readonly string[] =>
       cluster.read(prefix + id).map((entry) => executionIn(entry)?.value.state ?? 'indexed');
-    // Writes the schedule directly, as a cluster at a newer version would.
     const register = (id: string, overlap: CronSchedule['overlap']): void => {
       const task = taskOf(id, { ...everyHour(id, 0).schedule, expression: '* * * * * *', overlap } as never);
       cluster.write([put(scheduleKey(id), newSchedule(task, cluster.node.nowUs / 1000, 's'))]);
@@ -145,7 +142,7 @@ test.each([1, 11])(
   },
 );
 
-test('backfills a past range alongside future ticks, once the cluster version allows it', () => {
+test('backfills a past range alongside future ticks', () => {
   const cluster = new Cluster();
   // The node's clock starts in 1970, and the test needs a past to backfill.
   cluster.node.advance(60_000 * 3_600_000_000);
@@ -154,12 +151,6 @@ test('backfills a past range alongside future ticks, once the cluster version al
   const nowMs = Math.floor(cluster.node.nowUs / 1000);
   const backfill = (hours: number, endMs = nowMs): SchedulerAnswer =>
     cluster.insist({ type: 'backfill-schedule', taskId: 'hourly', afterMs: endMs - hours * 3_600_000, endMs });
-  expect(backfill(5)).toMatchObject({
-    type: 'rejected',
-    reason: expect.stringContaining('a backfill needs cluster version 11'),
-  });
-  cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
-  cluster.passMs(1_000, 20);
   expect(backfill(5, nowMs + 86_400_000)).toMatchObject({
     type: 'rejected',
     reason: 'the time range must be in the past',
@@ -184,22 +175,12 @@ test.each<[string, SchedulerRequest]>([
   ['accepted', { type: 'submit', submissionId: 'three', task: everyHour('beat', 1) }],
 ])('responds with %s to %j once the planner has applied the previous change', (type, request) => {
   const cluster = new Cluster({ plans: false });
-  cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
   cluster.submit('one', everyHour('beat', 0));
   cluster.submit('two', BEAT);
   expect(cluster.schedule('beat').replaced).not.toBeNull();
   expect(cluster.insist(request)).toEqual(RETRY_LATER);
   cluster.write([put(scheduleKey('beat'), { ...cluster.schedule('beat'), replaced: null })]);
   expect(cluster.manage(request)).toMatchObject({ type });
-});
-
-test('a backfill waits for a new cluster to raise its version', () => {
-  const cluster = new Cluster();
-  cluster.submit('one', BEAT);
-  cluster.passMs(2_000, 20);
-  expect([cluster.manage(LAST_SECOND), cluster.manage(LAST_SECOND)]).toEqual([RETRY_LATER, RETRY_LATER]);
-  cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
-  expect(cluster.insist(LAST_SECOND)).toMatchObject({ type: 'backfill-begun', ticks: 1 });
 });
 
 test('lists schedules in pages', () => {
@@ -257,15 +238,14 @@ function beat(rules?: CronSchedule['rules']): TaskDefinition {
   return taskOf('beat', { ...schedule, ...(rules && { rules }) });
 }
 
-function newestCluster(options?: { plans: boolean }): Cluster {
+function startedCluster(options?: { plans: boolean }): Cluster {
   const cluster = new Cluster(options);
-  cluster.write([put(KEYS.clusterVersion, { version: 12 })]);
   cluster.passMs(1_000, 20);
   return cluster;
 }
 
 test('a disabled schedule runs only by hand, and does not catch up when it is enabled', () => {
-  const cluster = newestCluster();
+  const cluster = startedCluster();
   cluster.submit('one', beat({ isDisabled: true }));
   cluster.passMs(3_000, 20);
   expect(cluster.manage({ type: 'run-schedule', taskId: 'beat', submissionId: 'now' })).toMatchObject({
@@ -280,7 +260,7 @@ test('a disabled schedule runs only by hand, and does not catch up when it is en
 });
 
 test('disabling a schedule discards its overdue ticks', () => {
-  const cluster = newestCluster({ plans: false });
+  const cluster = startedCluster({ plans: false });
   cluster.submit('one', beat());
   cluster.passMs(3_000, 20);
   cluster.submit('two', beat({ isDisabled: true }));
@@ -289,7 +269,7 @@ test('disabling a schedule discards its overdue ticks', () => {
 });
 
 test('a schedule that is paused in a backup in the middle of a change has no ticks until it is resumed', () => {
-  const cluster = newestCluster();
+  const cluster = startedCluster();
   const nowMs = Math.floor(cluster.node.nowUs / 1000);
   const changing = nextGeneration(newSchedule(everyHour('beat', 1), nowMs, 'one'), beat(), nowMs, 'two')!;
   cluster.write([put(scheduleKey('beat'), pausedInBackup(changing)!)]);
@@ -320,14 +300,12 @@ test.each(['pause', 'remove', 'retime', 'run once'] as const)(
 );
 
 test.each([
-  { change: 'remove', version: 14, ticks: 10_001, left: 1 },
-  { change: 'run once', version: 14, ticks: 10_001, left: 1 },
-  { change: 'remove', version: 14, ticks: 10_000, left: 10_000 },
-  { change: 'remove', version: 13, ticks: 10_001, left: 10_001 },
-  { change: 'pause', version: 14, ticks: 10_001, left: 10_001 },
-] as const)('at version $version, $change leaves $left of $ticks expired ticks of a backfill', (given) => {
+  { change: 'remove', ticks: 10_001, left: 1 },
+  { change: 'run once', ticks: 10_001, left: 1 },
+  { change: 'remove', ticks: 10_000, left: 10_000 },
+  { change: 'pause', ticks: 10_001, left: 10_001 },
+] as const)('$change leaves $left of $ticks expired ticks of a backfill', (given) => {
   const cluster = new Cluster({ plans: false });
-  cluster.write([put(KEYS.clusterVersion, { version: given.version })]);
   const schedule = { ...everyHour('beat', 0).schedule, expression: '* * * * * *' };
   cluster.submit('one', taskOf('beat', schedule as CronSchedule));
   const endMs = Math.floor(cluster.schedule('beat').startMs / 1_000) * 1_000 - 30 * 86_400_000;

@@ -10,7 +10,7 @@ const FIRST_QUESTION = 10_000;
 
 class WithoutDispatcher extends Member {
   constructor() {
-    super(1, 1);
+    super(1, { assigns: false });
   }
   protected override calendar(): Calendar {
     return createCalendar();
@@ -29,15 +29,6 @@ function sent(times: number, member = new WithoutDispatcher()): Member {
 function answersOf({ node }: Member): readonly Message[] {
   return node.sent.filter(({ correlation }) => Math.abs(correlation) >= FIRST_QUESTION).map(({ message }) => message);
 }
-
-it('duplicates cause no extra write while the first write is in flight', () => {
-  const [once, often] = [sent(1), sent(20)].map((member) => {
-    member.passMs(20);
-    const { observation } = member.node.observed.findLast((seen) => seen.observation.type === 'raft-committed')!;
-    return (observation as unknown as { readonly index: number }).index;
-  });
-  expect(often).toBe(once);
-});
 
 it.each([false, true])(
   'accepts all duplicates, and exactly one as new (the task had a schedule: %s)',

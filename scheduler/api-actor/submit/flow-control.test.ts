@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest';
-import { VERSION_11 } from '../../model/cluster-versions.js';
 import type { Execution } from '../../model/execution/records.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { execution, taskOf } from '../../single-node.fixture.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { putInPlace } from '../../store/places.js';
-import { findFieldNeedingOrder } from '../../upgrade/definition-requirements.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 
 const UNCLAIMED = { route: { labels: ['nobody-has-this'] } };
@@ -49,7 +47,7 @@ test('a debounced submission does not join a run that has started', () => {
 test('an ordered run goes behind one that a faster clock has written', () => {
   const node = new Node();
   const ahead = execution('a=ahead', 'PENDING', 9e12);
-  node.write(putInPlace({ ...ahead, task: { ...ahead.task, ...UNCLAIMED, orderKey: 'k' } }, 1, 0, 'packed'));
+  node.write(putInPlace({ ...ahead, task: { ...ahead.task, ...UNCLAIMED, orderKey: 'k' } }, 1, 0));
   for (const id of ['2', '1']) node.submit(id, { orderKey: 'k' });
   node.passMs(200, 20);
   expect(node.read(KEYS.queued).map(({ key }) => lastPartOf(key))).toEqual(['a=ahead', 'a=2', 'a=1']);
@@ -79,13 +77,10 @@ test('a quota that rejects a run does not block its order key or debounce key', 
   expect(options.map((fields, index) => node.submit(String(index), fields))).toEqual(['acme:a=0', 'acme:a=1']);
 });
 
-test('an older cluster version and gossip refuse flow control with the reason', () => {
-  const node = new Node(VERSION_11);
-  const options = [{ orderKey: 'k' }, { fairnessKey: 'k' }, { debounceMs: 10 }];
-  for (const fields of options) expect(node.submit('1', fields)).toContain('needs cluster version 12');
-  expect(node.request({ type: 'set-quota', namespace: 'acme', quota: { weight: 2 } })).toMatchObject({
-    reason: expect.stringContaining('quota.weight needs cluster version 12'),
-  });
-  const fields = options.map((one) => findFieldNeedingOrder({ ...taskOf('a'), ...one }));
-  expect(fields).toEqual(['orderKey', 'fairnessKey', 'debounce']);
+test.each([
+  ['orderKey', { orderKey: 'k' }],
+  ['fairnessKey', { fairnessKey: 'k' }],
+  ['debounce', { debounceMs: 10 }],
+])('a cluster without a dispatcher refuses %s with the reason', (name, fields) => {
+  expect(new Node({ assigns: false }).submit('1', fields)).toContain(`${name}: this field needs a dispatcher`);
 });

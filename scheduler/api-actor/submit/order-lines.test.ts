@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/schema/data.js';
-import { NEWEST_VERSION } from '../../model/cluster-versions.js';
 import { execution, intercepted, taskOf } from '../../single-node.fixture.js';
 import { lastPartOf } from '../../store/keys.js';
 import { orderQueueOf } from '../../store/order-keys.js';
@@ -16,7 +15,7 @@ test.each([
   let delayed: string | undefined = `${splitKey}-1`;
   const isLost = (message: Message): boolean =>
     message.type === 'txn' && JSON.stringify(message).includes(`=${delayed}"`);
-  const member = new Member(0, NEWEST_VERSION, {}, intercepted(raftCoordinator, isLost));
+  const member = new Member(0, {}, intercepted(raftCoordinator, isLost));
   member.ask('n1/scheduler', { type: 'set-quota', namespace: 'acme', quota } as Message);
   const taskWith = (orderKey: string) => ({ ...taskOf(id), orderKey, route: { labels: ['nobody-has-this'] } });
   const idsOf = (key: string): string[] => Array.from({ length: 49 }, (_, n) => `${key}-${n}`);
@@ -27,7 +26,7 @@ test.each([
   }
   member.passMs(100);
   // Another member's run conflicts with the group's first half, and is gone before a delayed second half arrives.
-  member.write(putInPlace({ ...execution(`${id}=other`, 'PENDING', 9e12), task: taskWith(splitKey) }, 1, 0, 'packed'));
+  member.write(putInPlace({ ...execution(`${id}=other`, 'PENDING', 9e12), task: taskWith(splitKey) }, 1, 0));
   delayed = `${splitKey}-48`;
   member.passMs(3_000, 20);
   member.ask('n1/scheduler', { type: 'cancel', executionId: `${id}=other` } as Message);

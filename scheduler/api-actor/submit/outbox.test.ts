@@ -12,12 +12,9 @@ const REQUESTS: readonly SchedulerRequest[] = [
 
 const rejection = (reason: string) => ({ type: 'rejected', reason: expect.stringContaining(reason) });
 
-test.each([
-  ['needs cluster version 12', () => new WholeNode(11)],
-  ['needs a dispatcher', () => new WholeNode(undefined, { assigns: false })],
-])('an outbox %s', (reason, start) => {
-  const node = start();
-  for (const request of REQUESTS) expect(node.request(request)).toMatchObject(rejection(reason));
+test('an outbox needs a dispatcher', () => {
+  const node = new WholeNode({ assigns: false });
+  for (const request of REQUESTS) expect(node.request(request)).toMatchObject(rejection('needs a dispatcher'));
 });
 
 test('invalid requests are rejected', () => {

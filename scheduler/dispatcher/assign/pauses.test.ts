@@ -74,8 +74,7 @@ test('a slot that was reserved just before the pause is not used after it', () =
 });
 
 test.each([
-  ['below version 12', () => new Member(2, 11), 'mail', 'needs cluster version 12, but the cluster is at version 11'],
-  ['without a dispatcher', () => new Member(2, 12, { assigns: false }), 'mail', 'needs a dispatcher'],
+  ['without a dispatcher', () => new Member(2, { assigns: false }), 'mail', 'needs a dispatcher'],
   ['for a run id', () => new Member(), 'mail=a', 'name: use up to 64 letters'],
 ])('a pause is refused %s', (_, open, name, reason) => {
   const member = open();

@@ -44,7 +44,7 @@ test.each([
   ['running', () => undefined],
   ['cancelled', cancelAttempt],
 ])('the wait for a %s attempt restarts if the watch misses both a return and a departure', (_name, prepare) => {
-  const node = new Dispatching(undefined, undefined, { abortGraceMs: 60_000 });
+  const node = new Dispatching(undefined, { abortGraceMs: 60_000 });
   const leave = () => node.write([{ kind: 'delete', key: workerKey('w') }]);
   node.announce('w', 1);
   node.submit('long', { leaseMs: 9_000 });

@@ -21,7 +21,7 @@ function assignmentOrder(types: readonly string[], fields: object, submitMs: num
   const task = { ...MAIL, ...fields };
   const write = (requestId: string, then: readonly object[]) =>
     member.node.tell('n1/coordinator', { type: 'txn', requestId, compare: [], then, else: [] } as Message);
-  write('old', putInPlace({ ...execution('mail=old', 'PENDING', 1), task }, 1, 0, 'packed'));
+  write('old', putInPlace({ ...execution('mail=old', 'PENDING', 1), task }, 1, 0));
   for (let ms = 0; ms < 10; ms++) {
     member.node.advance(1_000);
     if (ms === 0) write('handler', [registration([NOOP, OTHER])]);
@@ -58,11 +58,11 @@ test('a queued run starts after a failed assignment, however the end of its retr
     message.compare = [...message.compare, isAbsent(KEYS.clusterVersion)];
     handle(context);
   });
-  const member = new Member(1, undefined, {}, coordinator);
+  const member = new Member(1, {}, coordinator);
   member.passMs(1_000, 20);
   member.node.advance(failureUs - member.node.nowUs);
   const run = { ...execution('mail=1', 'PENDING', 1), task: { ...MAIL, priority: 7 } };
-  const then = putInPlace(run, 1, 0, 'packed');
+  const then = putInPlace(run, 1, 0);
   member.node.tell('n1/coordinator', { type: 'txn', requestId: 'r', compare: [], then, else: [] } as Message);
   member.skipMs(2_000);
   expect([isRejected, member.running]).toEqual([true, ['mail=1']]);

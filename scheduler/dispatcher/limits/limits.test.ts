@@ -23,7 +23,7 @@ function sentAfter(errors: readonly CoordinatorError[]): readonly number[] {
     const failure = { type: 'failed', error, detail: '' };
     context.reply(failure);
   });
-  const cluster = new Dispatching(undefined, coordinator);
+  const cluster = new Dispatching(coordinator);
   cluster.announce('w', 9);
   cluster.submit('call', { limit: { key: 'api', atOnce: 1 } }, 2);
   expect(cluster.assigned(11_000 * errors.length)).toHaveLength(1);
@@ -56,7 +56,7 @@ test.each(['paused', 'invalid'])('a delayed assignment cannot exceed the limit a
     const failure = { type: 'failed', error: isResend ? 'invalid' : 'unknown', detail: '' };
     context.reply(failure);
   });
-  const cluster = new Dispatching(undefined, coordinator);
+  const cluster = new Dispatching(coordinator);
   const limit = { key: 'api', atOnce: 1 };
   cluster.announce('w', 9);
   // A run that has been paused before is in its own queue, so another pause does not rewrite it.

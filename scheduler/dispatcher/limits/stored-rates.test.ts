@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { LIMITS } from '../../model/limits.js';
 import { KEYS, quotaKey, rateKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { Dispatching } from '../dispatching.fixture.js';
@@ -7,8 +8,8 @@ import { Dispatching } from '../dispatching.fixture.js';
 const RATE = { starts: 6, perMs: 60_000 };
 const LIMITED = { limit: { key: 'api', ...RATE } };
 
-function withWorker(version?: number): Dispatching {
-  const cluster = new Dispatching(version);
+function withWorker(): Dispatching {
+  const cluster = new Dispatching();
   cluster.write([put(quotaKey('acme'), RATE)]);
   cluster.announce('w', 9);
   return cluster;
@@ -45,15 +46,12 @@ test.each([3_600_000, -3_600_000])('a clock that jumps by %i ms before a takeove
   expect(cluster.assigned(4_000)).toHaveLength(1);
 });
 
-test('a start that version 11 did not record still counts after the upgrade', () => {
-  const cluster = withWorker(11);
-  cluster.submit('call', LIMITED, 3);
-  expect(cluster.assigned(9_000)).toHaveLength(1);
-  expect(cluster.read(KEYS.rates)).toEqual([]);
-  cluster.write([put(KEYS.clusterVersion, { version: 12 })]);
-  cluster.passMs(200, 20);
+test('a stored baseline counts as the last start of every rate limit', () => {
+  const cluster = withWorker();
+  cluster.write([put(KEYS.rateBaseline, { startedMs: Math.floor(cluster.node.nowUs / 1000), everyMs: LIMITS.perMs })]);
   cluster.takeOver();
-  expect([cluster.assigned(8_000).length, cluster.assigned(3_000).length]).toEqual([1, 2]);
+  cluster.submit('call', LIMITED, 3);
+  expect([cluster.assigned(8_000).length, cluster.assigned(3_000).length]).toEqual([0, 1]);
 });
 
 test('a record is removed when its interval has passed, and not before', () => {

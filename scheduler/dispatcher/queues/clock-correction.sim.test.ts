@@ -17,7 +17,7 @@ function createdAhead(id: string, task: Partial<TaskDefinition> = {}, waitMs = 0
 }
 
 function file(member: Member, executions: readonly Execution[]): void {
-  member.write(executions.flatMap((one) => putInPlace(one, 1, 0, 'packed')));
+  member.write(executions.flatMap((one) => putInPlace(one, 1, 0)));
 }
 
 /** Sends the dispatcher the wrong time and then the correct one. */

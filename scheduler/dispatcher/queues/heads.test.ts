@@ -26,7 +26,7 @@ class Backlog {
   add(taskId: string, fields: Partial<TaskDefinition>, count: number): void {
     for (let left = count; left > 0; left--) {
       const run = execution(`${taskId}=${++this.#dueMs}`, 'PENDING', this.#dueMs);
-      const entry = putInPlace({ ...run, task: { ...run.task, ...fields } }, 1, 0, 'packed')[0] as unknown as KeyValue;
+      const entry = putInPlace({ ...run, task: { ...run.task, ...fields } }, 1, 0)[0] as unknown as KeyValue;
       const prefix = queueOf(entry.key);
       const empty = { endKey: '', readsInFlight: 0, pageSize: 0, firstKey: '', known: null, head: '', flow: null };
       const queue: Queue = this.queues.byPrefix.get(prefix) ?? {

@@ -20,12 +20,11 @@ class Cluster extends SingleNode {
   constructor(params = DEFAULT_SCHEDULER_OPTIONS, coordinator = raftCoordinator) {
     const clockActor = { name: CLOCK_ACTOR, definition: clock, params };
     super(coordinator, clockActor, { name: 'dispatcher', definition: dispatcher, params });
-    this.write([put(KEYS.clusterVersion, { version: 5 }), put(KEYS.allAssigned, {})]);
     this.passMs(2_000, 20);
   }
   submit(executionId: string, dueMs: number, task: Partial<TaskDefinition> = {}): void {
     const plain = execution(executionId, 'PENDING', dueMs);
-    this.write(putInPlace({ ...plain, task: { ...plain.task, ...task } }, 1, 0, 'packed'));
+    this.write(putInPlace({ ...plain, task: { ...plain.task, ...task } }, 1, 0));
   }
   openSlots(slots: number): void {
     this.write([put(workerKey('w'), { session: 's', slots })]);

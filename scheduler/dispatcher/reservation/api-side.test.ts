@@ -172,14 +172,11 @@ describe('no slot is leaked', () => {
   });
 });
 
-it('writes no packed records while a node that cannot read them may be in the cluster', () => {
-  const formsAt = (version: number): readonly string[] => {
-    const member = new Member(SLOTS, version);
-    member.send('a');
-    return [KEYS.work, KEYS.openExecutions].flatMap((prefix) => member.read(prefix)).map(({ value }) => typeof value);
-  };
-  expect(new Set(formsAt(1))).toEqual(new Set(['object']));
-  expect(formsAt(11)).toEqual(['string', 'string']);
+it('writes a run and its index entry in the packed form', () => {
+  const member = new Member();
+  member.send('a');
+  const records = [KEYS.work, KEYS.openExecutions].flatMap((prefix) => member.read(prefix));
+  expect(records.map(({ value }) => typeof value)).toEqual(['string', 'string']);
 });
 
 it('reports the token of the granting dispatcher, even if the last run of a batch got no slot', () => {

@@ -3,7 +3,6 @@ import type { Compare } from '../../../protocols/coordinator/index.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
-import { VERSION_11 } from '../../model/cluster-versions.js';
 import type { SlotAnswer } from './protocol.js';
 
 const SLOTS = 8;
@@ -54,11 +53,11 @@ describe('a run under a limit', () => {
   });
 
   it.each([
-    ['a concurrency of one', { ...limit, atOnce: 1 }, VERSION_11],
-    ['a rate', { ...limit, starts: 100, perMs: 1_000 }, VERSION_11],
-    ['a breaker', { ...limit, breaker: { failures: 1, pauseMs: 1_000 } }, VERSION_11],
-  ])('is queued if the limit has %s', (_, given, version) => {
-    const member = new Member(SLOTS, version);
+    ['a concurrency of one', { ...limit, atOnce: 1 }],
+    ['a rate', { ...limit, starts: 100, perMs: 1_000 }],
+    ['a breaker', { ...limit, breaker: { failures: 1, pauseMs: 1_000 } }],
+  ])('is queued if the limit has %s', (_, given) => {
+    const member = new Member(SLOTS);
     member.send('a', { limit: given });
     expect(member.firstStates).toEqual(['PENDING']);
   });

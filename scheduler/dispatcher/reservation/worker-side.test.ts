@@ -3,12 +3,11 @@ import type { Message } from '../../../runtime/schema/data.js';
 import { Member } from '../../api-actor/member.fixture.js';
 import type { WorkInput } from '../../model/executors/work.js';
 import type { EndedAttempt } from './protocol.js';
-import { VERSION_11 } from '../../model/cluster-versions.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { decodePlaced, tokenOf } from '../../store/places.js';
 
 function memberWithBacklog(slots: number, fields: object = {}): Member {
-  const member = new Member(slots, VERSION_11);
+  const member = new Member(slots);
   for (const id of 'abcde') member.send(id, fields);
   return member;
 }

@@ -23,7 +23,7 @@ test.each([
   { kind: 'child', index: 100 },
   { kind: 'step', index: 200 },
 ])("the reserve goes to the run that blocks a borrower's $kind number $index", ({ kind, index }) => {
-  const node = new Dispatching(undefined, {
+  const node = new Dispatching({
     ...raftCoordinator,
     memberActors: (id, cluster) => raftCoordinator.memberActors(id, cluster, { maxStateBytes: CAPACITY_BYTES }),
   });
@@ -35,7 +35,7 @@ test.each([
   node.write([
     putLoan(borrower, 'task', CAPACITY_BYTES),
     put(orderLockOf(orderQueueOf(blocker.task)!), blocker.executionId),
-    ...runs.flatMap((run) => putInPlace(run, 1, 0, 'packed')),
+    ...runs.flatMap((run) => putInPlace(run, 1, 0)),
     ...(kind === 'child' ? ids.map((id) => put(childrenPrefix(borrower.executionId) + id, id)) : []),
   ]);
   // The new leader reads the store's size before it assigns a run.

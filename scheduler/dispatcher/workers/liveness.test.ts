@@ -4,8 +4,8 @@ import { clockKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { Dispatching } from '../dispatching.fixture.js';
 
-function withDeadWorker(version?: number): Dispatching {
-  const cluster = new Dispatching(version);
+function withDeadWorker(): Dispatching {
+  const cluster = new Dispatching();
   cluster.announce('dead', 9);
   cluster.announce('live', 2);
   cluster.alive.delete('dead');
@@ -56,27 +56,24 @@ test('a lost probe is repeated', () => {
 });
 
 /** A run waits for a worker that ignores probes. `publishAfter` writes its node's clock and returns the assignments. */
-function withSilentWorker(version = 14) {
-  const cluster = withDeadWorker(version);
+function withSilentWorker() {
+  const cluster = withDeadWorker();
   let wallMs = 0;
   const publish = (gapMs: number, fields: { incarnation?: number }): readonly string[] => {
     wallMs += gapMs;
     cluster.write([put(clockKey('dead'), { wallMs, ...fields })]);
     return cluster.assigned(1_500);
   };
-  const publishAfter = (gapMs: number) => publish(gapMs, version >= 14 ? { incarnation: 1 } : {});
+  const publishAfter = (gapMs: number) => publish(gapMs, { incarnation: 1 });
   publishAfter(0);
   cluster.submit('mail', { route: { node: 'dead' } });
   expect(cluster.assigned(1_500)).toEqual([]);
   return { cluster, publish, publishAfter };
 }
 
-test.each([13, 14])(
-  'at version %i, a worker that only reaches the store gets work after two clock writes',
-  (version) => {
-    expect([2_000, 2_000].map(withSilentWorker(version).publishAfter)).toEqual([[], ['dead/mail']]);
-  },
-);
+test('a worker that only reaches the store gets work after two clock writes', () => {
+  expect([2_000, 2_000].map(withSilentWorker().publishAfter)).toEqual([[], ['dead/mail']]);
+});
 
 test('the clock writes of a node in a crash loop do not revive its dead worker', () => {
   expect([2_000, 200, 900, 1_500, 200].flatMap(withSilentWorker(13).publishAfter)).toEqual([]);
@@ -96,10 +93,9 @@ test('clock writes from before a worker restarted do not count for its new sessi
   expect([2_000, 2_000].map(publishAfter)).toEqual([[], ['dead/mail']]);
 });
 
-test('an idle dispatcher sends no probes, and neither does one below version 12', () => {
-  const [idle, old] = [new Dispatching(), new Dispatching(11)];
-  for (const cluster of [idle, old]) cluster.announce('w', 1);
-  old.submit('mail');
-  expect([idle.assigned(2_000), old.assigned()]).toEqual([[], ['w/mail']]);
-  expect([...idle.node.sent, ...old.node.sent].filter(({ message }) => message.type === 'probe')).toEqual([]);
+test('an idle dispatcher sends no probes', () => {
+  const idle = new Dispatching();
+  idle.announce('w', 1);
+  expect(idle.assigned(2_000)).toEqual([]);
+  expect(idle.node.sent.filter(({ message }) => message.type === 'probe')).toEqual([]);
 });

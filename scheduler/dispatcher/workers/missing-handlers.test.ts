@@ -4,11 +4,11 @@ import { put } from '../../store/operations.js';
 import { Dispatching } from '../dispatching.fixture.js';
 
 test.each([
-  [12, [], {}],
-  [12, ['function other'], { limit: { key: 'api', atOnce: 1 } }],
-  [11, ['shell'], { priority: 9 }],
-])('at version %i a function waits for its handler while the worker offers %j', (version, types, task) => {
-  const cluster = new Dispatching(version);
+  [[], {}],
+  [['function other'], { limit: { key: 'api', atOnce: 1 } }],
+  [['shell'], { priority: 9 }],
+])('a function waits for its handler while the worker offers %j', (types, task) => {
+  const cluster = new Dispatching();
   cluster.announce('w', 5, { types });
   cluster.submit('mail', task);
   expect(cluster.assigned()).toEqual([]);

@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { flowOf } from '../../../service/node/driven-run.fixture.js';
 import { execution } from '../../single-node.fixture.js';
-import { VERSION_12 } from '../cluster-versions.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 import type { WorkInput } from '../executors/work.js';
 import { GIVEN_BACK, mayHaveHappened, wasGivenBack, withEffect } from './attempt-effect.js';
@@ -37,35 +36,32 @@ test('wasGivenBack reads the field, and falls back to the detail in an old recor
   expect(attempts.map(wasGivenBack)).toEqual([true, false, false, true]);
 });
 
-test("the executor's report is preserved for any error message, also below version 12", () => {
+test("the executor's report is preserved for any error message", () => {
   const details = fc.tuple(fc.constantFrom('', ...LEGACY_DETAILS.map(([detail]) => detail)), fc.string());
   fc.assert(
-    fc.property(details, fc.boolean(), fc.boolean(), (parts, isUncertain, isVersion12) => {
+    fc.property(details, fc.boolean(), (parts, isUncertain) => {
       const history = [attemptOf('failed', parts.join(''))];
       const step = { ...execution('a=1', 'FAILED', 1), canBeUndone: true, history };
-      const stored = withEffect(step, isUncertain, isVersion12).history[0]!;
-      expect([mayHaveHappened(stored), 'mayHaveHappened' in stored]).toEqual([isUncertain, isVersion12]);
+      const stored = withEffect(step, isUncertain).history[0]!;
+      expect([mayHaveHappened(stored), 'mayHaveHappened' in stored]).toEqual([isUncertain, true]);
     }),
   );
 });
 
-test.each([VERSION_12 - 1, VERSION_12])(
-  "at version %i the executor's report decides whether a saga compensates",
-  (version) => {
-    const node = new WholeNode(version);
-    const task = flowOf('steps: [{ id: pay, RUN, UNDO, retry: { maxAttempts: 1 } }]');
-    const failures = [
-      ['ended by the customer', false],
-      ['answered 502 questions', false],
-      ['exit code 152', true],
-    ] as const;
-    for (const [index, [error, isUncertain]] of failures.entries()) {
-      node.request({ type: 'submit', submissionId: String(index), task });
-      node.passMs(1_000, 20);
-      node.node.node.workDone(node.node.works.shift()!.workId, { ok: false, error, mayHaveHappened: isUncertain });
-      node.passMs(5_000, 50);
-      const started = node.node.works.map(({ input }) => (input as WorkInput).executionId);
-      expect(started).toEqual(isUncertain ? [`flow=${index}+pay+undo`] : []);
-    }
-  },
-);
+test("the executor's report decides whether a saga compensates", () => {
+  const node = new WholeNode();
+  const task = flowOf('steps: [{ id: pay, RUN, UNDO, retry: { maxAttempts: 1 } }]');
+  const failures = [
+    ['ended by the customer', false],
+    ['answered 502 questions', false],
+    ['exit code 152', true],
+  ] as const;
+  for (const [index, [error, isUncertain]] of failures.entries()) {
+    node.request({ type: 'submit', submissionId: String(index), task });
+    node.passMs(1_000, 20);
+    node.node.node.workDone(node.node.works.shift()!.workId, { ok: false, error, mayHaveHappened: isUncertain });
+    node.passMs(5_000, 50);
+    const started = node.node.works.map(({ input }) => (input as WorkInput).executionId);
+    expect(started).toEqual(isUncertain ? [`flow=${index}+pay+undo`] : []);
+  }
+});

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { parseSource } from '../../../service/parsing/source-text.js';
-import { neededVersion } from '../../upgrade/definition-requirements.js';
 import { readDefinitions } from '../../task-files/read-definitions.js';
 
 const read = (fields: string) =>
@@ -29,6 +28,6 @@ test.each([
   `${RUN}, limit: { breaker: {} }`,
   `steps: [{ id: s, ${RUN}, retry: { never: 1 } }]`,
   `steps: [{ id: s, ${RUN}, undo: { ${RUN}, retry: { never: 1 } } }]`,
-])('%s needs cluster version 11', (fields) => {
-  expect(read(fields).tasks.map(neededVersion)).toEqual([11]);
+])('%s is valid', (fields) => {
+  expect(read(fields)).toMatchObject({ tasks: [{ id: 'a' }], faults: [] });
 });

@@ -4,7 +4,6 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import { taskOf } from '../../single-node.fixture.js';
 import { namespaceOf } from '../namespaces/names.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
-import { neededVersion } from '../../upgrade/definition-requirements.js';
 import { readJson } from '../../task-files/json.js';
 import { readDefinitions, type DefinitionsRead } from '../../task-files/read-definitions.js';
 
@@ -41,8 +40,8 @@ test('any route, id and namespace yield either an error or a valid task in that 
   fc.assert(
     fc.property(fc.record({ id: text, route }), text, (task, namespace) => {
       const { tasks, faults } = read({ ...task, limit: { atOnce: 1 } }, { namespace });
-      const checked = tasks.map((one) => [findDefinitionFault(one, calendar), namespaceOf(one.id), neededVersion(one)]);
-      expect(checked).toEqual(faults.length > 0 ? [] : [[undefined, namespace, 11]]);
+      const checked = tasks.map((one) => [findDefinitionFault(one, calendar), namespaceOf(one.id)]);
+      expect(checked).toEqual(faults.length > 0 ? [] : [[undefined, namespace]]);
     }),
     { numRuns: 500 },
   );

@@ -4,7 +4,7 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import { flowOf, readFlow } from '../../../service/node/driven-run.fixture.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import { fannedOut } from './fan-out.js';
-import { neededVersion } from '../../upgrade/definition-requirements.js';
+import { findFieldNeedingDispatcher } from '../../definitions/dispatcher-fields.js';
 import { formatFault } from '../../task-files/source.js';
 import type { TaskDefinition } from '../task.js';
 
@@ -19,9 +19,12 @@ test.each([
   second('when: not-failed, RUN'),
   second('route: { node: n1 }, RUN'),
   second('if: { step: a, exists: true }, RUN'),
-])('needs cluster version 11: %s', (fields) => {
+])('is valid, and needs a dispatcher: %s', (fields) => {
   const task = flowOf(fields);
-  expect([findDefinitionFault(task, calendar), neededVersion(task)]).toEqual([undefined, 11]);
+  expect([findDefinitionFault(task, calendar), findFieldNeedingDispatcher(task)]).toEqual([
+    undefined,
+    expect.any(String),
+  ]);
 });
 
 test.each([

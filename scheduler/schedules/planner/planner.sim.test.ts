@@ -5,7 +5,6 @@ import { taskOf, withHandlers } from '../../single-node.fixture.js';
 import { KEYS, scheduleKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { newSchedule } from '../../store/schedule.js';
-import { NEWEST_VERSION } from '../../model/cluster-versions.js';
 import { PlanningNode } from '../../../service/node/planning-node.fixture.js';
 import type { PlannerState } from './state.js';
 
@@ -53,7 +52,7 @@ test.each([
 });
 
 test('schedules that are all due in the same second are planned in batches', () => {
-  const node = new PlanningNode(NEWEST_VERSION, { slots: 0, auditRecordsMax: 10 });
+  const node = new PlanningNode({ slots: 0, auditRecordsMax: 10 });
   const tasks = Array.from({ length: 2_000 }, (_, n) => cron(`s${n}`, '30 0 * * * *'));
   node.write(tasks.map((task) => put(scheduleKey(task.id), newSchedule(task, 20_000, 's'))));
   node.passMs(29_900 - node.node.nowUs / 1_000, 20);
@@ -66,7 +65,7 @@ test('schedules that are all due in the same second are planned in batches', () 
 
 test('with misfire run-all, ticks that were delayed behind other schedules all run', () => {
   const crowd = { isThere: true };
-  const node = new PlanningNode(NEWEST_VERSION, {}, crowded(crowd));
+  const node = new PlanningNode({}, crowded(crowd));
   const task = cron('a', '*/2 * * * * *');
   const schedule = { ...(task.schedule as CronSchedule), misfire: 'run-all', misfireGraceMs: 500 } as const;
   node.request({ type: 'submit', submissionId: '1', task: { ...task, schedule } });
@@ -77,7 +76,7 @@ test('with misfire run-all, ticks that were delayed behind other schedules all r
 });
 
 test('a removed schedule is eventually deleted from the store, and a paused one is kept', () => {
-  const node = new PlanningNode(NEWEST_VERSION, { retentionMs: 5_000, dedupeKeyMs: 10_000, pruneEveryMs: 1_000 });
+  const node = new PlanningNode({ retentionMs: 5_000, dedupeKeyMs: 10_000, pruneEveryMs: 1_000 });
   for (const [taskId, change] of [
     ['gone', 'remove'],
     ['resting', 'pause'],
@@ -103,7 +102,7 @@ test('catches up on a backlog of ticks without waiting for the watch to show eac
       ? { ...spec, definition: { ...spec.definition, on: { ...on, 'watch-events': hearing } } }
       : spec;
   };
-  const node = new PlanningNode(NEWEST_VERSION, {}, deaf);
+  const node = new PlanningNode({}, deaf);
   node.passMs(400_000, 1_000);
   node.write([put(scheduleKey('late'), newSchedule(cron('late', '* * * * * *'), 0, 's'))]);
   node.passMs(100);
@@ -113,7 +112,7 @@ test('catches up on a backlog of ticks without waiting for the watch to show eac
 test('a new planner records the ticks that became due before it was elected', () => {
   const armed = new Set<string>();
   const faultPoint = { value: (name: string) => armed.delete(name) };
-  const node = new PlanningNode(NEWEST_VERSION, {}, (actor) =>
+  const node = new PlanningNode({}, (actor) =>
     actor.name === 'planner'
       ? withHandlers(actor, (handle, context) => handle(Object.create(context, { faultPoint })))
       : actor,

@@ -5,7 +5,6 @@ import type { CronSchedule, TaskDefinition } from '../../model/task.js';
 import { taskOf, withHandlers } from '../../single-node.fixture.js';
 import { KEYS } from '../../store/keys.js';
 import { decodeExecution } from '../../store/stored-execution.js';
-import { NEWEST_VERSION } from '../../model/cluster-versions.js';
 import { PlanningNode } from '../../../service/node/planning-node.fixture.js';
 
 // A node's clock shows about 18 seconds past midnight when its constructor returns.
@@ -22,13 +21,13 @@ function submit(node: PlanningNode, task: TaskDefinition): void {
 }
 
 /** A node whose planner does not plan while `outage.isOn`. */
-function nodeWith(outage: { readonly isOn: boolean }, version = NEWEST_VERSION): PlanningNode {
+function nodeWith(outage: { readonly isOn: boolean }, { assigns } = { assigns: true }): PlanningNode {
   const stall = (spec: ActorSpec): ActorSpec =>
     withHandlers(spec, (handle, context, message) => {
       if (outage.isOn && message.type === 'plan-now') context.setTimer('plan', 50, message);
       else handle(context);
     });
-  return new PlanningNode(version, {}, (spec) => (spec.name === 'planner' ? stall(spec) : spec));
+  return new PlanningNode({ assigns }, (spec) => (spec.name === 'planner' ? stall(spec) : spec));
 }
 
 describe.each(['the planner', 'the change'])('ticks missed during a deploy, when %s comes first', (first) => {
@@ -62,9 +61,9 @@ describe.each(['the planner', 'the change'])('ticks missed during a deploy, when
   });
 });
 
-test('a change that keeps the times catches up a missed tick in a cluster that has not been upgraded', () => {
+test('a change that keeps the times catches up a missed tick in a cluster without a dispatcher', () => {
   const outage = { isOn: true };
-  const node = nodeWith(outage, 1);
+  const node = nodeWith(outage, { assigns: false });
   submit(node, report({}));
   node.passMs(6_000, 50);
   submit(node, report({}, 'new'));
@@ -91,10 +90,10 @@ describe.each<[string, SchedulerRequest]>([
     expect(node.ticks).toMatchObject([{ outcome: 'superseded' }]);
   });
 
-  test.each([1, NEWEST_VERSION])(
-    'cancels runs that wait for a slot and keeps the running one, at version %i',
-    (version) => {
-      const node = new PlanningNode(version, { slots: 1 });
+  test.each([false, true])(
+    'cancels runs that wait for a slot and keeps the running one (dispatcher: %s)',
+    (assigns) => {
+      const node = new PlanningNode({ slots: 1, assigns });
       submit(node, report({ expression: '20-22 0 0 * * *', overlap: 'allow' }));
       node.passMs(5_000, 25);
       node.request(request);
@@ -107,7 +106,7 @@ describe.each<[string, SchedulerRequest]>([
 });
 
 test('a pause keeps the waiting runs of a backfill, and a removal cancels them all', () => {
-  const node = new PlanningNode(NEWEST_VERSION, { slots: 0 });
+  const node = new PlanningNode({ slots: 0 });
   node.passMs(150_000, 1_000);
   submit(node, report({ expression: '* 0-1 0 * * *', overlap: 'allow' }));
   node.request({ type: 'backfill-schedule', taskId: 'report', afterMs: 0, endMs: 110_000 });

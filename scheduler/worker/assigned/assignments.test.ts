@@ -24,7 +24,7 @@ it('times out each unresponsive attempt at its own deadline, regardless of start
 it('does not start an outdated assignment that arrives after the worker has lost its lease', () => {
   let isCutOff = false;
   const held: unknown[] = [];
-  const member = new WholeNode(undefined, {}, (actor) =>
+  const member = new WholeNode({}, (actor) =>
     withHandlers(actor, (handle, context, message) => {
       if (actor.name !== 'runner' || !isCutOff || !['watch-events', 'read-done'].includes(message.type))
         return handle(context);
@@ -47,7 +47,7 @@ it('does not start an outdated assignment that arrives after the worker has lost
 it.each([false, true])('does not start a reclaimed run after it has rejoined (slots changed: %s)', (hasChanged) => {
   let lostTypes: string[] = [];
   const lost: Message[] = [];
-  const member = new WholeNode(undefined, {}, (actor) =>
+  const member = new WholeNode({}, (actor) =>
     withHandlers(actor, (handle, context, message) => {
       if (actor.name === 'runner' && lostTypes.includes(message.type)) lost.push(message);
       else handle(context);
@@ -85,7 +85,7 @@ it('leaves a permanent record when it registers again after it has lost its leas
 /** A member whose worker receives a response only once `isHeld` is false for it. */
 function holdingResponses(isHeld: (message: Message) => boolean): WholeNode {
   const held = new Map<Message, () => void>();
-  return new WholeNode(undefined, {}, (actor) =>
+  return new WholeNode({}, (actor) =>
     withHandlers(actor, (handle, context, message) => {
       if (actor.name !== 'runner') return handle(context);
       if (isHeld(message)) {
@@ -181,7 +181,7 @@ it('a checkpoint that was read before the new registration does not start an att
 function cutOffFor(silentMs: number): WholeNode {
   let renewals = 0;
   let isCutOff = false;
-  const member = new WholeNode(undefined, {}, (actor) =>
+  const member = new WholeNode({}, (actor) =>
     withHandlers(actor, (handle, context, { type }) => {
       const isRenewal = actor.name === 'runner' && ['lease-kept', 'lease-granted'].includes(type);
       if (isRenewal) renewals++;

@@ -3,7 +3,6 @@ import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import type { Announcement } from '../../model/execution/records.js';
-import { NEWEST_VERSION, VERSION_11 } from '../../model/cluster-versions.js';
 import type { WorkInput } from '../../model/executors/work.js';
 import { PREFETCH_WAIT_MS } from './prefetch.js';
 
@@ -18,8 +17,8 @@ function workflowOf(step: object, timeoutMs: number): object {
 
 /** A member with one slot that has just run short tasks at 50 per second. */
 class Busy extends Member {
-  constructor(prefetch: number, version = VERSION_11) {
-    super(1, version, { prefetch });
+  constructor(prefetch: number) {
+    super(1, { prefetch });
     for (let n = 0; n < 52; n++) {
       this.send(`brief-${n}`);
       this.endOldestWork();
@@ -74,7 +73,7 @@ it('returns prefetched attempts immediately when it drains', () => {
 });
 
 it('returns a prefetched durable run without a history entry', () => {
-  const member = new Busy(2, NEWEST_VERSION);
+  const member = new Busy(2);
   member.send('a');
   member.send('b', { durable: true });
   expect(member.given).toEqual(['mail=a', 'mail=b']);

@@ -3,7 +3,6 @@ import type { Coordinator } from '../../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import { MAIL } from '../../api-actor/member.fixture.js';
 import { DurableMember, ORDER } from '../../durable/durable-member.fixture.js';
-import { NEWEST_VERSION } from '../../model/cluster-versions.js';
 import type { WorkInput } from '../../model/executors/work.js';
 import type { SchedulerRequest } from '../../requests/messages.js';
 import { childrenPrefix, KEYS } from '../../store/keys.js';
@@ -18,7 +17,7 @@ const SMALL_STORE: Coordinator = {
 
 /** A member whose store has filled up while the runs `a`, `b` and `c` were running. */
 function fullMember() {
-  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(3, {}, SMALL_STORE);
   const [a, b, c] = [member.start('a'), member.start('b'), member.start('c')];
   member.write([put('ballast', LARGE.repeat(5))]);
   return { member, a, b, c };
@@ -61,7 +60,7 @@ it("a borrower's child gets its order key, although the children of other runs a
 });
 
 it.each([1, 2])('a borrower gets an order key through %i runs that wait for its account', (count) => {
-  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(3, {}, SMALL_STORE);
   const ids = ['a', 'b', 'c'].slice(0, count + 1);
   for (const id of ids) member.start(id, { ...ORDER, orderKey: id });
   member.write([put('ballast', LARGE.repeat(5))]);
@@ -82,7 +81,7 @@ it.each([1, 2])('a borrower gets an order key through %i runs that wait for its 
 });
 
 it("the blocker of a borrower's 101st child is found", () => {
-  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(3, {}, SMALL_STORE);
   for (const id of ['a', 'b']) member.start(id, { ...ORDER, orderKey: id });
   const attemptOf = (id: string): WorkInput => member.attemptOf(`order=${id}`)!;
   // These entries sort before the real child, and lead to no blocker.
@@ -144,7 +143,7 @@ it('a full store accepts a few large signals for the run that holds the reserve,
 });
 
 it("a full store accepts a large signal for the holder's child, up to the level of signals", () => {
-  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(3, {}, SMALL_STORE);
   const [a, b] = [member.start('a'), member.start('b')];
   member.call(a, { kind: 'append', at: 0, records: ['call'], children: [{ step: 'ship', task: ORDER }] });
   member.passMs(1_000, 20);
@@ -168,7 +167,7 @@ it("a full store accepts a large signal for the holder's child, up to the level 
 
 /** Starts a member with one slot, queues five plain tasks and the run `order=named`, and overfills the store. */
 function memberWithBacklog() {
-  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(1, {}, SMALL_STORE);
   const retry = { ...MAIL.retry, maxAttempts: 2, initialMs: 60_000, maxMs: 60_000 };
   member.start('first', MAIL);
   for (const id of ['a', 'b', 'c', 'd', 'e']) member.start(id, { ...MAIL, retry });
@@ -210,35 +209,12 @@ it('signalled plain tasks in backoff do not block a new durable run', () => {
 });
 
 it('a resent large signal is confirmed although the store has filled up since', () => {
-  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(3, {}, SMALL_STORE);
   member.start('a');
   member.write([put('ballast', 'x'.repeat(88_000))]);
   expect(member.signal('order=a', 'page', LARGE)).toMatchObject({ type: 'signalled', isDuplicate: false });
   expect(member.signal('order=a', 'next', LARGE).type).toBe('rejected');
   expect(member.signal('order=a', 'page', LARGE)).toMatchObject({ type: 'signalled', isDuplicate: true });
-});
-
-it("an older worker's results are stored, and its runs continue one at a time", () => {
-  const { member, a, b } = fullMember();
-  const replies = [a, b].map((work) => member.call(work, STEP));
-  member.passMs(1_000, 20);
-  expect(member.read(KEYS.durable)).toHaveLength(2);
-  expect(replies.map((reply) => reply()?.kind)).toEqual(['appended', undefined]);
-  expect(replies[0]!()).not.toHaveProperty('shortage');
-  member.finish(a, { ok: true, value: null });
-  member.passMs(1_000, 20);
-  expect(replies[1]!()?.kind).toBe('appended');
-});
-
-it("an older worker's second child waits for room, and the run gives up its slot without using an attempt", () => {
-  const { member, a } = fullMember();
-  const task = { ...MAIL, executor: { kind: 'function', name: 'noop', input: LARGE.slice(10_000) } } as const;
-  const call = (at: number) =>
-    member.call(a, { kind: 'append', at, records: [at], children: [{ step: `${at}`, task }] });
-  const replies = [call(0), call(1)];
-  member.skipMs(31_000);
-  expect(replies.map((reply) => reply()?.kind)).toEqual(['appended', undefined]);
-  expect(member.show('order=a')).toMatchObject({ history: [], snooze: { count: 1 } });
 });
 
 it.each([
@@ -263,21 +239,8 @@ it('small signals cannot fill the store without limit, and do not keep an approv
   expect(member.signal('order=b', 'approved').type).toBe('signalled');
 });
 
-it('results in flight are stored far beyond the capacity, until they threaten the heap', () => {
-  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
-  const work = member.start('a');
-  const records = [{ type: 'ended', kind: 'step', value: LARGE.repeat(20) }];
-  for (let at = 0; at <= 160; at++) {
-    const reply = member.call(work, { kind: 'append', at, records });
-    if (reply() === undefined) member.passMs(300, 20);
-    expect(reply()?.kind).toBe(at < 160 ? 'appended' : undefined);
-  }
-  expect(member.inbox('order=a')).toHaveLength(1);
-  expect(member.show('order=a')).toMatchObject({ state: 'RUNNING', history: [], snooze: { count: 1 } });
-});
-
 it('a worker that can omit results is told to do so, and keeps its attempt', () => {
-  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(1, {}, SMALL_STORE);
   const work = member.start('a');
   const records = [{ type: 'ended', kind: 'step', value: LARGE.repeat(20) }];
   const omits = Array.from({ length: 161 }, (_, at) => {
@@ -285,10 +248,11 @@ it('a worker that can omit results is told to do so, and keeps its attempt', () 
     return reply?.kind === 'appended' && reply.shortage?.omitsResults;
   });
   expect(omits.slice(158)).toEqual([undefined, true, true]);
+  expect(member.inbox('order=a')).toHaveLength(1);
 });
 
 it('a burst of large signals to different runs cannot overfill the store', () => {
-  const member = new DurableMember(3, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(3, {}, SMALL_STORE);
   const ids = ['a', 'b', 'c'].map((id) => member.start(id).executionId);
   const signal = { id: 'large', name: 'page', value: LARGE.repeat(3) };
   for (const executionId of ids)
@@ -305,7 +269,7 @@ it('an append counts after the worker has looked for records that a restore remo
 });
 
 it('submissions that wait in memory for a slot stop starting once the store is full', () => {
-  const member = new DurableMember(1, NEWEST_VERSION, {}, SMALL_STORE);
+  const member = new DurableMember(1, {}, SMALL_STORE);
   const retry = { ...MAIL.retry, maxAttempts: 2, initialMs: 60_000, maxMs: 60_000 };
   const failRunning = (): void => {
     for (const { workId } of member.node.works.splice(0))

@@ -3,7 +3,6 @@ import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import { KEYS } from '../../store/keys.js';
 import type { Execution } from '../../model/execution/records.js';
-import { NEWEST_VERSION, VERSION_11 } from '../../model/cluster-versions.js';
 
 const GRACE_MS = 5_000;
 const ONCE = { retry: { ...MAIL.retry, maxAttempts: 1 }, timeoutMs: 60_000 };
@@ -17,8 +16,8 @@ function saga(stepTimeoutMs: number, timeoutMs: number): object {
 
 /** A member whose attempts ignore the abort signal, and end only when the test ends them. */
 class Stubborn extends Member {
-  constructor(slots = 4, version = NEWEST_VERSION) {
-    super(slots, version, { abortGraceMs: GRACE_MS });
+  constructor(slots = 4) {
+    super(slots, { abortGraceMs: GRACE_MS });
   }
   cancel(id: string): void {
     this.ask('n1/scheduler', { type: 'cancel', executionId: `mail=${id}` } as Message);
@@ -133,14 +132,4 @@ it('the hold of a worker that has restarted is released', () => {
   member.write([{ kind: 'put', key: `${KEYS.workers}n1`, value: { session: 'next', slots: 2 }, leaseId: '' }]);
   member.passMs(1_000, 20);
   expect(member.read(KEYS.work)).toEqual([]);
-});
-
-it('nothing is stored that an older node could not read', () => {
-  const member = new Stubborn(4, VERSION_11);
-  member.send('a', ONCE);
-  member.cancel('a');
-  expect(member.read(KEYS.work)).toEqual([]);
-  member.send('b', { ...ONCE, timeoutMs: 100 });
-  member.passMs(2 * GRACE_MS, 20);
-  expect(member.show('b').history[0]).not.toHaveProperty('isStillRunning');
 });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
-import { NEWEST_VERSION } from '../../model/cluster-versions.js';
 import type { Execution } from '../../model/execution/records.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { newStoreClient } from '../../../protocols/recipes/client/client.js';
@@ -16,7 +15,7 @@ describe.each([
   { source: 'claimed', assigns: false },
 ])('an overdue $source attempt', ({ assigns }) => {
   function startAborted(): Member {
-    const member = new Member(1, NEWEST_VERSION, { assigns, abortGraceMs: GRACE_MS });
+    const member = new Member(1, { assigns, abortGraceMs: GRACE_MS });
     member.send('a', { timeoutMs: 100, retry: { ...MAIL.retry, maxAttempts: 1 } });
     member.passMs(OVERDUE_GRACE_MS + 500, 20);
     expect([member.node.abortedWorks.length, member.node.cancelledWorks.length]).toEqual([1, 0]);

@@ -2,11 +2,8 @@ import { expect, test } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { Member } from '../../api-actor/member.fixture.js';
 
-test.each([
-  ['at version 1', 1, true],
-  ['without a dispatcher', 12, false],
-])('a claiming worker waits until the handler is registered, %s', (_, version, assigns) => {
-  const member = new Member(2, version, { assigns, offer: { types: [] } });
+test('a claiming worker waits until the handler is registered', () => {
+  const member = new Member(2, { assigns: false, offer: { types: [] } });
   member.submit('a');
   member.passMs(1_000, 20);
   expect(member.claimed).toBe(0);
