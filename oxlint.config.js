@@ -210,7 +210,7 @@ const overrides = [
 ];
 
 export default {
-  ignorePatterns: ['checks/compatibility/kits'],
+  ignorePatterns: ['checks/compatibility/stored/[0-9]*'],
   plugins: ['typescript'],
   jsPlugins: ['./checks/repo/lint-plugin.js'],
   categories: { correctness: 'off' },

@@ -12,7 +12,7 @@ const NOT_TESTS = [
   'dist/**',
   'coverage/**',
   'orrery-out/**',
-  'checks/compatibility/kits/**',
+  'checks/compatibility/**',
 ];
 /** The numbered examples are written as users' projects, so their tests have no layer suffix. */
 const EXAMPLES = 'examples/[0-9]*/*.test.ts';

@@ -1,17 +1,31 @@
 // Runs the kit against a build: all checks, or those whose names start with one of the arguments.
 //
-//   node checks/compatibility/run.mjs BUILD [CHECK...]    # for example: . programs/tasks stored/0.1.0
-import { execFileSync } from 'node:child_process';
+//   node checks/compatibility/run.mjs [--accept] BUILD [CHECK...]    # for example: . programs/scheduler stored/0.1.0
+//
+// With --accept, the programs write their expected output and the lists in programs/released/.
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { withServerOf } from './stored/servers.mjs';
 import { SETS } from './stored/sets.mjs';
+import { SKIPPED_CODE } from './support/databases.mjs';
+import { inKit } from './support/files.mjs';
+import { buildReleasedClient } from './support/released-client.mjs';
 import { clockAt } from './support/time-travel.mjs';
 import { Skipped, Workspace } from './support/workspace.mjs';
 
 const CONCURRENCY = 2;
+const PROGRAM_FOLDERS = ['package', 'simulator', 'scheduler'];
+/** Such a program runs once with each argument, and must print the same each time. */
+const VARIANTS = { 'programs/scheduler/tour': ['embedded', 'remote', 'released'] };
+const WITH_RELEASED_CLIENT = ['programs/scheduler/tour/released', 'programs/scheduler/clients'];
+
+const { values: flags, positionals } = parseArgs({ options: { accept: { type: 'boolean' } }, allowPositionals: true });
 
 function requireSuccess({ status, stderr }) {
   if (status === 0) return;
+  if (status === SKIPPED_CODE) throw new Skipped(stderr.trim());
   const lines = stderr.split('\n').filter((line) => line !== '' && !line.startsWith('    at node:'));
   throw new Error([`exit code ${status}`, ...lines.slice(-30).map((line) => line.slice(0, 400))].join('\n  '));
 }
@@ -26,7 +40,34 @@ async function openSet(workspace, { name, kind, application }) {
   );
 }
 
-const CHECKS = SETS.map((set) => ({ name: `stored/${set.name}`, run: (workspace) => openSet(workspace, set) }));
+let releasedClient;
+async function runProgram(workspace, name, program, args) {
+  if (WITH_RELEASED_CLIENT.includes(name))
+    await (releasedClient ??= buildReleasedClient(workspace.path('released-client')));
+  const variables = { COMPAT_RECORD: flags.accept ? '1' : '' };
+  const ended = await workspace.run([`${program}.mjs`, ...args], workspace.emptyFolder(name), variables);
+  requireSuccess(ended);
+  const expected = inKit(`${program}.txt`);
+  if (flags.accept) return writeFileSync(expected, ended.stdout);
+  const labels = ['--label', `${program}.txt`, '--label', 'this build'];
+  const diff = spawnSync('diff', ['-U0', ...labels, expected, '-'], { input: ended.stdout, encoding: 'utf8' });
+  if (diff.status !== 0)
+    throw new Error(`the output differs\n${diff.stdout}${diff.stderr}${ended.stderr.slice(-4000)}`);
+}
+
+function checksOf(program) {
+  const runs = VARIANTS[program]?.map((variant) => [`${program}/${variant}`, [variant]]) ?? [[program, []]];
+  return runs.map(([name, args]) => ({ name, run: (workspace) => runProgram(workspace, name, program, args) }));
+}
+const programsIn = (folder) =>
+  readdirSync(inKit(`programs/${folder}`))
+    .filter((file) => file.endsWith('.mjs'))
+    .map((file) => `programs/${folder}/${file.slice(0, -'.mjs'.length)}`);
+
+const CHECKS = [
+  ...PROGRAM_FOLDERS.flatMap(programsIn).flatMap(checksOf),
+  ...SETS.map((set) => ({ name: `stored/${set.name}`, run: (workspace) => openSet(workspace, set) })),
+];
 
 /** Runs a check and prints its verdict. Returns false if it failed. */
 async function passes(workspace, { name, run }, failureWord) {
@@ -46,11 +87,11 @@ async function passes(workspace, { name, run }, failureWord) {
   }
 }
 
-const [build, ...prefixes] = process.argv.slice(2);
+const [build, ...prefixes] = positionals;
 const matches = (prefix) => CHECKS.filter(({ name }) => name.startsWith(prefix));
 if (build === undefined || prefixes.some((prefix) => matches(prefix).length === 0)) {
   console.error(
-    `usage: run.mjs BUILD [CHECK...]\nA CHECK is the start of one of these names:\n  ${CHECKS.map(({ name }) => name).join('\n  ')}`,
+    `usage: run.mjs [--accept] BUILD [CHECK...]\nA CHECK is the start of one of these names:\n  ${CHECKS.map(({ name }) => name).join('\n  ')}`,
   );
   process.exit(2);
 }
@@ -69,6 +110,7 @@ await Promise.all(Array.from({ length: CONCURRENCY }, lane));
 const failed = [];
 for (const check of doubtful) if (!(await passes(workspace, check, 'FAILED'))) failed.push(check.name);
 
+if (flags.accept) cpSync(workspace.path('programs/released'), inKit('programs/released'), { recursive: true });
 if (failed.length === 0) workspace.remove();
 else {
   console.log(

@@ -16,7 +16,7 @@ function filesOf(project: string): readonly string[] {
 
 // The dependency and lint rules use these TypeScript projects to decide which folders are allowed to do I/O.
 it('every file belongs to exactly one TypeScript project: pure, edge, or the page of the debugger or the dashboard', () => {
-  const all = ts.sys.readDirectory(repository, ['.ts', '.tsx', '.cts'], [...OUTPUTS, 'checks/compatibility/kits']);
+  const all = ts.sys.readDirectory(repository, ['.ts', '.tsx', '.cts'], [...OUTPUTS, 'checks/compatibility']);
   const page = PAGES.flatMap((folder) => ts.sys.readDirectory(resolve(repository, folder), ['.ts', '.tsx']));
   const projects = [...page, ...filesOf('tsconfig.pure.json'), ...filesOf('tsconfig.edge.json')];
   const names = (files: readonly string[]): string[] => files.map((file) => relative(repository, file)).sort();

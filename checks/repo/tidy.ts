@@ -6,7 +6,6 @@ import { pathToFileURL } from 'node:url';
 
 const MAX_CODE_LINES = 400;
 const MAX_FOLDER_SOURCES = 24;
-const FROZEN_KITS = 'checks/compatibility/kits';
 
 const TOP_LEVEL_FOLDERS: ReadonlySet<string> = new Set([
   '.ci',
@@ -105,13 +104,9 @@ export function checkContent(path: string, text: string, isExempt: boolean): str
 }
 
 function main(): void {
-  const listed = execFileSync(
-    'git',
-    ['ls-files', '-z', '--cached', '--others', '--exclude-standard', `:!${FROZEN_KITS}`],
-    {
-      encoding: 'utf8',
-    },
-  );
+  const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
+    encoding: 'utf8',
+  });
   const paths = listed.split('\0').filter((path) => path !== '' && existsSync(path));
   const exceptions = JSON.parse(readFileSync(resolve('checks/repo/exceptions.json'), 'utf8')) as { maxLines: string[] };
   const problems: string[] = exceptions.maxLines

@@ -11,7 +11,7 @@ const OMITTED_BY_QUICK_RUN = `npm test runs every unit test, the frozen fingerpr
   most tests of nodes, databases, commands and browsers  npx vitest run --project node
   most examples and other tests in their own process     npx vitest run --project isolated
   the static checks                                      npm run check
-  the compatibility kits                                 .ci/compatibility
+  the compatibility kit                                  .ci/compatibility
 .ci/run runs all of these.
 `;
 

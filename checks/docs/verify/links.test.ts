@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 
-const pages = execFileSync('git', ['ls-files', '*.md', ':!docs/reference/api', ':!checks/compatibility/kits'], {
+const pages = execFileSync('git', ['ls-files', '*.md', ':!docs/reference/api'], {
   encoding: 'utf8',
 })
   .trim()
