@@ -26,7 +26,10 @@ export interface HoldOptions {
 /** A lock or a leadership that the coordinator has granted. */
 export type Right = Omit<Held, 'signal'>;
 
-/** One attempt to get a right and keep it. A claim that is lost cannot be used again. */
+/**
+ * One attempt to get a right and keep it. The code that acquires the right calls `onRelease` for each thing that it
+ * takes, such as a lease, and `lose` when one of them is gone. A claim that is lost cannot be used again.
+ */
 export class Claim {
   /** Aborts when the right is lost, the node stops, or the caller aborts. */
   readonly signal: AbortSignal;
@@ -77,7 +80,9 @@ export class Claim {
       if (this.loss !== undefined) return;
       const txn = { type: 'txn', requestId: newRequestId(), compare: guard, then: [], else: [] } as const;
       askOnce(this.node, txn, { timeoutMs: this.ttlMs }).then(
-        ({ succeeded }) => succeeded || this.lose('its key in the store was deleted or replaced'),
+        ({ succeeded }) => {
+          if (!succeeded) this.lose('its key in the store was deleted or replaced');
+        },
         () => undefined,
       );
     });

@@ -79,6 +79,7 @@ class Client implements CoordinatorClient {
   readonly #holders: Holders;
   /** The reads that find the first revision of new watches. */
   readonly #watchStarts = new Set<Promise<number>>();
+  /** The cached result of `#canLock`. */
   #hasOneOrder: boolean | undefined;
 
   constructor(node: RunningNode) {

@@ -9,6 +9,8 @@ const CAMPAIGN_EVERY_MS = 1000;
 /** How long to wait for the coordinator to confirm a resignation. It completes the resignation by itself. */
 const RESIGN_MS = 2000;
 const RESIGN_AGAIN_MS = 50;
+/** In the coordinator's protocol, a resignation with this token withdraws a candidate that has not won. */
+const NOT_ELECTED = 0;
 
 /** Campaigns in one of the coordinator's elections, and resigns when the claim is lost or released. */
 export function winElection(claim: Claim, election: string): Promise<Right> {
@@ -17,13 +19,18 @@ export function winElection(claim: Claim, election: string): Promise<Right> {
   return unlessAborted(won, claim.signal);
 }
 
-/** Has a connection of its own, because the coordinator tells candidates apart by their addresses. */
+/**
+ * One campaign, from the first `campaign` message to the confirmed resignation. It has a connection of its own, because
+ * the coordinator tells candidates apart by their addresses.
+ */
 class Candidate {
   readonly #connection: LocalClient;
   readonly #campaigning: LinkedController;
   /** The token of each resignation that has no reply yet, by question id. */
   readonly #resignations = new Map<number, number>();
-  #token = 0;
+  /** Set once the candidate has won. */
+  #token: number | undefined;
+  /** Called when every resignation has been confirmed. */
   #resigned = (): void => undefined;
   #leaving: Promise<void> | undefined;
 
@@ -60,14 +67,14 @@ class Candidate {
     if (message.type === 'elected') {
       // Only the new token can end a leadership that was won while the resignation was on its way.
       if (this.#campaigning.signal.aborted) return this.#resign(message.token);
-      if (this.#token === 0) this.elected({ token: message.token, guard: [message.guard] });
+      if (this.#token === undefined) this.elected({ token: message.token, guard: [message.guard] });
       else if (this.#token !== message.token) this.claim.lose('the coordinator has held a new election');
       this.#token = message.token;
     } else if (message.type === 'deposed') {
       this.claim.lose('the coordinator has deposed this leader');
     } else if (message.type === 'failed' && message.error === 'invalid') {
       this.refused(new RequestError('invalid', `${this.claim.what} was refused: ${message.detail}`, false));
-      if (this.#token > 0) this.claim.lose(message.detail);
+      if (this.#token !== undefined) this.claim.lose(message.detail);
     }
   }
 
@@ -76,8 +83,9 @@ class Candidate {
     this.#resignations.set(this.#send({ type: 'resign', election: this.election, token }), token);
   }
 
+  /** A resignation is dropped if the coordinator actor is restarting or overloaded. It is then sent again. */
   #resignationEnded(questionId: number, wasDropped: boolean): void {
-    const token = this.#resignations.get(questionId) ?? 0;
+    const token = this.#resignations.get(questionId) ?? NOT_ELECTED;
     const forget = (): void => {
       this.#resignations.delete(questionId);
       if (this.#resignations.size === 0) this.#resigned();
@@ -97,9 +105,9 @@ class Candidate {
     this.#campaigning.abort();
     const waiting = new LinkedController(this.claim.ended);
     this.#resigned = () => waiting.abort();
-    if (this.#token > 0) this.#resign(this.#token);
+    if (this.#token !== undefined) this.#resign(this.#token);
     // A leader that was deposed may be a waiting candidate again.
-    this.#resign(0);
+    this.#resign(NOT_ELECTED);
     await sleep(RESIGN_MS, waiting.signal).catch(() => undefined);
     this.#connection.close();
   }

@@ -18,7 +18,10 @@ export interface Holdable {
   acquire(claim: Claim): Promise<Right>;
 }
 
-/** Runs functions while they hold a right. */
+/**
+ * Implements `lock` and `lead`. A call waits for its turn among the callers on this node, acquires the right from the
+ * coordinator, runs its function, and releases the right.
+ */
 export class Holders {
   /**
    * For each right, a promise that resolves when its last caller has finished. Only one caller per node talks to the
@@ -50,7 +53,7 @@ export class Holders {
         // For the caller, `mayHaveHappened` is about the work, which has not started.
         return withoutEffect(interruptionOf(this.node, what, signal) ?? error);
       }
-      return await run(claim, right, work);
+      return await runWhileHeld(claim, right, work);
     } finally {
       wanted.unlink();
       turn.end(claim);
@@ -61,13 +64,16 @@ export class Holders {
     const turn = new Turn(this.#lastTurns.get(what));
     const { finished } = turn;
     this.#lastTurns.set(what, finished);
-    void finished.then(() => this.#lastTurns.get(what) === finished && this.#lastTurns.delete(what));
+    void finished.then(() => {
+      if (this.#lastTurns.get(what) === finished) this.#lastTurns.delete(what);
+    });
     return turn;
   }
 }
 
 /** A caller's place among the callers on its node. */
 class Turn {
+  /** Resolves when this caller and all earlier ones have ended, and have released their claims. */
   readonly finished: Promise<unknown>;
   end: (claim: Claim | undefined) => void = () => undefined;
 
@@ -98,10 +104,18 @@ function isUsable(claim: Claim): boolean {
   return !claim.signal.aborted;
 }
 
-async function run<T>(claim: Claim, { token, guard }: Right, work: (held: Held) => T | PromiseLike<T>): Promise<T> {
+/**
+ * Runs the work, and then releases the claim. If the right was lost meanwhile, that error replaces the work's outcome.
+ */
+async function runWhileHeld<T>(
+  claim: Claim,
+  { token, guard }: Right,
+  work: (held: Held) => T | PromiseLike<T>,
+): Promise<T> {
   const { node, what, signal } = claim;
   claim.keepChecking(guard);
-  const [outcome] = await Promise.allSettled([(async () => work({ token, signal, guard: structuredClone(guard) }))()]);
+  const start = async (): Promise<T> => work({ token, signal, guard: structuredClone(guard) });
+  const [outcome] = await Promise.allSettled([start()]);
   claim.checkDeadline();
   const cause = outcome.status === 'rejected' ? { cause: outcome.reason as unknown } : {};
   if (node.signal.aborted) {

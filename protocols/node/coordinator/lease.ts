@@ -29,8 +29,13 @@ export async function keepLease(claim: Claim): Promise<string> {
     const sentMs = performance.now();
     if (sentMs >= claim.deadlineMs || sentMs - renewedMs < ttlMs * RENEW_AFTER) return;
     askOnce(node, { type: 'lease-keep-alive', leaseId }, { timeoutMs: ttlMs }).then(
-      () => extend((renewedMs = Math.max(renewedMs, sentMs))),
-      (error: unknown) => isLeaseGone(error) && claim.lose('the store has ended its lease'),
+      () => {
+        renewedMs = Math.max(renewedMs, sentMs);
+        extend(renewedMs);
+      },
+      (error: unknown) => {
+        if (isLeaseGone(error)) claim.lose('the store has ended its lease');
+      },
     );
   });
   return leaseId;

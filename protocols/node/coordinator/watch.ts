@@ -29,7 +29,9 @@ export async function* eventsFrom(
   fromRevision: number,
   signal: AbortSignal,
 ): AsyncGenerator<WatchEvent, void> {
-  for (let nextRevision = fromRevision; !signal.aborted;) {
+  let nextRevision = fromRevision;
+  // A subscription closes when the consumer falls behind. The next one continues where it stopped.
+  while (!signal.aborted) {
     const subscription = new Subscription(node, prefix, nextRevision, signal);
     try {
       for (let events = await subscription.take(); events.length > 0; events = await subscription.take()) {
@@ -41,7 +43,7 @@ export async function* eventsFrom(
     } finally {
       subscription.close();
     }
-    ({ nextRevision } = subscription);
+    nextRevision = subscription.nextRevision;
   }
 }
 

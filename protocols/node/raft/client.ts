@@ -126,6 +126,7 @@ class Member {
       throw invalid(`requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`);
     const call = callOf(name, input);
     const requestId = `${name}:${id}`;
+    // A log index from before the command could have been applied, so it stays fixed once an attempt is in doubt.
     let after = 0;
     const outcome = await retry(name, options, (attempt, mayHaveHappened) => {
       if (!mayHaveHappened) after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
@@ -145,6 +146,7 @@ class Member {
     return resultOf(outcome, false);
   }
 
+  /** Takes at least two attempts of `retry`: one adds a learner, and a later one promotes it when it has caught up. */
   async add(added: string, options: RequestOptions): Promise<void> {
     checkOptions('addMember', options, REQUEST_OPTIONS);
     if (!this.#isKnown(added)) throw invalid(`${added} is not a peer; add its address on every node, with setPeers()`);
@@ -168,9 +170,9 @@ class Member {
         if (mayHaveHappened || this.#isKnown(removed)) return;
         throw invalid(`${removed} is not a member; the members are ${[...voters, ...learners].join(', ')}`);
       }
-      const left = voters.filter((voter) => voter !== removed);
-      const down = left.filter((voter) => voter !== node.node && !node.isConnectedTo(voter));
-      if (down.length > 0 && 2 * down.length >= left.length)
+      const remaining = voters.filter((voter) => voter !== removed);
+      const down = remaining.filter((voter) => voter !== node.node && !node.isConnectedTo(voter));
+      if (down.length > 0 && 2 * down.length >= remaining.length)
         throw new RequestError('unavailable', `the others would have no quorum, because of ${down.join(', ')}`, false);
       await this.#change('remove', removed, attempt);
     });
@@ -185,6 +187,7 @@ class Member {
     return [...voters, ...learners].includes(this.node.node);
   }
 
+  /** The members with which the group was first started. */
   #founders(): readonly string[] {
     return this.node.stateOf(this.actor, ({ parameters }: RaftState) => parameters.members) ?? [];
   }
@@ -200,13 +203,15 @@ class Member {
     const { members } = await this.node
       .ask(`${added}/${this.actor}`, { type: 'get-founders' }, attempt)
       .catch(withoutEffect);
-    const [theirs, ours] = [members as readonly string[], this.#founders()].map((ids) => ids.toSorted().join(', '));
+    const theirs = (members as readonly string[]).toSorted().join(', ');
+    const ours = this.#founders().toSorted().join(', ');
     if (theirs === ours) return;
     throw invalid(`${added} has members [${theirs}]; start it with members [${ours}] and an empty data directory`);
   }
 
   async #change(change: 'add-learner' | 'add-voter' | 'remove', node: string, attempt: AttemptOptions): Promise<void> {
-    const [requestId, changes] = [crypto.randomUUID(), [{ change, node }]];
+    const requestId = crypto.randomUUID();
+    const changes = [{ change, node }];
     await this.#ask({ type: 'change-configuration', requestId, changes, transition: 'simple' }, attempt);
   }
 

@@ -13,7 +13,10 @@ const BYTES_PER_NOTICE = 100;
 /** Each member's open streams. They share one subscription, because Raft never forgets a subscriber. */
 const subscriptions = new WeakMap<RunningNode, Map<string, Set<NoticeStream>>>();
 
-/** Implements `notices()`. The stream starts immediately, not at the first `next`. */
+/**
+ * Implements `notices()`. A notice is a value that a command passes to `notify` when the member applies it. The stream
+ * starts immediately, not at the first `next`.
+ */
 export function streamNotices(node: RunningNode, actor: string, signal: AbortSignal | undefined): NoticeStream {
   const byActor = subscriptions.get(node) ?? new Map<string, Set<NoticeStream>>();
   subscriptions.set(node, byActor);
@@ -42,10 +45,12 @@ function subscribe(node: RunningNode, actor: string): Set<NoticeStream> {
     if (message.type === 'raft-applied') {
       const notices = message.notices.flat() as readonly Encoded[];
       for (const stream of streams) stream.add(notices);
-    } else if (message.type !== 'raft-restored') return;
-    // The first of these messages only says where the subscription starts.
-    else if (isSubscribed) for (const stream of streams) stream.end(missed('this member caught up from a snapshot'));
-    isSubscribed = true;
+      isSubscribed = true;
+    } else if (message.type === 'raft-restored') {
+      // The first message only says where the subscription starts. A later one means that log entries were skipped.
+      if (isSubscribed) for (const stream of streams) stream.end(missed('this member caught up from a snapshot'));
+      isSubscribed = true;
+    }
   };
   node.connect((_id, message) => receive(message as RaftAnswer)).ask(actor, { type: 'subscribe' });
   return streams;
@@ -59,6 +64,7 @@ function missed(why: string): RequestError {
   );
 }
 
+/** Buffers notices for one `for await` loop. */
 class NoticeStream implements AsyncIterableIterator<unknown> {
   /** New notices go into `#incoming`. `#outgoing` holds the older ones in reverse order. */
   #incoming: Encoded[] = [];
@@ -104,7 +110,9 @@ class NoticeStream implements AsyncIterableIterator<unknown> {
   }
 
   return(): Promise<IteratorResult<unknown>> {
-    [this.#incoming, this.#outgoing, this.#ended] = [[], [], { error: undefined }];
+    this.#incoming = [];
+    this.#outgoing = [];
+    this.#ended = { error: undefined };
     this.end();
     return this.next();
   }

@@ -42,10 +42,11 @@ export async function retry<T>(
         throw new RequestError(error.code, error.message, mayHaveHappened, { cause: error.cause ?? error });
       }
       // An attempt without time to get its reply would only make the outcome unknown.
-      const isLast = (): boolean => leftMs() < backoffMs;
+      const isOutOfTime = (): boolean => leftMs() < backoffMs;
       await pause(Math.min(leftMs(), backoffMs), signal);
-      if (isLast()) await pause(leftMs(), signal);
-      if (!isLast() || signal?.aborted === true) continue;
+      if (isOutOfTime()) await pause(leftMs(), signal);
+      // After an abort, the next attempt throws the right error.
+      if (!isOutOfTime() || signal?.aborted === true) continue;
       const message = `${what} did not succeed within ${timeoutMs} ms: ${error.message}`;
       throw new RequestError('timeout', message, mayHaveHappened, { cause: error });
     }

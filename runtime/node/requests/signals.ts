@@ -1,3 +1,5 @@
+/* Helpers for waits and timers that an `AbortSignal` ends. */
+
 type Callback = (reason: unknown) => void;
 
 /** Calls that share a signal share one listener, because Node warns about a signal with more than ten. */
@@ -12,21 +14,22 @@ function listenTo(signal: AbortSignal): Set<Callback> {
 
 /** An `AbortController` that also aborts when one of its parents does. */
 export class LinkedController extends AbortController {
-  readonly #memberships: Set<Callback>[] = [];
+  /** The callbacks of each parent. `#follow` is one of them until `unlink`. */
+  readonly #parentCallbacks: Set<Callback>[] = [];
   readonly #follow: Callback = (reason) => this.abort(reason);
 
   constructor(...parents: readonly (AbortSignal | undefined)[]) {
     super();
     for (const parent of parents) {
       if (parent?.aborted === true) this.abort(parent.reason);
-      else if (parent !== undefined) this.#memberships.push(callbacksOf.get(parent) ?? listenTo(parent));
+      else if (parent !== undefined) this.#parentCallbacks.push(callbacksOf.get(parent) ?? listenTo(parent));
     }
-    for (const callbacks of this.#memberships) callbacks.add(this.#follow);
+    for (const callbacks of this.#parentCallbacks) callbacks.add(this.#follow);
   }
 
   /** Lets go of the parents, which may live as long as the process. */
   unlink(): void {
-    for (const callbacks of this.#memberships) callbacks.delete(this.#follow);
+    for (const callbacks of this.#parentCallbacks) callbacks.delete(this.#follow);
   }
 }
 

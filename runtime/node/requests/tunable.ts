@@ -1,4 +1,8 @@
-// Marks the limits that only affect speed. The product scenarios replace this module, so that a few runs fill several pages.
+/*
+ * These functions return their argument. They mark the limits that only affect speed, as in `PAGE = tunableCount(200)`.
+ * The scenarios of props/product replace this module with one that shrinks the limits, so that a few runs fill several
+ * pages.
+ */
 
 /** A number of items in a page or batch. The code must work with any value from 2 up. */
 export function tunableCount(count: number): number {
