@@ -172,6 +172,13 @@ const layers = [
     from: { path: '^tasks/', pathNot: test },
     to: { path: '^(sim|props|web)/' },
   },
+  {
+    name: 'tasks-lowest-parts',
+    comment: 'The replay engine, the outbox and the guards import nothing else from tasks/.',
+    severity: 'error',
+    from: { path: '^tasks/(replay|outbox|guards)/', pathNot: [test, fixture] },
+    to: { path: '^tasks/', pathNot: '^tasks/$1/' },
+  },
   only(
     'sim-core',
     'The simulator imports the runtime core and its own core; threads, files and the inspector live in its edge folders.',

@@ -52,7 +52,13 @@ const ABORTED_MAX = 16;
 /** A result waits at most this long for its event, because the response to a write can be lost. */
 const REPORT_MS = 1_000;
 
-/** Emits an event each time this process writes an attempt's outcome to the store. Events are in write order. */
+/**
+ * Emits an event each time this process writes an attempt's outcome to the store. Events are in write order.
+ *
+ * When a handler ends, `watching` keeps its input and its result or error. When the outcome is durable, the backend
+ * calls `stored`, which emits the event with those details. `run.result()` resolves only after that event: see
+ * `afterEventOf`.
+ */
 export class AttemptEvents {
   /** Event details by run id. An entry is kept from the time the handler ends until the outcome is durable. */
   readonly #details = new Map<string, { readonly attempt: number; readonly details: AttemptDetails }>();
@@ -105,28 +111,40 @@ export class AttemptEvents {
 
   /** Calls `then` after this process has emitted the event of a finished run, if the run has one here. */
   afterEventOf(run: Execution | null, then: () => void): void {
-    const afterQueue = (): void => void (this.#queue?.then(then) ?? then());
+    const afterQueue = (): void => {
+      if (this.#queue === undefined) then();
+      else void this.#queue.then(then);
+    };
     const last = run?.history.at(-1);
     const isByHandler = last?.outcome === 'succeeded' || last?.outcome === 'failed';
     if (run === null || !isByHandler || this.#details.get(run.executionId)?.attempt !== last.attempt)
       return afterQueue();
     // The watch of the store was faster than the response to this process's own write.
-    const runId = run.executionId;
-    if (!this.#awaited.has(runId)) {
-      let resolve!: () => void;
-      const stored = settledWithin(new Promise<void>((given) => (resolve = given)), REPORT_MS);
-      this.#awaited.set(runId, { resolve, stored: stored.then(() => void this.#awaited.delete(runId)) });
-    }
-    void this.#awaited.get(runId)!.stored.then(afterQueue);
+    void this.#whenStored(run.executionId).then(afterQueue);
+  }
+
+  /** Resolves when `stored` is called for the run, or after `REPORT_MS`. */
+  #whenStored(runId: string): Promise<void> {
+    const awaited = this.#awaited.get(runId);
+    if (awaited !== undefined) return awaited.stored;
+    let resolve = (): void => undefined;
+    const called = new Promise<void>((given) => (resolve = given));
+    const stored = settledWithin(called, REPORT_MS).then(() => void this.#awaited.delete(runId));
+    this.#awaited.set(runId, { resolve, stored });
+    return stored;
   }
 
   #keep({ executionId: runId, attempt, signal }: Parameters<TaskFunction>[1], details: AttemptDetails): void {
     if ((this.#details.get(runId)?.attempt ?? 0) > attempt) return;
-    if (this.#details.size >= DETAILS_MAX) this.#details.delete(this.#details.keys().next().value!);
+    if (this.#details.size >= DETAILS_MAX) {
+      const [oldestRunId] = this.#details.keys();
+      if (oldestRunId !== undefined) this.#details.delete(oldestRunId);
+    }
     this.#details.set(runId, { attempt, details });
     if (!signal.aborted) return;
     this.#aborted.push({ runId, attempt, outcome: 'lost' });
-    if (this.#aborted.length > ABORTED_MAX) this.#take(this.#aborted.shift()!);
+    const oldest = this.#aborted.length > ABORTED_MAX ? this.#aborted.shift() : undefined;
+    if (oldest !== undefined) this.#take(oldest);
   }
 
   /**

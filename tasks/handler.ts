@@ -62,10 +62,12 @@ export function requireHandler(name: string, handler: unknown): void {
   if (typeof handler !== 'function') throw new TypeError(`"${name}" needs a function as its handler`);
 }
 
+/** Adapts a handler to the function executor, which calls it for each attempt. */
 export function taskFunctionOf(handler: LoggingHandler<never, unknown, never>): TaskFunction {
   return (input, context) => handler(input as never, taskContextOf(context, handler) as HandlerContext<never>);
 }
 
+/** The public part of the executor's context. `handler` is noted, so that `inThread` can tell whether it is wrapped. */
 export function taskContextOf(context: FunctionContext, handler: unknown): HandlerContext {
   context[HANDLER] = handler;
   const { idempotencyKey, fencingToken, attempt, nominalMs } = context;
@@ -83,8 +85,8 @@ export function taskContextOf(context: FunctionContext, handler: unknown): Handl
   return withSignal(fields, context);
 }
 
-/** These apply only to a submission with a key. */
-const OF_KEYS = ['dedupeForMs', 'dedupeWhileOpen'];
+/** These options apply only to a submission with a key. */
+const KEY_OPTIONS = ['dedupeForMs', 'dedupeWhileOpen'];
 
 /**
  * A run has the options that its producer gave it. This wraps a handler, so that it warns once about each option that
@@ -101,9 +103,9 @@ export function checkingOptions(
   return (input, context) => {
     const { details, stepsBefore } = context[WORK] ?? {};
     // Some options of a sharded task belong to the whole run, and not to its shards.
-    const given = stepsBefore === undefined ? details?.options : undefined;
+    const runOptions = stepsBefore === undefined ? details?.options : undefined;
     const isLacking = (option: string): boolean =>
-      given?.includes(option) === false && (!OF_KEYS.includes(option) || given.includes('key'));
+      runOptions?.includes(option) === false && (!KEY_OPTIONS.includes(option) || runOptions.includes('key'));
     if (unreported.some(isLacking)) {
       warn({
         task: name,
@@ -118,11 +120,11 @@ export function checkingOptions(
   };
 }
 
+/** The names of the options that a task's runs would have if they were submitted with `options`. */
 function declaredNames(name: string, options: TaskOptions): string[] {
   try {
-    return customOptionsOf(definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any')).filter(
-      (one) => one !== 'key',
-    );
+    const definition = definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any');
+    return customOptionsOf(definition).filter((option) => option !== 'key');
   } catch {
     // `submit` reports an invalid option.
     return [];

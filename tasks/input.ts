@@ -62,6 +62,7 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
   };
 }
 
+/** The stored form of an attempt's input. */
 export function inputOfWork(work: WorkInput | undefined): StoredValue {
   return work?.executor.kind === 'function'
     ? storedValue(work.executor.input, work.executor.inputTypes)
@@ -73,8 +74,9 @@ export function invalidInput(issues: readonly StandardSchemaV1.Issue[]): Permane
 }
 
 /**
- * Parses the decoded input. Storing it has turned undefined into null, and dropped undefined fields. If the schema
- * rejects the input, this tries the other of null and undefined, or puts those fields back.
+ * Parses the decoded input. A schema should accept the stored form of every input that it accepted as given. But
+ * storing turns undefined into null, and drops undefined fields: `{ note: undefined }` comes back as `{}`. So if the
+ * schema rejects the input, this puts those fields back, or tries the other of null and undefined.
  */
 export async function parseInput(
   schema: StandardSchemaV1,
@@ -85,14 +87,15 @@ export async function parseInput(
   const parsed = await schema['~standard'].validate(isAbsent ? undefined : input);
   if (parsed.issues === undefined) return parsed;
   if (input !== null)
-    return namesAbsent(types) ? schema['~standard'].validate(decodeValue(value, types, true)) : parsed;
-  const other = await schema['~standard'].validate(isAbsent ? null : undefined);
-  return other.issues === undefined ? other : parsed;
+    return hasUndefinedField(types) ? schema['~standard'].validate(decodeValue(value, types, true)) : parsed;
+  const swapped = await schema['~standard'].validate(isAbsent ? null : undefined);
+  return swapped.issues === undefined ? swapped : parsed;
 }
 
-function namesAbsent(types: StoredValue['types']): boolean {
+/** Whether the type notes of a stored value say that some field was undefined. */
+function hasUndefinedField(types: StoredValue['types']): boolean {
   return typeof types === 'object' && types !== null
-    ? Object.values(types).some(namesAbsent)
+    ? Object.values(types).some(hasUndefinedField)
     : types === ABSENT_INPUT.types;
 }
 

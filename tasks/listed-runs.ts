@@ -51,30 +51,34 @@ const PAGE = tunableCount(200);
 /** Without a state, a list with a cursor holds only finished runs. */
 const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
 
+/** Implements `Scheduler.runs`. Without a state, it reads three lists in turn: running, pending and finished runs. */
 export async function* listRuns(
   client: () => SubmittingClient,
   runs: Runs,
   filter: RunFilter,
 ): AsyncGenerator<ListedRun, void> {
   const query = queryOf(filter);
-  const parts: readonly Partial<SearchQuery>[] =
+  const lists: readonly Partial<SearchQuery>[] =
     filter.state === undefined ? [{ state: 'RUNNING' }, { state: 'PENDING' }, { before: NEWEST }] : [{}];
   // A run may change its state while the list is read.
   const listedOpen = new Set<string>();
   let hasReportedGaps = false;
-  for (const part of parts) {
-    let { before } = part;
+  for (const list of lists) {
+    let { before } = list;
     do {
-      const request = { type: 'list', ...query, ...part, ...(before && { before }) } as const;
+      const request = { type: 'list', ...query, ...list, ...(before && { before }) } as const;
       const { open, done, next, gaps = [] } = unwrapReply(await client().ask(request)) as Listed;
-      for (const { fromMs, toMs, reason } of hasReportedGaps ? [] : gaps) {
-        filter.onGap?.({ from: new Date(fromMs), to: new Date(toMs), reason });
+      // Several pages can list the gaps, but they are reported once.
+      if (!hasReportedGaps && gaps.length > 0) {
         hasReportedGaps = true;
+        for (const { fromMs, toMs, reason } of gaps)
+          filter.onGap?.({ from: new Date(fromMs), to: new Date(toMs), reason });
       }
       for (const execution of [...open, ...done]) {
         const { executionId, state } = execution;
-        if (runIdOf(executionId) !== executionId || listedOpen.has(executionId)) continue;
-        if (parts.length > 1 && !isTerminal(state)) listedOpen.add(executionId);
+        const isWorkflowStep = runIdOf(executionId) !== executionId;
+        if (isWorkflowStep || listedOpen.has(executionId)) continue;
+        if (lists.length > 1 && !isTerminal(state)) listedOpen.add(executionId);
         yield { ...runs.of(executionId), ...detailsOf(execution) };
       }
       before = next;
@@ -90,7 +94,11 @@ function queryOf(filter: RunFilter): SearchQuery {
   const expect = (isValid: boolean, field: keyof RunFilter, form: string): void => {
     if (!isValid && filter[field] !== undefined) throw new TaskRejected(`${field}: expected ${form}`);
   };
-  expect(EXECUTION_STATES.includes(filter.state!), 'state', `one of ${EXECUTION_STATES.join(', ')}`);
+  expect(
+    EXECUTION_STATES.some((state) => state === filter.state),
+    'state',
+    `one of ${EXECUTION_STATES.join(', ')}`,
+  );
   for (const field of ['task', 'namespace', 'name', 'key', 'error'] as const) {
     const mayBeEmpty = field === 'task' || field === 'namespace';
     expect(
@@ -99,10 +107,10 @@ function queryOf(filter: RunFilter): SearchQuery {
       'a string that is not empty',
     );
   }
-  const { attributes } = filter;
+  const { attributes = {} } = filter;
   const isRecord = Object(attributes) === attributes && !Array.isArray(attributes);
   expect(
-    isRecord && Object.values(attributes!).every((value) => typeof value === 'string'),
+    isRecord && Object.values(attributes).every((value) => typeof value === 'string'),
     'attributes',
     'an object of strings',
   );

@@ -10,6 +10,8 @@ import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { storedInput } from './input.js';
 import { withoutUndefined } from '../service/client/without-undefined.js';
 
+/* How the library sends requests to the scheduler's API actor, and turns its replies into results or errors. */
+
 /** While the outcome of an idempotent request is unknown, a connection resends it for up to this many timeouts. */
 export const UNKNOWN_OUTCOME_TIMEOUTS = 3;
 

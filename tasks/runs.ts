@@ -163,8 +163,10 @@ function executionIdOf(runId: string, step: string | undefined): string {
   return step === undefined ? runId : stepExecutionId(runId, step);
 }
 
+/** The reason for which a run failed, which is usually that of its last attempt. */
 export function whyFailed({ history, createdMs, reason }: Execution): string {
-  // Only a receipt or the marker of a dedupe key has no creation time.
+  // A run without a creation time has left the history. Only a summary remains: a receipt, or the marker of a dedupe
+  // key.
   if (createdMs === 0) return reason ?? 'the reason is no longer stored';
   const last = history.at(-1);
   return last === undefined ? 'no attempt was made' : reasonOf(last);
@@ -175,11 +177,12 @@ export function resultOf(execution: Execution): unknown {
   const { executionId, task, state, steps } = execution;
   if (state === 'SUCCEEDED') {
     if (steps === undefined) return decodedResult(execution);
+    // A sharded or broadcast task is stored as a workflow with one step.
     if (fannedStepOf(task) !== undefined) return decodedResult(steps[0] ?? { result: null });
     return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));
   }
   const hasReason = execution.undo?.state === 'UNDO_FAILED' || execution.reason !== undefined;
-  const leftover = hasReason ? `: ${whyFailed(execution)}` : '';
-  const why = state === 'CANCELLED' ? `was cancelled${leftover}` : `failed: ${whyFailed(execution)}`;
+  const cancelDetail = hasReason ? `: ${whyFailed(execution)}` : '';
+  const why = state === 'CANCELLED' ? `was cancelled${cancelDetail}` : `failed: ${whyFailed(execution)}`;
   throw new TaskFailed(`${executionId} ${why}`, executionId, state === 'CANCELLED' ? state : 'FAILED');
 }

@@ -239,7 +239,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     if (backend.reload === undefined || !('config' in this.#settings)) {
       throw new TypeError('reload: only a scheduler with a config has files to reload');
     }
-    return this.#onNode(() => backend.reload!());
+    return this.#onNode(backend.reload.bind(backend));
   }
 
   /** Creates a workflow: a task made of steps, which you add with `step`. `schema` validates its input. */
@@ -279,10 +279,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   start(): Promise<void> {
     if (this.#closing !== undefined)
       return Promise.reject(new SchedulerUnavailable(`${CLOSED}; create a new one`, false));
-    return (this.#starting ??= this.#onNode(() => this.#start()).catch((error: unknown) => {
+    this.#starting ??= this.#onNode(() => this.#start()).catch((error: unknown) => {
       this.#starting = undefined;
       throw error;
-    }));
+    });
+    return this.#starting;
   }
 
   /**
@@ -354,7 +355,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       events: this.#events,
       logAs: (node) => {
         const write = settings.log ?? warningsOf(lineLog(node));
-        return (this.#log = (...line) => inCleanContext(() => write(...line)));
+        this.#log = (...line) => inCleanContext(() => write(...line));
+        return this.#log;
       },
       halted: () => void this.close({ graceMs: 0 }),
     });

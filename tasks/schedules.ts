@@ -123,7 +123,8 @@ export class Schedules {
    */
   async backfill(id: string, span: { readonly from: Date; readonly to: Date }): Promise<number> {
     requireKnown(span, { from: true, to: true });
-    const [afterMs, endMs] = [timeMsOf('from', span.from) - 1, timeMsOf('to', span.to)];
+    const afterMs = timeMsOf('from', span.from) - 1;
+    const endMs = timeMsOf('to', span.to);
     const request = { type: 'backfill-schedule', taskId: id, afterMs, endMs } as const;
     return (await sendRequest(this.client(), request, 'backfill-begun')).ticks;
   }

@@ -65,9 +65,10 @@ export class Services {
       await sendRequest(client, { type: 'register-instance', registration }, 'instance-registered');
     };
     const key = `${service}/${instance}`;
-    const first = inCleanContextOn(this.time, () => Promise.resolve(this.#kept.get(key)?.stop()).then(renew));
+    // An earlier registration of this instance stops first, so that its renewals cannot overwrite this one.
+    const registered = inCleanContextOn(this.time, () => Promise.resolve(this.#kept.get(key)?.stop()).then(renew));
     const stopping = new AbortController();
-    const renewing = first.then(
+    const renewing = registered.then(
       () => inCleanContextOn(this.time, () => keepRenewing(ttlMs, stopping.signal, renew, onError)),
       () => undefined,
     );
@@ -76,7 +77,7 @@ export class Services {
       return renewing;
     };
     this.#kept.set(key, { service, instance, stop });
-    await first;
+    await registered;
   }
 
   /** Removes an instance immediately. The instance reappears if another process keeps renewing its registration. */
@@ -105,12 +106,12 @@ export class Services {
     { signal }: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<readonly ServiceInstance[], void> {
     const client = this.client();
-    const outlast = (error: unknown): Promise<undefined> => {
+    const pauseIfUnavailable = (error: unknown): Promise<undefined> => {
       if (!(error instanceof SchedulerUnavailable)) throw error;
       return wait(WATCH_AGAIN_MS, undefined, { ref: false });
     };
     return watchInstances(
-      (unlike) => sendRequest(client, { type: 'instances', service, unlike }, 'instances').catch(outlast),
+      (unlike) => sendRequest(client, { type: 'instances', service, unlike }, 'instances').catch(pauseIfUnavailable),
       signal === undefined ? this.#closing.signal : AbortSignal.any([signal, this.#closing.signal]),
     );
   }

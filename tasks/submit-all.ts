@@ -20,9 +20,11 @@ export async function submitAll<Input, Result>(
     // The promise is awaited later, with the rest of its batch. Without this handler, an earlier rejection would count
     // as unhandled.
     response.catch(() => undefined);
-    if (group.push(response) === BATCH_SIZE) results.push(...(await Promise.all(group.splice(0))));
-    else if (clock.monotonicMs() >= turnEndsMs) await clock.nextTurn();
-    else continue;
+    group.push(response);
+    const isGroupFull = group.length === BATCH_SIZE;
+    if (!isGroupFull && clock.monotonicMs() < turnEndsMs) continue;
+    if (isGroupFull) results.push(...(await Promise.all(group.splice(0))));
+    else await clock.nextTurn();
     turnEndsMs = clock.monotonicMs() + TURN_MS;
   }
   return results.concat(await Promise.all(group));

@@ -1,3 +1,4 @@
+import { assert } from '../runtime/assert.js';
 import type { CronSchedule, Retry, Route, Schedule, StartLimit, TaskDefinition } from '../scheduler/index.js';
 import {
   ALIASES,
@@ -266,7 +267,8 @@ function withStoredName<Options extends object>(
 ): Options {
   const value: unknown = Reflect.get(options, alias);
   if (value === undefined) return options;
-  const stored = ALIASES[alias]!;
+  const stored = ALIASES[alias];
+  assert(stored !== undefined, 'the option has a stored name');
   const error =
     Reflect.get(options, stored) === undefined ? validate(value, path) : `${path}: ${bothNamesError(alias)}`;
   if (error !== undefined) throw new TaskRejected(error);
@@ -327,11 +329,13 @@ function limitOf(name: string, limit: LimitOptions): StartLimit {
   return { ...withConcurrency(limit, FIELDS.limit.atOnce, 'limit.'), key: keyOf('limit.key', limit.key ?? name) };
 }
 
+/** Like `keyOf`, for a fairness key or an order key, which cannot be empty. */
 function flowKeyOf(option: string, key: unknown): string {
   if (key === '') throw new TaskRejected(`${option}: is empty; give a key, or omit the option`);
   return keyOf(option, key);
 }
 
+/** Validates a key that the application has chosen, and returns its stored form. `option` names it in errors. */
 export function keyOf(option: string, key: unknown): string {
   if (typeof key !== 'string')
     throw new TaskRejected(`${option}: expected a string, got ${key === null ? 'null' : typeof key}`);
@@ -371,6 +375,7 @@ export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptio
   );
 }
 
+/** When a submitted run is due: now, or after the delay that `delayMs` or `at` gives. */
 export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Schedule {
   requireKnown(options, SUBMIT_OPTIONS);
   const { delayMs, at } = options;

@@ -32,7 +32,7 @@ import {
 } from './task-options.js';
 import { Versions } from './versions.js';
 import { storedInput, validInput } from './input.js';
-import { submitInTransaction } from './transactions.js';
+import { submitInTransaction, submitOneInTransaction } from './transactions.js';
 
 /** A named kind of work that can be submitted and scheduled. Created by `Scheduler.handle`, `durable` or `task`. */
 export class Task<Input, Result, Signals = AnySignals> extends Submittable {
@@ -65,6 +65,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     return new Task(this.name, this.options, this.submitter, this.schema, broadcastOf(options)[0]);
   }
 
+  /** Marks the definition as durable, or wraps it in the workflow that runs its shards or its broadcast. */
   #withKind(task: TaskDefinition): TaskDefinition {
     if (this.fanOut === undefined) return this.kind === 'durable' ? { ...task, durable: true } : task;
     // For a sharded or broadcast task, `heartbeatMs` applies to each child run. The parent sends no heartbeats.
@@ -72,7 +73,11 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     return { ...whole, ...fannedOut(task, this.fanOut) };
   }
 
-  /** Stays synchronous without a schema, so that `submitAll` can measure how long encoding blocks the event loop. */
+  /**
+   * Builds the definition of one submission. It stays synchronous without a schema, so that `submitAll` can measure how
+   * long encoding blocks the event loop. With `isOpaque`, the input is stored as a string that the cluster never
+   * parses.
+   */
   #define(input: Input, options: SubmitOptions, isOpaque = false): TaskDefinition | Promise<TaskDefinition> {
     const ownOptions = optionsOfSubmission(this.options, options);
     const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
@@ -82,6 +87,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
       return this.#withKind(routedAs(task, options));
     };
     if (this.schema !== undefined) return validInput(this.name, this.schema, input, isOpaque).then(define);
+    // A handler in another process may have a schema that tells undefined from null.
     const notesUndefined = this.kind === undefined;
     return define(
       input === undefined && notesUndefined ? ABSENT_INPUT : storedInput(input, 'input', { isOpaque, notesUndefined }),
@@ -103,7 +109,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     const isOpaque = (transaction ?? this.fanOut) === undefined;
     const defined = this.#define(input, options, isOpaque);
     const task = 'then' in defined ? await defined : defined;
-    if (transaction !== undefined) return (await submitInTransaction<Result>(this.submitter, transaction, [task]))[0]!;
+    if (transaction !== undefined) return submitOneInTransaction<Result>(this.submitter, transaction, task);
     return this.submitter.runs.submitted(await submitTask(this.submitter.client, task));
   }
 

@@ -1,3 +1,4 @@
+import { assert } from '../runtime/assert.js';
 import { isInstance } from '../runtime/schema/lost-contents.js';
 import { findDefinitionFault } from '../scheduler/definitions/index.js';
 import {
@@ -31,9 +32,16 @@ const ARRIVAL_POLL_MIN_MS = 10;
 const ARRIVAL_POLL_MAX_MS = 1_000;
 
 const NO_TRANSACTION = 'has no transaction; pass the transaction object, or the client that ran BEGIN';
+/** The schedulers and clients that have already warned of a missing transaction. */
 const warned = new WeakSet<Submitter>();
 
-/** Writes one outbox row per definition in the application's transaction. It sends nothing to the cluster. */
+/**
+ * Writes one outbox row per definition in the application's transaction. It sends nothing to the cluster: a relay
+ * submits the rows after the commit.
+ *
+ * A rollback must undo the rows, so an object without a transaction, such as a pool, is refused. Where the library does
+ * not say which it is, PostgreSQL does: two statements have the same transaction id only inside a transaction.
+ */
 export async function submitInTransaction<Result>(
   submitter: Submitter,
   transaction: DatabaseClient,
@@ -52,13 +60,26 @@ export async function submitInTransaction<Result>(
   return rows.map(({ runId }) => relayedRun(submitter, runId));
 }
 
+/** Like `submitInTransaction`, for one run. */
+export async function submitOneInTransaction<Result>(
+  submitter: Submitter,
+  transaction: DatabaseClient,
+  task: TaskDefinition,
+): Promise<Run<Result>> {
+  const [run] = await submitInTransaction<Result>(submitter, transaction, [task]);
+  assert(run !== undefined, 'each definition gets a run');
+  return run;
+}
+
 /**
  * An application's own function or wrapper may autocommit on purpose, so it is not refused. The check comes last, because
  * a rollback during an earlier check would leave the insert outside the transaction.
  */
 async function insertAndWarn(submitter: Submitter, table: OutboxTable, rows: readonly NewRow[]): Promise<void> {
-  const id = await table.insert(rows);
-  if (id === undefined || warned.has(submitter) || (await table.transactionId().catch(() => id)) === id) return;
+  const insertedIn = await table.insert(rows);
+  if (insertedIn === undefined || warned.has(submitter)) return;
+  const nextStatementIn = await table.transactionId().catch(() => insertedIn);
+  if (nextStatementIn === insertedIn) return;
   warned.add(submitter);
   process.emitWarning(`a rollback will not undo this submission, because its query function ${NO_TRANSACTION}`);
 }
@@ -93,8 +114,12 @@ function databaseClockOf({ clock, realClock }: Submitter): Clock {
   return {
     ...clock,
     after(delayMs, callback) {
-      const timers = [clock, realClock].map((one) => one.after(delayMs, () => (cancel(), callback())));
-      const cancel = (): void => timers.forEach((cancelTimer) => cancelTimer());
+      const fire = (): void => {
+        cancel();
+        callback();
+      };
+      const cancellers = [clock.after(delayMs, fire), realClock.after(delayMs, fire)];
+      const cancel = (): void => cancellers.forEach((cancelTimer) => cancelTimer());
       return cancel;
     },
   };

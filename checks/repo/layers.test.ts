@@ -39,6 +39,7 @@ const forbidden: readonly (readonly [from: string, line: string, rule: string])[
   ['props/to-product.ts', `import './product/scenarios.js';`, 'props-core'],
   ['service/node/to-tasks.ts', `import '../../tasks/index.js';`, 'service'],
   ['tasks/to-sim.ts', `import '../sim/index.js';`, 'tasks'],
+  ['tasks/replay/to-library.ts', `import '../index.js';`, 'tasks-lowest-parts'],
   ['protocols/node/to-scheduler.ts', `import '../../scheduler/index.js';`, 'protocols-node'],
   ['protocols/raft/to-client.ts', `import '../node/index.js';`, 'protocols'],
   ['sim/races/access/to-search.ts', `import '../search/block.js';`, 'sim-order'],

@@ -2,6 +2,7 @@ import type { VirtualTime } from '../../runtime/node/real-time.js';
 import type { Backend, BackendOwner } from './backend.js';
 import { isRemote, type SchedulerSettings } from '../settings.js';
 
+/** Starts a scheduler's backend: a node in this process, a connection to a `url`, or a test's replacement. */
 export interface BackendFactory {
   /** The clock of the scheduler and its backend. Default: real time. */
   readonly time?: VirtualTime | undefined;
@@ -17,6 +18,10 @@ const REMOTE: BackendFactory = Object.freeze({
   start: async (owner: BackendOwner) => (await import('../remote/remote-backend.js')).RemoteBackend.start(owner),
 });
 
+/**
+ * The replacements from `withBackend`. They are kept outside the settings, so that they are not part of the public
+ * type.
+ */
 const factories = new WeakMap<object, BackendFactory>();
 
 /** Returns a copy of `settings`. A `Scheduler` that is constructed with the copy gets its backend from `factory`. */

@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import { FIRST_PAGE } from '../../protocols/recipes/client/page-size.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
@@ -24,7 +25,10 @@ export class CallRefused extends Error {
   }
 }
 
-/** The last records of a journal. A later attempt compares them with the store to detect a restore from a backup. */
+/**
+ * The last records of a journal. A later attempt that still finds them in the store needs only the records after them.
+ * If they differ, the store has been restored from a backup, and the attempt reads the whole journal.
+ */
 export interface JournalEnd {
   /** The start of an append at or before `at`. A read can only start there. */
   readonly readFrom: number;
@@ -51,7 +55,8 @@ export class AttemptJournal {
   readonly #loadedMessages: InboxMessage[] = [];
   /** The `reject` functions of the calls in flight, by call id. */
   readonly #calls = new Map<number, (error: CallRefused) => void>();
-  #inboxCallId = 0;
+  /** The call that waits for new messages. */
+  #inboxCallId: number | undefined;
   #isClosed = false;
 
   constructor(
@@ -102,9 +107,10 @@ export class AttemptJournal {
 
   /** The call that waits for messages cannot show that there are none, so this replaces it for a moment. */
   async readInbox(): Promise<void> {
-    this.link.forget(this.#inboxCallId);
+    this.#stopWaitingForMessages();
     await this.#loadMessages();
-    this.subscribe(this.#listener!);
+    assert(this.#listener !== undefined, 'an execution subscribes before it reads the inbox');
+    this.subscribe(this.#listener);
   }
 
   async append({ records, consume, children, cancel }: Append<Child>): Promise<void> {
@@ -131,12 +137,16 @@ export class AttemptJournal {
     this.#isClosed = true;
     // A suspended execution can outlive the attempt.
     this.records = [];
-    this.link.forget(this.#inboxCallId);
+    this.#stopWaitingForMessages();
     for (const [callId, reject] of this.#calls) {
       this.link.forget(callId);
       reject(attemptEnded());
     }
     this.#calls.clear();
+  }
+
+  #stopWaitingForMessages(): void {
+    if (this.#inboxCallId !== undefined) this.link.forget(this.#inboxCallId);
   }
 
   get #recordCount(): number {
@@ -159,6 +169,7 @@ export class AttemptJournal {
     return false;
   }
 
+  /** Loads only the records after `known`. Returns false if the store no longer has `known`. */
   async #loadAfter(known: JournalEnd): Promise<boolean> {
     const pages = await this.#read(known.readFrom).catch((error: unknown): Pages => {
       // After a restore, this index can be in the middle of an append.

@@ -1,4 +1,5 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { assert } from '../../runtime/assert.js';
 import { performance, wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
@@ -28,6 +29,12 @@ import { definitionOf } from '../task-options.js';
 import { AttemptJournal, CallRefused, type Child } from './attempt-journal.js';
 import { InputConflict, stableInput } from './recorded-input.js';
 import { SuspendedExecutions, type Resumptions } from './suspended-executions.js';
+
+/*
+ * Connects the replay engine (`tasks/replay`) to a worker. An attempt loads the run's journal, and executes the
+ * function through a port. Any outcome other than a return, such as a sleep, reaches the worker as a
+ * `ClassifiedFailure`.
+ */
 
 /** A registered durable function, and the parts of its scheduler that it needs. */
 export interface DurableHandler extends Pick<ExecutionOptions, 'stepDefaults'> {
@@ -80,6 +87,7 @@ export async function executeDurable(
   throw failureOf(outcome, hints);
 }
 
+/** Loads the journal. Then resumes the run's suspended execution if this worker still has it, and otherwise replays. */
 async function outcomeOf(
   handler: DurableHandler,
   given: Plain,
@@ -87,14 +95,8 @@ async function outcomeOf(
   attempt: TestedAttempt,
   journal: AttemptJournal,
 ): Promise<Outcome> {
-  const {
-    work,
-    host,
-    aroundStep,
-    randomness,
-    tookOldBranch,
-    suspended = (handler.suspended ??= new SuspendedExecutions()),
-  } = attempt;
+  const { work, host, aroundStep, randomness, tookOldBranch } = attempt;
+  const suspended = attempt.suspended ?? (handler.suspended ??= new SuspendedExecutions());
   const { scope, isFirstStart, compensates } = work.durable;
   let resumption = compensates === undefined ? suspended.take(scope) : undefined;
   let input: unknown = given;
@@ -176,7 +178,8 @@ function portOf(
 function eventOf(work: DurableAttempt['work'], record: Retrying | Ended): Omit<AttemptEvent, 'task'> {
   const { step, kind, attempts = 1 } = record;
   const { value, types } = inputOfWork(work);
-  const error = restoreError(record.error!, step);
+  assert(record.error !== undefined, 'a failed attempt has an error');
+  const error = restoreError(record.error, step);
   const aborted = record.mayHaveHappened && ABORTED_OUTCOMES.get(error.name);
   return {
     runId: work.executionId,
@@ -217,6 +220,7 @@ function clockOf({ startedMs }: DurableWork): () => number {
   return () => offsetMs + performance.now();
 }
 
+/** Tells the worker what becomes of the run. The executor's only way to end an attempt without a result is an error. */
 function failureOf(outcome: Exclude<Outcome, { readonly type: 'returned' }>, hints: Hints): ClassifiedFailure {
   switch (outcome.type) {
     case 'suspended': {

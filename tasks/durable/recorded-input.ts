@@ -10,9 +10,12 @@ import { PermanentFailure } from '../errors.js';
 import { invalidInput, parseInput } from '../input.js';
 
 /*
- * A schema can give another output each time, for example through a random default. So the journal records the output,
- * and its values replace those of every later parse. The schema still runs, because only it can create class instances,
- * and because a deploy may add a field with a default.
+ * Every replay of a durable function must get the same input, but a schema can give another output each time. For
+ * example, with `id: z.uuid().default(randomUUID)`, each parse makes a new id. So the journal records the first output
+ * (a "snapshot"), and its values replace those of every later parse.
+ *
+ * The schema still runs, because only it can create class instances, and because a deploy may add a field with a
+ * default.
  */
 
 /** The output is stored as a string, in `value` records with the keys `input 1/3` to `input 3/3`. */
@@ -46,6 +49,7 @@ export async function stableInput(
   const parse = (): ReturnType<typeof parseInput> => parseInput(schema, raw(), given);
   const recorded = snapshotIn(journal, raw);
   const parsed = await parse();
+  // The run is a retried child, and its parent has passed another input than the one that the snapshot was made from.
   if (recorded !== undefined && inputChanges(journal, given).at(-1) === true) {
     if (parsed.issues !== undefined) throw new InputConflict(invalidInput(parsed.issues).message);
     requireSameDefaults(recorded.data, snapshotOf(parsed.value).data, raw(), []);
@@ -57,15 +61,17 @@ export async function stableInput(
     if (recorded?.isWhole === true && parsed.issues.every(isRefinement)) return { input: recorded.data, records: [] };
     throw invalidInput(parsed.issues);
   }
-  const input = recorded === undefined ? parsed.value : pinned(recorded.data, parsed.value, []);
+  const input = recorded === undefined ? parsed.value : withRecordedParts(recorded.data, parsed.value, []);
   const snapshot = snapshotOf(input);
   if (isDeepStrictEqual(snapshot, recorded)) return { input, records: [] };
   if (snapshot.isWhole && isDeepStrictEqual(snapshot.data, raw())) return { input, records: recordsOf(UNCHANGED) };
   const records = recordsOf(encodeLine(encodeValue(snapshot, 'input', LIMITS.storedDepth, OUTPUT_LIMIT)));
-  const again = await parse();
-  if (again.issues !== undefined || isDeepStrictEqual(snapshotOf(again.value), snapshot)) return { input, records };
+  // A second parse shows whether the output varies. If it does, a worker that ignores the snapshot must not continue.
+  const reparsed = await parse();
+  if (reparsed.issues !== undefined || isDeepStrictEqual(snapshotOf(reparsed.value), snapshot))
+    return { input, records };
   // Fail before the first step if a replay would not be able to restore the output.
-  pinned(snapshot.data, again.value, []);
+  withRecordedParts(snapshot.data, reparsed.value, []);
   return { input, records: [NEWER_FORMAT, ...records] };
 }
 
@@ -117,6 +123,7 @@ function isPlainObject(value: unknown): value is Record<string, unknown> {
   );
 }
 
+/** Copies a value through the codec. Of a value that cannot be stored, it keeps the fields and elements that can. */
 function snapshotOf(value: unknown, parents: readonly unknown[] = []): Snapshot {
   try {
     const stored = encodeValue(value, 'input', LIMITS.inputDepth - parents.length, {
@@ -137,13 +144,15 @@ function snapshotOf(value: unknown, parents: readonly unknown[] = []): Snapshot 
 }
 
 /** Replaces the parts of `fresh` that have a recorded value. */
-function pinned(recorded: unknown, fresh: unknown, path: readonly PropertyKey[]): unknown {
+function withRecordedParts(recorded: unknown, fresh: unknown, path: readonly PropertyKey[]): unknown {
   if (recorded === undefined || recorded === fresh) return fresh;
   if (Array.isArray(recorded) && Array.isArray(fresh))
-    return recorded.map((part, index) => pinned(part, fresh[index], [...path, index]));
+    return recorded.map((part, index) => withRecordedParts(part, fresh[index], [...path, index]));
   if (isPlainObject(recorded) && isPlainObject(fresh)) {
     const names = new Set([...Object.keys(recorded), ...Object.keys(fresh)]);
-    return Object.fromEntries([...names].map((name) => [name, pinned(recorded[name], fresh[name], [...path, name])]));
+    return Object.fromEntries(
+      [...names].map((name) => [name, withRecordedParts(recorded[name], fresh[name], [...path, name])]),
+    );
   }
   const { data, isWhole } = snapshotOf(fresh);
   if (isDeepStrictEqual(data, recorded)) return fresh;

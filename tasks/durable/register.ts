@@ -21,7 +21,8 @@ let execute: typeof executeDurable | undefined;
 
 /** Loads the replay engine, which most applications never need. Afterwards an attempt starts synchronously. */
 async function loadEngine(): Promise<typeof executeDurable> {
-  return (execute ??= (await import('./execute.js')).executeDurable);
+  execute ??= (await import('./execute.js')).executeDurable;
+  return execute;
 }
 
 /** Provides the engine in advance. Virtual and simulated time cannot wait for a real import. */
@@ -53,6 +54,7 @@ function stepDefaultsOf({ retry: given, timeoutMs }: TaskOptions): AttemptOption
   return { ...(given && { retry }), ...(timeoutMs !== undefined && { timeoutMs }) };
 }
 
+/** Builds the definition of the child that `run.call` creates. Its target is a `Task`, or a spec from `defineTask`. */
 async function defineChild(
   { target, input, options }: ChildRequest,
   parentId: string,

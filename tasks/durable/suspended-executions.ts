@@ -12,6 +12,7 @@ export interface SuspendedExecution extends Resumption {
   readonly journalEnd: JournalEnd;
 }
 
+/** Where a worker keeps suspended executions. A scope identifies one journal of one run. */
 export interface Resumptions {
   keep(scope: string, execution: SuspendedExecution): void;
   take(scope: string): SuspendedExecution | undefined;
@@ -28,7 +29,8 @@ export class SuspendedExecutions implements Resumptions {
   keep(scope: string, execution: SuspendedExecution): void {
     if (execution.recordCount < RECORDS_MIN) return;
     this.take(scope);
-    if (this.#kept.size === EXECUTIONS_MAX) this.take(this.#kept.keys().next().value!);
+    const [oldestScope] = this.#kept.keys();
+    if (oldestScope !== undefined && this.#kept.size === EXECUTIONS_MAX) this.take(oldestScope);
     this.#kept.set(scope, { execution, timer: setTimeout(() => this.take(scope), KEEP_MS).unref() });
   }
 

@@ -31,6 +31,7 @@ const PENDING_REQUESTS_MS = 500;
 export class EmbeddedBackend implements Backend {
   readonly coordinator: string;
   readonly #started: Promise<void>;
+  // `#start` sets these three, and `start` returns the backend only after that.
   #node!: ConfiguredNode;
   #client!: NodeClient;
   #results!: RunResults;
@@ -141,7 +142,9 @@ export class EmbeddedBackend implements Backend {
     return new Promise((resolve, reject) =>
       this.#results.listen(runId, {
         ended: (run, isShared) => this.owner.events.afterEventOf(run, () => resolve(isShared ? copyPlain(run) : run)),
-        failed: (_error, isFinal) => void (isFinal && reject(closedBefore(runId))),
+        failed: (_error, isFinal) => {
+          if (isFinal) reject(closedBefore(runId));
+        },
       }),
     );
   }
@@ -163,13 +166,12 @@ export class EmbeddedBackend implements Backend {
       () => this.ask({ type: 'show', executionId: end.runId }),
       () => undefined,
     );
-    return storedDetails(
-      end,
-      reply?.ok === true && reply.result.type === 'shown' ? (reply.result.execution ?? undefined) : undefined,
-    );
+    const run = reply?.ok === true && reply.result.type === 'shown' ? reply.result.execution : null;
+    return storedDetails(end, run ?? undefined);
   }
 }
 
+/** Builds an event's details from the run's record, for an attempt whose handler did not provide them. */
 function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: Execution | undefined): AttemptDetails {
   const executor = run && inItsVersion(run).task.executor;
   const work =

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { assert } from '../../runtime/assert.js';
 import { archiveSchema } from '../../service/config/archive-config.js';
 import {
   configSchema,
@@ -107,10 +108,11 @@ function httpOf({ http }: SchedulerSettings, config: NodeConfig): Pick<NodeConfi
   const { data, error } = configSchema.shape.http.safeParse(typeof http === 'object' ? http : String(http));
   const [issue] = error?.issues ?? [];
   if (issue !== undefined) throw new TypeError(`${['http', ...issue.path].join('.')}: ${issue.message}`);
+  assert(data !== undefined, 'a valid http setting has a value');
   const served = withAbsolutePaths({ ...config, http: data }, process.cwd());
   if (findExposure(served).length === 0) return { http: served.http };
   throw new TypeError(
-    `http: ${data!.listen.host} is not a loopback address, and its traffic would not be encrypted; listen on 127.0.0.1, set http.tls, or use a config with "allowPlaintext: true"`,
+    `http: ${data.listen.host} is not a loopback address, and its traffic would not be encrypted; listen on 127.0.0.1, set http.tls, or use a config with "allowPlaintext: true"`,
   );
 }
 

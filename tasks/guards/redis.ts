@@ -6,6 +6,8 @@ export type RedisCommand = (words: string[]) => Promise<unknown>;
 /** A Redis command that writes to one key, which is its first argument: `['INCRBY', 'balance', '5']`. */
 export type RedisWrite = readonly [command: string, key: string, ...values: string[]];
 
+// KEYS[1] is the application's key, and KEYS[2] its marker. ARGV[1] is the marker's lifetime or the fencing token, and
+// the rest of ARGV is the write.
 // Redis does not roll back a failed script. So do the write first, and only then set the key that marks it as done.
 const WRITE = 'redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))';
 const IF_FIRST = `if redis.call('EXISTS', KEYS[2]) == 1 then return 0 end
@@ -49,9 +51,10 @@ export class RedisGuard {
     return this.#run(IF_NEWEST, 'orrery-fence', tokenOf(attempt), write);
   }
 
-  async #run(script: string, mark: string, argument: number, [command, key, ...values]: RedisWrite): Promise<boolean> {
-    return (
-      Number(await this.send(['EVAL', script, '2', key, `${key}:${mark}`, String(argument), command, ...values])) === 1
-    );
+  async #run(script: string, markerSuffix: string, argument: number, write: RedisWrite): Promise<boolean> {
+    const [command, key, ...values] = write;
+    const keys = [key, `${key}:${markerSuffix}`];
+    const reply = await this.send(['EVAL', script, '2', ...keys, String(argument), command, ...values]);
+    return Number(reply) === 1;
   }
 }

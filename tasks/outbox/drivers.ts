@@ -18,10 +18,11 @@ export type DatabaseClient =
   | { execute(...args: never[]): unknown }
   | { $queryRawUnsafe(...args: never[]): unknown };
 
+/** Runs the outbox's SQL through the database library that the application uses. */
 export interface Driver {
   /** Runs a statement that has at most one parameter, and uses it once. */
   run(text: string, values: string[]): unknown;
-  /** Undefined if the library does not say. */
+  /** Whether the object stands for an open transaction. Undefined if the library does not say. */
   readonly isTransaction?: boolean;
   /** Whether every statement uses one connection, and so joins whatever transaction that connection has. */
   readonly isConnection?: boolean;
@@ -39,10 +40,14 @@ export function driverOf(client: unknown): Driver | undefined {
     const kind = isPool(members) ? { isTransaction: false } : { isConnection: has('escapeLiteral') };
     return { run: (text, values) => call('query', text, values), ...kind };
   }
-  // postgres.js. A reserved connection has neither method, and may have run BEGIN.
+  // postgres.js. A transaction has `savepoint` and a pool has `listen`. A reserved connection, which may have run
+  // BEGIN, has neither.
   if (has('unsafe')) {
-    const isKnown = has('savepoint') || has('listen');
-    return { run: (text, values) => call('unsafe', text, values), ...(isKnown && { isTransaction: has('savepoint') }) };
+    const isPoolOrTransaction = has('savepoint') || has('listen');
+    return {
+      run: (text, values) => call('unsafe', text, values),
+      ...(isPoolOrTransaction && { isTransaction: has('savepoint') }),
+    };
   }
   // Knex
   if (has('raw', 'queryBuilder'))

@@ -13,15 +13,21 @@ import type { ClaimedRow, OutboxTable } from './table.js';
 export type Ask = (request: SchedulerRequest) => Promise<SchedulerReply>;
 
 type Epoch = { readonly outbox: string; readonly epoch: number };
-type Outcome = {
-  readonly id: string;
-  readonly kind: 'accepted' | 'outdated' | 'rejected' | 'failed';
-  readonly error: string;
-};
+/**
+ * What the cluster did with a row. `rejected` is a problem of the row, and `failed` one of the cluster or the
+ * connection.
+ */
+type Outcome =
+  | { readonly id: string; readonly kind: 'accepted' | 'outdated' }
+  | { readonly id: string; readonly kind: 'rejected'; readonly error: string }
+  | { readonly id: string; readonly kind: 'failed'; readonly error: string };
 
 /**
- * Moves rows from the table to the cluster, and removes their markers afterwards. The process may stop or pause at any
- * point. `scheduler/api-actor/submit/outbox.ts` explains why that is safe.
+ * Moves rows from the outbox table to the cluster, each exactly once, although the process may stop at any point.
+ *
+ * `forward` submits a row and then deletes it. The cluster stores a marker with the row's run, so a second submission
+ * of the row creates nothing. `sweep` removes the markers of deleted rows, and each removal changes the outbox's epoch.
+ * The cluster refuses a submission with an older epoch, because its marker may be gone. See docs/decisions/0049.
  */
 export class Forwarder {
   /** Whether markers may be left that a sweep would remove. An earlier relay may have left some. */
@@ -42,14 +48,14 @@ export class Forwarder {
     if (rows.length === 0) return false;
     this.needsSweep = true;
     const outcomes = await Promise.all(rows.map((row) => this.#submit(row, epoch)));
-    const having = (kind: Outcome['kind']): Outcome[] => outcomes.filter((outcome) => outcome.kind === kind);
-    const outdated = having('outdated').map(({ id }) => id);
+    const idsOf = (kind: Outcome['kind']): string[] => outcomes.filter((one) => one.kind === kind).map(({ id }) => id);
+    const outdated = idsOf('outdated');
     if (outdated.length > 0) this.#epoch = undefined;
-    await this.table.delete(having('accepted').map(({ id }) => id));
+    await this.table.delete(idsOf('accepted'));
     await this.table.unclaim(outdated);
-    await this.table.postpone(having('rejected'));
+    await this.table.postpone(outcomes.filter((one) => one.kind === 'rejected'));
     // These rows stay claimed, so that a row that always fails does not hold up the others.
-    const [failed] = having('failed');
+    const failed = outcomes.find((one) => one.kind === 'failed');
     if (failed !== undefined) throw new Error(failed.error);
     return hasMore || outdated.length > 0;
   }
@@ -86,8 +92,8 @@ export class Forwarder {
       const isAboutRow = 'refusal' in reply && reply.refusal !== 'unauthorized';
       return isAboutRow ? this.#rejected(row, reply.error) : { id, kind: 'failed', error: reply.error };
     }
-    if (reply.result.type === 'accepted') return { id, kind: 'accepted', error: '' };
-    if (reply.result.type === 'epoch-outdated') return { id, kind: 'outdated', error: '' };
+    if (reply.result.type === 'accepted') return { id, kind: 'accepted' };
+    if (reply.result.type === 'epoch-outdated') return { id, kind: 'outdated' };
     return this.#rejected(row, reasonOf(reply.result));
   }
 

@@ -1,3 +1,4 @@
+/** The PostgreSQL notification channel on which a commit announces new outbox rows. */
 export const CHANNEL = 'orrery_outbox';
 
 interface PooledClient {
@@ -45,7 +46,9 @@ export class Listener {
   async #listen(): Promise<void> {
     const client = await this.pool.connect();
     this.#client = client;
-    client.on('error', () => this.#client === client && this.#drop());
+    client.on('error', () => {
+      if (this.#client === client) this.#drop();
+    });
     if (this.#isClosed) return this.#drop();
     client.on('notification', this.wake);
     await client.query(`LISTEN ${CHANNEL}`);

@@ -4,7 +4,10 @@ import { Forwarder, type Ask } from './forwarder.js';
 import { isPool, Listener } from './listener.js';
 import { OutboxTable } from './table.js';
 
-/** A sweep makes the other relays read the epoch again, so sweeps are rare. */
+/**
+ * A sweep removes the cluster's markers of deleted rows: see `Forwarder`. It makes the other relays read the epoch
+ * again, so sweeps are rare.
+ */
 const BUSY_SWEEP_MS = 5_000;
 /** An idle relay sweeps too, because another relay may have died between deleting rows and sweeping. */
 const IDLE_SWEEP_MS = 60_000;
@@ -56,7 +59,7 @@ export class OutboxRelay {
     while (!this.#isClosed) {
       this.#isWoken = false;
       this.#listener?.connect();
-      const hasMore = await this.#step().catch((error: unknown) => this.#failed(error));
+      const hasMore = await this.#forwardAndSweep().catch((error: unknown) => this.#failed(error));
       const continues = this.#failure === undefined && (hasMore || this.#isWoken);
       if (!continues && !this.#isClosed) await this.#sleep();
     }
@@ -64,7 +67,7 @@ export class OutboxRelay {
     if (this.#failure === undefined && this.#forwarder.needsSweep) await this.#forwarder.sweep().catch(() => undefined);
   }
 
-  async #step(): Promise<boolean> {
+  async #forwardAndSweep(): Promise<boolean> {
     const { clock, log } = this.#host;
     const hasMore = await this.#forwarder.forward();
     if (clock.monotonicMs() - this.#sweptMs >= (this.#forwarder.needsSweep ? BUSY_SWEEP_MS : IDLE_SWEEP_MS)) {

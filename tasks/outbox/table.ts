@@ -63,10 +63,12 @@ export interface ClaimedRow {
 
 const TRANSACTION_ID = 'pg_current_xact_id()::text';
 
+/** SQL that returns `expression` as JSON, in the form that `resultIn` finds. */
 function selectResult(expression: string): string {
   return `SELECT '${RESULT_PREFIX}' || coalesce(to_json(${expression})::text, 'null') AS result`;
 }
 
+/** Finds the JSON of `selectResult` in whatever a driver has returned. */
 function resultIn(value: unknown, depth = RESULT_DEPTH): string | undefined {
   const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value;
   if (typeof text === 'string') return text.startsWith(RESULT_PREFIX) ? text.slice(RESULT_PREFIX.length) : undefined;

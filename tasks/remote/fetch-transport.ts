@@ -21,7 +21,9 @@ export function fetchTransport(send: typeof fetch): Transport {
       respond()
         .then((response) => receive(response, receiver, signal))
         .then(
-          (isRead) => isRead && !signal.aborted && receiver.end(),
+          (isRead) => {
+            if (isRead && !signal.aborted) receiver.end();
+          },
           (thrown: unknown) => {
             const error = networkErrorOf(thrown);
             sent.mayHaveArrived = !NOT_CONNECTED.has(error.code) && !isTlsError(error);

@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { plainEqual, plainSizeBytes } from '../../runtime/schema/plain-value.js';
@@ -51,9 +52,10 @@ export class CachingJournalLink extends JournalLink {
     const cached = request.cursor === undefined ? this.#find(work) : undefined;
     const from = cached?.appendedAt ?? cached?.records.findLastIndex(hasTimestamp) ?? 0;
     if (cached !== undefined && from > 0) {
-      const end = { ...request, cursor: { from, size: FIRST_PAGE } };
+      // Download only the records from the last timestamp on, and take the earlier ones from the cache.
+      const tailRequest = { ...request, cursor: { from, size: FIRST_PAGE } };
       const known = [...cached.records];
-      return super.call(work, end, (reply) => replied(this.#firstPage(work, known, from, reply)));
+      return super.call(work, tailRequest, (reply) => replied(this.#firstPage(work, known, from, reply)));
     }
     return super.call(work, request, (reply) => {
       if (reply.kind === 'records') this.#addPage(work, request.cursor?.from ?? 0, reply.records);
@@ -106,15 +108,23 @@ export class CachingJournalLink extends JournalLink {
     cached.timer.refresh();
     this.#journals.delete(work.executionId);
     this.#journals.set(work.executionId, cached);
-    while (this.#bytes > this.bytesMax) this.evict(this.#journals.keys().next().value!);
+    this.#evictOldest();
     return cached;
   }
 
+  #evictOldest(): void {
+    for (const runId of this.#journals.keys()) {
+      if (this.#bytes <= this.bytesMax) return;
+      this.evict(runId);
+    }
+  }
+
   #replace({ executionId, durable }: WorkInput): Cached {
+    assert(durable !== undefined, 'only a durable run has a journal');
     this.evict(executionId);
     this.#bytes += BYTES_PER_JOURNAL;
     const timer = setTimeout(() => this.evict(executionId), KEEP_MS).unref();
-    return { scope: durable!.scope, records: [], timer, bytes: BYTES_PER_JOURNAL };
+    return { scope: durable.scope, records: [], timer, bytes: BYTES_PER_JOURNAL };
   }
 }
 

@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import { isFromMember, UNREADY_HEADER, type HeaderReader } from '../../service/control/member-headers.js';
 import { decodeOpaqueLine, type Refusal } from '../../service/control/wire.js';
 import type { Cluster } from './settings.js';
@@ -74,9 +75,10 @@ export class MemberRequest implements Receiver {
   #sent: SentRequest;
   #resends = 0;
   #willResend = false;
-  #status = 0;
+  #status: number | undefined;
   #isFromMember = false;
   #isUnready = false;
+  /** False if the body is an error page. */
   #hasMessages = true;
   #retryAfterMs: number | undefined;
   #unparsed = '';
@@ -87,7 +89,9 @@ export class MemberRequest implements Receiver {
     private readonly body: string | undefined,
     private readonly listener: MessageListener,
   ) {
-    this.#url = target.cluster.urls[target.address]!;
+    const url = target.cluster.urls[target.address];
+    assert(url !== undefined, "the address is one of the cluster's");
+    this.#url = url;
     this.#sent = this.#send();
   }
 
@@ -107,7 +111,7 @@ export class MemberRequest implements Receiver {
   }
 
   get hasStatus(): boolean {
-    return this.#status !== 0;
+    return this.#status !== undefined;
   }
 
   /** Stops the request. The listener is not called again. */
@@ -194,7 +198,9 @@ export class MemberRequest implements Receiver {
   }
 
   #statusFailure(): Failure {
-    const [status, retryAfterMs] = [this.#status, this.#retryAfterMs];
+    const status = this.#status;
+    assert(status !== undefined, 'an error page has a status');
+    const retryAfterMs = this.#retryAfterMs;
     const isLasting = status < 500 && status !== 408 && status !== 429;
     const prefix = `${this.#url} responded with ${status}`;
     const isDeclined = status === 429 || (status === 503 && retryAfterMs !== undefined);
@@ -203,12 +209,10 @@ export class MemberRequest implements Receiver {
     const refusal = REFUSALS[status];
     const isMisconfigured = isLasting && refusal === undefined;
     const { token, remedies } = this.target.cluster;
-    const reason =
-      status === 401 && token === undefined
-        ? `a token is needed; ${remedies.token}`
-        : isMisconfigured
-          ? 'check that this is the "http" address of a member, and that the member has been upgraded'
-          : this.#quoted(this.#unparsed);
+    let reason = this.#quoted(this.#unparsed);
+    if (status === 401 && token === undefined) reason = `a token is needed; ${remedies.token}`;
+    else if (isMisconfigured)
+      reason = 'check that this is the "http" address of a member, and that the member has been upgraded';
     // A member sends Retry-After only if the request had no effect.
     const mayHaveHappened = status >= 500 && retryAfterMs === undefined && !this.#isUnready;
     return { error: `${prefix}: ${reason}`, mayHaveHappened, refusal, isMisconfigured, retryAfterMs };

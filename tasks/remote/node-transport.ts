@@ -82,7 +82,9 @@ function send(options: RequestOptions, body: string | undefined, receiver: Recei
     isOver ||= receiver.status(response.statusCode ?? 0, (name) => response.headers[name]?.toString(), response);
     if (isOver) return;
     response.setEncoding('utf8');
-    response.on('data', (text: string) => isOver || receiver.data(text));
+    response.on('data', (text: string) => {
+      if (!isOver) receiver.data(text);
+    });
     response.on('end', end).on('error', end);
   });
   const sent = {

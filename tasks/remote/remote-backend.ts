@@ -93,6 +93,7 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     this.#failures.close();
   }
 
+  /** Tells the cluster which handlers this process has. The first handler opens the worker session. */
   #announce(): void {
     const { cluster, transports, settings, log, owner } = this;
     this.#isAnnouncing = false;

@@ -14,6 +14,7 @@ import { isOutcome, Tries, type Outcome } from './retry-rule.js';
 import type { Cluster } from './settings.js';
 import type { Transport } from './transport.js';
 
+/** One request of the application, such as a submission. It is one line in the body of a POST. */
 interface Call {
   readonly id: number;
   readonly line: string;
@@ -38,9 +39,11 @@ interface Batch {
   readonly sentTick: number;
   /** The number of failovers before the batch was sent. */
   readonly failovers: number;
+  /** When bytes last arrived. */
   heardTick: number;
 }
 
+/** The calls of one class that wait to be sent, and their POSTs in flight. */
 interface Lane {
   queued: Call[];
   readonly batches: Set<Batch>;
@@ -67,7 +70,12 @@ const STREAMED = Object.freeze({ prefer: OPAQUE_VALUES });
 const MERGE_TICKS = 2_000 / TICK_MS;
 const LINGER_MS_MAX = 100;
 
-/** Sends calls to the cluster in batches. It fails over between the addresses, and retries with backoff. */
+/**
+ * Sends calls to the cluster. The calls of one event loop turn share a POST, and the member answers each with a line.
+ * If a POST fails, the queue moves to the next address and sends its calls again, as far as `Tries` allows.
+ *
+ * An ordinary call fails after `requestTimeoutMs`. A watch, such as `run.result()`, waits for as long as it takes.
+ */
 export class RequestQueue {
   readonly #requests: Lane = { queued: [], batches: new Set(), isFlushing: false };
   /** Watches have their own POSTs, because they keep a POST open. */
@@ -153,9 +161,9 @@ export class RequestQueue {
       while (lane.queued.length > 0 && this.#canSend(lane)) this.#send(lane);
     };
     // Many open watches mean that results take a while. Waiting a little then saves connections.
-    const excess = lane === this.#watches ? lane.batches.size - BATCHES_MAX : -1;
-    if (excess < 0) void this.clock.nextTurn().then(flush);
-    else this.clock.after(Math.min(2 ** (excess / 2), LINGER_MS_MAX), flush);
+    const excess = lane.batches.size - BATCHES_MAX;
+    if (lane === this.#watches && excess >= 0) this.clock.after(Math.min(2 ** (excess / 2), LINGER_MS_MAX), flush);
+    else void this.clock.nextTurn().then(flush);
   }
 
   #canSend(lane: Lane): boolean {
@@ -170,7 +178,8 @@ export class RequestQueue {
 
   #send(lane: Lane): void {
     const calls = new Map<number, Call>();
-    let [body, bytes] = ['', 0];
+    let body = '';
+    let bytes = 0;
     for (const call of lane.queued) {
       if (calls.size === BATCH_CALLS || (calls.size > 0 && bytes + call.bytes > this.#batchBytes)) break;
       calls.set(call.id, call);
@@ -198,7 +207,7 @@ export class RequestQueue {
     this.#hasReachedMember = true;
     // The member is closing the stream, and may have executed some of its requests.
     if (id === null && !response.ok) batch.request.fail(`closed the connection: ${response.error}`);
-    const call = batch.calls.get(id ?? 0);
+    const call = id === null ? undefined : batch.calls.get(id);
     if (call === undefined) return true;
     batch.calls.delete(call.id);
     if (response.ok) {
@@ -209,19 +218,18 @@ export class RequestQueue {
     return true;
   }
 
+  /** Handles the calls that a POST has left unanswered. */
   #end(batch: Batch, failure: Failure | undefined): void {
     const { lane, calls, address, request } = batch;
     lane.batches.delete(batch);
     if (failure?.retryAfterMs !== undefined)
       this.#failover.notBeforeMs[address] = this.clock.monotonicMs() + failure.retryAfterMs;
+    const hasHeard = request.hasProgressed || batch.heardTick > batch.sentTick;
     if (failure?.isTooLarge === true && calls.size > 1) {
       this.#batchBytes = Math.min(this.#batchBytes, batch.bytes / 2);
       lane.queued = [...calls.values(), ...lane.queued].sort((left, right) => left.id - right.id);
-    } else if (
-      failure === undefined &&
-      batch.isLongPoll &&
-      (request.hasProgressed || batch.heardTick > batch.sentTick)
-    ) {
+    } else if (failure === undefined && batch.isLongPoll && hasHeard) {
+      // This is the normal end of a long poll.
       this.#postponed.push(...calls.values());
     } else {
       const cause = failure ?? { error: 'the response ended early', mayHaveHappened: true };
@@ -258,6 +266,7 @@ export class RequestQueue {
       call.timeouts = Math.min(UNKNOWN_OUTCOME_TIMEOUTS, Math.ceil(this.#timeoutsSince(call)) + 1);
   }
 
+  /** The call's age, in request timeouts. */
   #timeoutsSince({ sinceTick }: Call, tick = this.#tick): number {
     return Math.max(1, tick - sinceTick) / Math.ceil(this.cluster.requestTimeoutMs / TICK_MS + 1);
   }
@@ -293,7 +302,8 @@ export class RequestQueue {
     if (--this.#openCount > 0) return;
     this.#stopTicker?.();
     this.#stopBackoff?.();
-    this.#stopTicker = this.#stopBackoff = undefined;
+    this.#stopTicker = undefined;
+    this.#stopBackoff = undefined;
   }
 
   #onTick(): void {
@@ -308,11 +318,13 @@ export class RequestQueue {
     this.#flushSoon(this.#watches);
   }
 
+  /** Fails a POST that has been silent for too long, and retries its calls that have timed out. */
   #check(batch: Batch): void {
     const { request, calls, lane } = batch;
     if (request.hasProgressed) batch.heardTick = this.#tick;
     request.hasProgressed = false;
     const silentTicks = this.#tick - batch.heardTick;
+    // A response that pauses after its first bytes shows that no proxy buffers it.
     if (batch.heardTick > batch.sentTick && silentTicks === GAP_TICKS) this.#isStreamed = true;
     if (silentTicks > (request.mayHaveArrived ? SILENT_TICKS : CONNECT_TICKS)) {
       if (lane === this.#watches) this.#isStreamed = false;
@@ -320,7 +332,7 @@ export class RequestQueue {
     }
     if (lane === this.#watches) return;
     // After each full timeout, a call moves to another member or expires. That can come before the silence above.
-    const { size } = calls;
+    const sizeBefore = calls.size;
     for (const call of calls.values()) {
       if (!Number.isInteger(this.#timeoutsSince(call))) continue;
       calls.delete(call.id);
@@ -328,7 +340,7 @@ export class RequestQueue {
       this.#retry(batch, call, { error, mayHaveHappened: request.mayHaveArrived });
     }
     // A request that is still connecting would later send the calls that were just reported as not sent.
-    if (calls.size < size && (calls.size === 0 || !request.mayHaveArrived))
+    if (calls.size < sizeBefore && (calls.size === 0 || !request.mayHaveArrived))
       for (const call of this.#abandon(batch)) this.#enqueue(call);
   }
 
@@ -347,9 +359,9 @@ export class RequestQueue {
     const old = [...this.#watches.batches]
       .filter(({ sentTick, calls }) => this.#tick - sentTick >= MERGE_TICKS && calls.size < BATCH_CALLS / 2)
       .sort((left, right) => left.calls.size - right.calls.size);
-    const first = old.findIndex(({ calls }, index) => (old[index + 1]?.calls.size ?? Infinity) <= 4 * calls.size);
-    if (first < 0) return;
-    const limit = 4 * old[first]!.calls.size;
+    const smallest = old.find(({ calls }, index) => (old[index + 1]?.calls.size ?? Infinity) <= 4 * calls.size);
+    if (smallest === undefined) return;
+    const limit = 4 * smallest.calls.size;
     for (const batch of old.filter(({ calls }) => calls.size <= limit)) {
       for (const call of this.#abandon(batch)) this.#enqueue(call);
     }

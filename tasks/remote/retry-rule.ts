@@ -3,10 +3,16 @@ import { isWrite, type RequestKind } from '../../service/client/request-table.js
 import type { RequestFailure } from '../../service/client/replies.js';
 import type { Failure } from './member-request.js';
 
-/** The failed tries of one request. The library and the command line share this rule for sending it again. */
+/**
+ * The failed tries of one request. The library and the command line share this rule: a request is sent again, unless
+ * - a member has refused it, or proxies keep finding it too large;
+ * - it must take effect only once, and may already have done so;
+ * - every address in turn has been misconfigured. A watch continues even then.
+ */
 export class Tries {
   failures = 0;
   #mayHaveHappened = false;
+  // These two count consecutive failures.
   #misconfigurations = 0;
   #tooLargeCount = 0;
 
@@ -27,13 +33,10 @@ export class Tries {
   }
 
   /** The outcome for the caller, if this failure is the last one. */
-  outcomeOf({
-    error,
-    isTooLarge,
-    refusal = isTooLarge === true ? 'invalid' : undefined,
-    ...last
-  }: Failure): RequestFailure {
-    const mayHaveHappened = isWrite(this.kind) && (this.#mayHaveHappened || last.mayHaveHappened);
+  outcomeOf(failure: Failure): RequestFailure {
+    const { error } = failure;
+    const refusal = failure.refusal ?? (failure.isTooLarge === true ? 'invalid' : undefined);
+    const mayHaveHappened = isWrite(this.kind) && (this.#mayHaveHappened || failure.mayHaveHappened);
     // A refusal promises that nothing has happened, but an earlier try may have succeeded.
     return { ok: false, error, mayHaveHappened, ...(refusal !== undefined && !mayHaveHappened && { refusal }) };
   }

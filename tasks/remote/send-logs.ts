@@ -7,20 +7,26 @@ const TIMEOUT_MS = 5_000;
 
 type Member = Pick<Target, 'transport' | 'cluster' | 'address'>;
 
-/** Sends lines to a member, in smaller parts if a proxy requires that. Resolves with the failure, if there is one. */
+/**
+ * Sends a worker's log lines to a member, in smaller parts if a proxy requires that. Resolves with the failure, if
+ * there is one.
+ */
 export async function sendLogs(member: Member, chunks: readonly LogChunk[]): Promise<Failure | undefined> {
   const failure = await post(member, chunks);
   if (failure?.isTooLarge !== true) return failure;
-  const parts = chunks.length > 1 ? chunks : halvesOf(chunks[0]!);
+  const parts = chunks.length > 1 ? chunks : chunks.flatMap(halvesOf);
+  // A single line cannot be split, so it counts as refused.
   if (parts.length === 1) return { ...failure, refusal: 'invalid' };
-  const first = await sendLogs(member, parts.slice(0, parts.length >> 1));
-  if (first !== undefined && first.refusal === undefined) return first;
-  return (await sendLogs(member, parts.slice(parts.length >> 1))) ?? first;
+  const half = Math.floor(parts.length / 2);
+  const firstFailure = await sendLogs(member, parts.slice(0, half));
+  // Refused lines are dropped, and the rest is still sent. After any other failure, the caller sends everything again.
+  if (firstFailure !== undefined && firstFailure.refusal === undefined) return firstFailure;
+  return (await sendLogs(member, parts.slice(half))) ?? firstFailure;
 }
 
 function halvesOf(chunk: LogChunk): readonly LogChunk[] {
   const { lines, firstLine } = chunk;
-  const half = lines.length >> 1;
+  const half = Math.floor(lines.length / 2);
   if (half === 0) return [chunk];
   return [
     { ...chunk, lines: lines.slice(0, half) },
@@ -34,7 +40,11 @@ function post(member: Member, chunks: readonly LogChunk[]): Promise<Failure | un
     let isStored = false;
     const timer = setTimeout(() => request.fail(`did not respond within ${TIMEOUT_MS} ms`), TIMEOUT_MS).unref();
     const request = new MemberRequest(target, JSON.stringify({ chunks }), {
-      message: (message) => (isStored = Object.keys(message).length === 0),
+      message(message) {
+        // A member confirms the lines with `{}`.
+        isStored = Object.keys(message).length === 0;
+        return isStored;
+      },
       end(failure) {
         clearTimeout(timer);
         resolve(isStored ? undefined : (failure ?? { error: 'the response is empty', mayHaveHappened: true }));

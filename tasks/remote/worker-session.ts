@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import {
   clearImmediate,
   clearTimeout,
@@ -76,7 +77,10 @@ const LOGS_MS = 1_000;
 const ABANDONED_MS = 15_000;
 const HEADERS = Object.freeze({ prefer: OPAQUE_VALUES, 'user-agent': 'orrery' });
 
-/** Runs the session state machine on real timers and HTTP, and passes its attempts to the executors. */
+/**
+ * The session of a remote worker. The protocol is a pure state machine, in `scheduler/remote-client`. This class is its
+ * port: it provides real timers and HTTP, and passes the attempts to the executors.
+ */
 export class WorkerSession implements RemoteWorkerPort {
   readonly #worker: RemoteWorker;
   readonly #router: WorkRouter;
@@ -104,7 +108,7 @@ export class WorkerSession implements RemoteWorkerPort {
     const { name, slots, labels, queues, leaseMs, abortGraceMs } = settings;
     const link: ClusterLink = {
       logs: this.#logs,
-      sendProgress: (work, value, types) => reportProgress(this, this.#worker, this.#workIds.get(work)!, value, types),
+      sendProgress: (work, value, types) => reportProgress(this, this.#worker, this.#workIdOf(work), value, types),
     };
     this.#router = new WorkRouter(
       (workId, result) => this.#finish(workId, result as AttemptResult),
@@ -160,7 +164,7 @@ export class WorkerSession implements RemoteWorkerPort {
   }
 
   callJournal(call: JournalCall, work: WorkInput): void {
-    inNodeContext(undefined, () => callJournal(this, this.#worker, this.#workIds.get(work.durable!)!, call));
+    inNodeContext(undefined, () => callJournal(this, this.#worker, this.#workIdOf(work.durable), call));
   }
 
   journalReplied(_workId: number, reply: JournalReply): void {
@@ -191,7 +195,10 @@ export class WorkerSession implements RemoteWorkerPort {
     };
     let response: WorkerResponse | undefined;
     const sent = new MemberRequest(target, encodeOpaqueLine(request), {
-      message: (message) => (response = responseTo(request, message)) !== undefined,
+      message(message) {
+        response = responseTo(request, message);
+        return response !== undefined;
+      },
       end: (failure) => {
         this.#requests.delete(requestId);
         this.#isTokenRefused = failure?.refusal === 'unauthorized' || failure?.refusal === 'forbidden';
@@ -210,7 +217,8 @@ export class WorkerSession implements RemoteWorkerPort {
   setTimer(delayMs: number): void {
     this.#clearTimer();
     const wake = (): void => {
-      this.#immediate = this.#timeout = undefined;
+      this.#immediate = undefined;
+      this.#timeout = undefined;
       wakeWorker(this, this.#worker);
     };
     if (delayMs === 0) this.#immediate = setImmediate(wake);
@@ -229,7 +237,8 @@ export class WorkerSession implements RemoteWorkerPort {
   }
 
   cancelWork(workId: number, reason: string): void {
-    const attempt = this.#attempts.get(workId)!;
+    const attempt = this.#attempts.get(workId);
+    assert(attempt !== undefined, 'only a started attempt is cancelled');
     attempt.result = { ok: false, error: reason, mayHaveHappened: true };
     if (!this.#isStopping) this.options.failures.attemptFailed(attempt.work, reason);
     this.#router.cancel(workId);
@@ -252,6 +261,12 @@ export class WorkerSession implements RemoteWorkerPort {
     }
   }
 
+  #workIdOf(work: WorkInput | DurableWork | undefined): number {
+    const workId = work && this.#workIds.get(work);
+    assert(workId !== undefined, 'this session has started the attempt');
+    return workId;
+  }
+
   #abort(requestId: number): void {
     this.#requests.get(requestId)?.abort();
     this.#requests.delete(requestId);
@@ -271,6 +286,7 @@ export class WorkerSession implements RemoteWorkerPort {
     else void settledWithin(this.#logs.flush(), LOGS_MS).then(report);
   }
 
+  /** Resolves with false if the lines should be sent again later. */
   async #sendLogs(chunks: readonly LogChunk[]): Promise<boolean> {
     const { transport, cluster, log } = this.options;
     if (performance.now() < this.#logsNotBeforeMs) return false;

@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import { takeOmittedResult } from './journal-writer.js';
 import { Operation, type Work } from './operation.js';
 import type { Compensation } from './port.js';
@@ -7,12 +8,18 @@ import { labelOf, type Ended } from '../../service/journal/records.js';
 const RESULT_LOST =
   'its result did not fit in the store, and the worker no longer has it; compensate the steps without a stored result by hand';
 
-/** The compensations that a run owes, in the order in which their steps ended. */
+/**
+ * The compensations that a run owes. Each step with an `undo` that has had its effect, or may have had it, is owed one.
+ * They run one at a time, for the latest step first: after `reserve` and `charge`, the refund precedes the release.
+ */
 export class Compensations {
+  /** The steps to compensate, in the order in which they ended. */
   #owed: Operation[] = [];
+  /** The compensation that `next` returned last. */
   #current: Operation | undefined;
   /** The step that `#current` compensates. */
   #compensated: Operation | undefined;
+  /** The steps that ignored their abort signal, so that their effect may come after their compensation. */
   readonly #stillRunning: Operation[] = [];
   /** The outcomes that exist only in this execution's memory, until their steps are compensated. */
   readonly #omitted = new Map<Operation, Ended>();
@@ -50,13 +57,17 @@ export class Compensations {
     if (operation.isStillRunning) this.#stillRunning.push(operation);
   }
 
-  /** Owes the compensation that has failed again, and those that ran while their steps were still running. */
+  /**
+   * Prepares a retry of a run whose compensation failed. It owes that compensation again, and those that ran while
+   * their steps were still running.
+   */
   resume(): void {
-    if (this.#current?.ended?.error !== undefined) this.#owed.push(this.#compensated!);
+    const hasFailed = this.#current?.ended?.error !== undefined;
+    if (hasFailed && this.#compensated !== undefined) this.#owed.push(this.#compensated);
     this.#owed.push(...this.#stillRunning.splice(0).filter((operation) => !this.#owed.includes(operation)));
     // A retry never has the omitted results, so their steps would block the other compensations forever.
-    this.#skipped ??= this.#owed.findLast(({ ended }) => ended!.isResultOmitted);
-    this.#owed = this.#owed.filter(({ ended }) => ended!.isResultOmitted !== true);
+    this.#skipped ??= this.#owed.findLast(({ outcome }) => outcome.isResultOmitted);
+    this.#owed = this.#owed.filter(({ outcome }) => outcome.isResultOmitted !== true);
     this.#current = undefined;
   }
 
@@ -72,8 +83,10 @@ export class Compensations {
   }
 
   #workFor(compensated: Operation): Work {
-    const { call, policy } = compensated.request.undo!;
-    const outcome = this.#omitted.get(compensated) ?? compensated.ended!;
+    const { undo } = compensated.request;
+    assert(undo !== undefined, 'only a step with an undo is owed a compensation');
+    const { call, policy } = undo;
+    const outcome = this.#omitted.get(compensated) ?? compensated.outcome;
     if (outcome.isResultOmitted !== true) return { call: (context) => call(restoreValue(outcome), context), policy };
     return {
       call: () => Promise.reject(new RangeError(`${RESULT_LOST}, and retry the run to compensate the others`)),

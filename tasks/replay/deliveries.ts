@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
 import {
   canRunAgain,
@@ -23,9 +24,10 @@ export class Deliveries {
   recordedFailure: Operation | undefined;
   #turns = 0;
   readonly #earlier = new Map<string, Earlier>();
-  readonly #earlierByTurn = new Map<number | undefined, Earlier>();
+  readonly #earlierByTurn = new Map<number, Earlier>();
   /** The undelivered operations that have a turn from an earlier run. */
-  readonly #ordered = new Map<number | undefined, Operation>();
+  readonly #ordered = new Map<number, Operation>();
+  /** A heap of the turns in `#ordered`, which gives the lowest one. */
   readonly #order = newDueTimes();
   /** The undelivered operations that have ended and have no turn from an earlier run. */
   readonly #others: Operation[] = [];
@@ -41,7 +43,7 @@ export class Deliveries {
     for (const record of records) {
       if (record.type !== 'earlier') continue;
       this.#earlier.set(record.id, record);
-      this.#earlierByTurn.set(record.turn, record);
+      if (record.turn !== undefined) this.#earlierByTurn.set(record.turn, record);
     }
     this.#expected = this.#earlierByTurn.get(1);
     if (this.retried.isChecked) this.guard = new RetryGuard(this.#earlier, this.retried.drawTurns ?? [], hasNewInput);
@@ -49,7 +51,8 @@ export class Deliveries {
 
   /** The step that the earlier runs had next, if the function has not called it. */
   get missing(): Earlier | undefined {
-    return this.#ordered.has(this.#expected?.turn) ? undefined : this.#expected;
+    const turn = this.#expected?.turn;
+    return turn === undefined || this.#ordered.has(turn) ? undefined : this.#expected;
   }
 
   /** The operations that are waiting for their turn. */
@@ -63,7 +66,8 @@ export class Deliveries {
     if (earlier?.kind === operation.kind) operation.earlier = earlier;
     this.guard?.requested(operation);
     if (earlier?.kind !== operation.kind) return;
-    if (earlier.outcome !== undefined && !(this.#hasDiverged && canRunAgain(earlier))) operation.apply(earlier.outcome);
+    const runsAgain = this.#hasDiverged && canRunAgain(earlier);
+    if (earlier.outcome !== undefined && !runsAgain) operation.apply(earlier.outcome);
     if (earlier.turn === undefined) return;
     operation.turn = earlier.turn;
     this.#ordered.set(earlier.turn, operation);
@@ -71,7 +75,7 @@ export class Deliveries {
   }
 
   ended(operation: Operation): void {
-    if (operation.turn > 0) return;
+    if (operation.hasTurn) return;
     operation.turn = ++this.#turns;
     this.#others.push(operation);
   }
@@ -83,21 +87,24 @@ export class Deliveries {
     this.guard?.delivering(operation);
     if (this.guard?.stopReason !== undefined) return undefined;
     this.delivered.push(operation.turn);
-    if (operation.isKept && isFailure(operation.ended!)) this.recordedFailure = operation;
+    if (operation.isKept && isFailure(operation.outcome)) this.recordedFailure = operation;
     return operation;
   }
 
   #next(): Operation | undefined {
     if (this.missing !== undefined) return undefined;
-    if (this.#ordered.size === 0) {
+    const lowestTurn = nextDue(this.#order);
+    if (lowestTurn === undefined) {
       this.#hasDiverged ||= this.#others.length > 0;
       return this.#others.shift();
     }
-    const operation = this.#ordered.get(nextDue(this.#order))!;
+    const operation = this.#ordered.get(lowestTurn);
+    assert(operation !== undefined, 'each turn in the heap has an operation');
     if (operation.ended === undefined) return undefined;
     const { turn, earlier } = operation;
     takeDue(this.#order, turn);
     this.#ordered.delete(turn);
+    // The old order is enforced only while the retry follows it. Without a guard, it ends at a compensated step too.
     const isAsBefore = earlier === this.#expected && (this.guard !== undefined || earlier?.undone === undefined);
     this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
     return operation;

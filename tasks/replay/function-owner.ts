@@ -2,13 +2,16 @@ import { ownerOfRunningCode, type CodeOwner } from '../../service/process/user-c
 
 type Emit = (event: string | symbol, ...args: unknown[]) => boolean;
 
+/** The owner of each promise whose rejection has been hidden. */
 const owners = new WeakMap<object, FunctionOwner>();
 /** The `process.emit` that this module has installed. */
 let installed: Emit | undefined;
 
 /**
- * Owns the code of a durable function outside its steps. The function may await a rejected promise days later, in
- * another process. Node would end the process for that rejection, and every replay would end the next one.
+ * Owns the code of a durable function outside its steps, and hides that code's unhandled rejections from Node.
+ *
+ * A function may start a step, sleep for a day, and only then await the step. If the step fails, Node would end the
+ * process for an unhandled rejection, and every replay would end the next process.
  */
 export class FunctionOwner implements CodeOwner {
   /** The errors of the rejected promises that have no handler yet. */
@@ -28,15 +31,21 @@ export class FunctionOwner implements CodeOwner {
 /** A listener would not do: it would silence all other rejections, and the application's listener could still exit. */
 function hideRejections(): void {
   const emit = process.emit.bind(process) as Emit;
-  installed = (event, ...args) => isOfFunction(event, args) || emit(event, ...args);
+  installed = (event, ...args) => takeEvent(event, args) || emit(event, ...args);
   process.emit = installed as typeof process.emit;
 }
 
-function isOfFunction(event: string | symbol, [first, second]: readonly unknown[]): boolean {
-  if (event === 'rejectionHandled') return owners.get(first as object)?.unhandled.delete(first as object) === true;
-  const owner = event === 'unhandledRejection' ? ownerOfRunningCode() : undefined;
+/** Keeps `unhandled` up to date. Returns true if the event is about a promise of a durable function. */
+function takeEvent(event: string | symbol, args: readonly unknown[]): boolean {
+  if (event === 'rejectionHandled') {
+    const [promise] = args as [Promise<unknown>];
+    return owners.get(promise)?.unhandled.delete(promise) === true;
+  }
+  if (event !== 'unhandledRejection') return false;
+  const owner = ownerOfRunningCode();
   if (!(owner instanceof FunctionOwner)) return false;
-  owners.set(second as object, owner);
-  owner.unhandled.set(second as object, first);
+  const [error, promise] = args as [unknown, Promise<unknown>];
+  owners.set(promise, owner);
+  owner.unhandled.set(promise, error);
   return true;
 }

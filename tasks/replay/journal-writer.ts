@@ -31,6 +31,7 @@ export function takeOmittedResult(record: Ended): Ended | undefined {
   return outcome;
 }
 
+/** Replaces a step's large result with a failure, for a run that can never fit in the store. */
 function withoutLargeResult(record: JournalRecord): JournalRecord {
   if (record.type !== 'ended' || record.kind !== 'step' || record.error !== undefined) return record;
   if (jsonLength(record) <= SMALL_RECORD_LENGTH) return record;
@@ -45,7 +46,11 @@ interface Entry {
   readonly change: Change | undefined;
 }
 
-/** Appends records in order. Records that are added while an append is in flight share the next one. */
+/**
+ * Appends records to a run's journal, in order. Records that are added while an append is in flight share the next one.
+ *
+ * While the store lacks room (`port.shortage`), the writer holds back new children, and may leave out large results.
+ */
 export class JournalWriter {
   #queued: Entry[] = [];
   /** The children that wait for room in the store, in the order of their calls. */
@@ -86,6 +91,7 @@ export class JournalWriter {
     return this.#durable.splice(0);
   }
 
+  /** Starts the next append, unless one is in flight. */
   flush(hasOpenChild: boolean): void {
     if (this.#isAppending) return;
     if (this.unwrittenChildren > 0) this.#withholdChildren(hasOpenChild);
@@ -106,46 +112,47 @@ export class JournalWriter {
   #withholdChildren(hasOpenChild: boolean): void {
     const { shortage } = this.attachment.port;
     const entries = this.#withheld.splice(0).concat(this.#queued.splice(0));
-    let isFirst = !hasOpenChild && !this.#durable.some((record) => 'taskId' in record);
+    let isOnlyChild = !hasOpenChild && !this.#durable.some((record) => 'taskId' in record);
     for (const entry of entries) {
       const { record, change } = entry;
+      // A run that has stopped never creates the children that it has withheld.
       if (record.type === 'stopped') this.unwrittenChildren -= this.#withheld.splice(0).length;
-      if (shortage === undefined || change === undefined || !('child' in change)) this.#queued.push(entry);
-      else {
-        const fits = !shortage.mustYield && (isFirst || change.child.length <= shortage.childLength);
-        (fits && !this.withholdsChildren ? this.#queued : this.#withheld).push(entry);
-        isFirst = false;
+      if (shortage === undefined || change === undefined || !('child' in change)) {
+        this.#queued.push(entry);
+        continue;
       }
+      const fits = !shortage.mustYield && (isOnlyChild || change.child.length <= shortage.childLength);
+      if (fits && !this.withholdsChildren) this.#queued.push(entry);
+      else this.#withheld.push(entry);
+      isOnlyChild = false;
     }
   }
 
+  /** Takes as many queued records as fit in one append. */
   #nextAppend(): Append {
     const { appendLength, appendChanges } = DURABLE_LIMITS;
-    const left = { length: appendLength - 1, changes: appendChanges as number, children: CHILDREN_LENGTH };
+    const left = { length: appendLength - 1, changes: appendChanges as number, childrenLength: CHILDREN_LENGTH };
     let count = 0;
     for (const { record, change } of this.#queued) {
       // A single record always fits, so the usual append of one record is not measured.
       if (this.#queued.length > 1) left.length -= jsonLength(record) + 1;
       if (change !== undefined) left.changes--;
-      if (change !== undefined && 'child' in change) left.children -= change.child.length + 1;
-      if (count > 0 && Math.min(left.length, left.changes, left.children) < 0) break;
+      if (change !== undefined && 'child' in change) left.childrenLength -= change.child.length + 1;
+      if (count > 0 && Math.min(left.length, left.changes, left.childrenLength) < 0) break;
       count++;
     }
     const entries = this.#queued.splice(0, count);
-    const append = {
-      consume: this.#obsolete.splice(0, Math.max(0, left.changes)),
-      children: [],
-      cancel: [],
-    } as Changes;
+    const consume = this.#obsolete.splice(0, Math.max(0, left.changes));
+    const children: PreparedChild[] = [];
+    const cancel: Append['cancel'][number][] = [];
     for (const { change } of entries) {
       if (change === undefined) continue;
-      if ('consume' in change) append.consume.push(change.consume);
-      else if ('child' in change) append.children.push(change.child);
-      else append.cancel.push(change.cancel);
+      if ('consume' in change) consume.push(change.consume);
+      else if ('child' in change) children.push(change.child);
+      else cancel.push(change.cancel);
     }
     const omitsResults = this.attachment.port.shortage?.omitsResults === true;
-    return { records: entries.map(({ record }) => (omitsResults ? withoutLargeResult(record) : record)), ...append };
+    const records = entries.map(({ record }) => (omitsResults ? withoutLargeResult(record) : record));
+    return { records, consume, children, cancel };
   }
 }
-
-type Changes = { [List in Exclude<keyof Append, 'records'>]: Append[List][number][] };

@@ -17,18 +17,24 @@ const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
 
 const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it started, because timeoutMs was 0 or less' };
 
-/** Starts operations, and turns their progress into records. */
+/**
+ * Starts operations, and turns their progress into journal records. A step's function is called, and each attempt adds
+ * a `retrying` or an `ended` record. A sleep, a `waitFor` or a child gets a `started` record, and `endWait` ends it.
+ */
 export class Launcher {
   /** Once this is set, failed steps are not retried, and children are not created. */
   isStopping = false;
-  /** Set once a step has failed, in this run or in the run that it retries. */
+  /** Whether outcomes include their `Origin`. Set once a step has failed, in this run or in the run that it retries. */
   recordsOrigins = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
   /** The running steps whose start has been recorded because the worker is closing. */
   readonly recordedRunning = new Set<Operation>();
-  /** The steps whose retry must wait until the scheduler has started the run again. */
+  /**
+   * The steps whose retry needs the consent of a circuit breaker or retry budget. The scheduler gives it by resuming
+   * the run.
+   */
   readonly gated = new Set<Operation>();
-  #preparing = 0;
+  #preparingChildren = 0;
   /** Children are created in the order of their calls, however long their schemas take. */
   #lastChild: Promise<void> | undefined;
 
@@ -40,21 +46,31 @@ export class Launcher {
   ) {}
 
   get isIdle(): boolean {
-    return this.#attempts.size === 0 && this.#preparing === 0;
+    return this.#attempts.size === 0 && this.#preparingChildren === 0;
   }
 
   /** Whether another child may be prepared. Each holds a copy of its input until it is written. */
   get takesChildren(): boolean {
-    return !this.writer.withholdsChildren && this.#preparing + this.writer.unwrittenChildren < UNWRITTEN_CHILDREN_MAX;
+    return (
+      !this.writer.withholdsChildren && this.#preparingChildren + this.writer.unwrittenChildren < UNWRITTEN_CHILDREN_MAX
+    );
   }
 
   launch(operation: Operation): void {
     const { request } = operation;
-    if (request.kind === 'sleep') this.recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
-    else if (request.kind === 'call') this.#lastChild = this.#createChild(operation, request, this.#lastChild);
-    else if (request.kind !== 'signal') this.#attempt(operation, request);
-    else if (request.timeoutMs === undefined) this.recordStart(operation);
-    else this.recordStart(operation, { untilMs: this.#nowMs() + request.timeoutMs });
+    switch (request.kind) {
+      case 'step':
+      case 'undo':
+        return this.#attempt(operation, request);
+      case 'sleep':
+        return this.recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
+      case 'signal': {
+        const { timeoutMs } = request;
+        return this.recordStart(operation, timeoutMs === undefined ? {} : { untilMs: this.#nowMs() + timeoutMs });
+      }
+      case 'call':
+        this.#lastChild = this.#createChild(operation, request, this.#lastChild);
+    }
   }
 
   recordStart({ step, kind }: Operation, fields: Partial<Started> = {}): void {
@@ -111,7 +127,7 @@ export class Launcher {
     previous: Promise<void> | undefined,
   ): Promise<void> {
     const { step, kind, earlier } = operation;
-    this.#preparing++;
+    this.#preparingChildren++;
     try {
       const child = await this.attachment.port
         .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf })
@@ -122,7 +138,7 @@ export class Launcher {
     } catch (error) {
       if (!this.isStopping) this.writer.add(this.#ended(operation, { error: recordError(error) }));
     }
-    this.#preparing--;
+    this.#preparingChildren--;
     this.changed();
   }
 
@@ -155,14 +171,7 @@ export class Launcher {
     key: string,
   ): void {
     const attempts = operation.attempts + 1;
-    const { countAttempt } = this.attachment.port;
-    if (countAttempt !== undefined && !this.isStopping) {
-      if ('result' in end) countAttempt('succeeded');
-      else if (untilRetryMs({ ...retry, maxAttempts: Infinity }, 1, end.advice, jitterOf(key)) !== undefined) {
-        countAttempt('failed');
-        this.gated.add(operation);
-      }
-    }
+    this.#countAttempt(operation, end, retry, key);
     if ('result' in end) return this.writer.add(this.#ended(operation, { startedMs, attempts, ...end.result }));
     const failure = { ...end.failure, ...(operation.mayHaveHappened && { mayHaveHappened: true as const }) };
     const ended = this.#ended(operation, { startedMs, attempts, ...failure });
@@ -171,6 +180,19 @@ export class Launcher {
     // A long backoff suspends the run. The retry then has a higher fencing token than the attempt that is still running.
     const untilMs = ended.atMs + Math.max(delayMs, failure.isStillRunning ? 2 * SHORT_BACKOFF_MS : 0);
     this.writer.add({ ...ended, ...failure, type: 'retrying', startedMs, attempts, untilMs });
+  }
+
+  /**
+   * Tells a circuit breaker or retry budget of the attempt. A permanent failure says nothing about a service's health.
+   */
+  #countAttempt(operation: Operation, end: AttemptEnd, retry: Work['policy']['retry'], key: string): void {
+    const { countAttempt } = this.attachment.port;
+    if (countAttempt === undefined || this.isStopping) return;
+    if ('result' in end) return countAttempt('succeeded');
+    const isPermanent = untilRetryMs({ ...retry, maxAttempts: Infinity }, 1, end.advice, jitterOf(key)) === undefined;
+    if (isPermanent) return;
+    countAttempt('failed');
+    this.gated.add(operation);
   }
 }
 

@@ -1,4 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
+import { assert } from '../../runtime/assert.js';
 import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
@@ -31,9 +32,9 @@ export class Operation {
   readonly promise: Promise<unknown>;
   started: Started | undefined;
   ended: Ended | undefined;
-  /** The position of its outcome among all outcomes, from 1. It is 0 until that is known. */
-  turn = 0;
+  /** In a retry from a failed step, what the earlier runs recorded about this call. */
   earlier: Earlier | undefined;
+  /** Where the function made the call. A compensation has no origin. */
   origin: Origin | undefined;
   /** How many failures the function had got when it made this call. */
   failuresBefore = 0;
@@ -47,8 +48,9 @@ export class Operation {
   isStillRunning = false;
   /** When the latest failed attempt is retried. */
   retryAtMs: number | undefined;
-  #resolve!: (value: unknown) => void;
-  #reject!: (error: unknown) => void;
+  #turn: number | undefined;
+  #resolve: (value: unknown) => void = () => undefined;
+  #reject: (error: unknown) => void = () => undefined;
 
   constructor(
     readonly step: string,
@@ -61,6 +63,26 @@ export class Operation {
       this.#resolve = resolve;
       this.#reject = reject;
     });
+  }
+
+  /** Like `ended`, for an operation that must have ended. */
+  get outcome(): Ended {
+    assert(this.ended !== undefined, 'the operation has ended');
+    return this.ended;
+  }
+
+  get hasTurn(): boolean {
+    return this.#turn !== undefined;
+  }
+
+  /** The position of its outcome among all outcomes, from 1. It is known before the outcome is delivered. */
+  get turn(): number {
+    assert(this.#turn !== undefined, 'the operation has a turn');
+    return this.#turn;
+  }
+
+  set turn(turn: number) {
+    this.#turn = turn;
   }
 
   get runsCode(): boolean {

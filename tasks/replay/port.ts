@@ -5,6 +5,11 @@ import type { RunLogger } from '../../service/executors/run-logger.js';
 import type { AttemptOptions, CallOptions, DurableContext } from './context.js';
 import type { Ended, JournalRecord, Retrying } from '../../service/journal/records.js';
 
+/*
+ * The interface between the replay engine and the scheduler. `tasks/durable/execute.ts` implements it for a worker.
+ * An execution is one call of a durable function. A run has a new one whenever a worker replays its journal.
+ */
+
 /** The arguments of `run.call`. */
 export interface ChildRequest {
   /** The step id, which can contain any printable character. */

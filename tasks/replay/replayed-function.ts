@@ -34,6 +34,9 @@ interface FunctionListener {
 /**
  * Runs the user's function in turns. A turn delivers one recorded outcome, and lasts until no promise callback is left.
  * So the function's state depends only on the order of the outcomes, however many async chains it has.
+ *
+ * For example, in `await run.step('a', a); await run.step('b', b)`, turn 1 starts the function, which requests `a`.
+ * Turn 2 delivers the outcome of `a`, and the function requests `b`.
  */
 export class ReplayedFunction implements ContextHost {
   end: FunctionEnd | undefined;
@@ -46,20 +49,25 @@ export class ReplayedFunction implements ContextHost {
   /** Whether no earlier execution can have had the current turn. */
   #isTurnNew = false;
   #owner: FunctionOwner | undefined;
-  /** The failures and timeouts that have been delivered. The function has made a call after the first few. */
+  /** The failures and timeouts that have been delivered, in order. */
   readonly #failures: Operation[] = [];
-  /** The number of calls for each value of `Operation.failuresBefore`. */
+  /** Element `n` counts the calls that the function made when it had got `n` failures. */
   readonly #callCounts: number[] = [0];
   #failuresBeforeLastCall = 0;
+  /** The `Operation.code` of each failure. A later call with the same code is taken for the next item of a loop. */
   readonly #failedCode = new Set<string>();
   /** The origin of the calls in this turn. */
   #origin: Origin = { after: '' };
+  /** How often this turn has called `now`, `random` and `uuid`. */
   readonly #valuesInTurn = new Map<string, number>();
   /** The time of the latest outcome. */
   #nowMs: number | undefined;
-  #records = 0;
-  #length = 0;
+  /** The number of records that have been applied, and their length as JSON. */
+  #recordCount = 0;
+  #journalLength = 0;
+  /** How often the function has used each step name. */
   readonly #nameCounts = new Map<string, number>();
+  /** The recorded results of `now`, `random` and `uuid`. */
   readonly #values = new Map<string, number | string>();
   readonly #storedPatches = new Set<string>();
   /** The results of the function's calls of `patched` and `deprecatePatch`. */
@@ -70,12 +78,13 @@ export class ReplayedFunction implements ContextHost {
   constructor(private readonly listener: FunctionListener) {}
 
   get recordCount(): number {
-    return this.#records;
+    return this.#recordCount;
   }
 
   /** Takes the stored records that are about to be applied. A value can be stored later than the turn that uses it. */
   preview(stored: readonly JournalRecord[]): void {
-    this.#storedRecords = this.#records + stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch') + 1;
+    const lastProgress = stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch');
+    this.#storedRecords = this.#recordCount + lastProgress + 1;
     for (const record of stored) {
       if (record.type === 'value') this.#values.set(record.key, record.value);
       else if (record.type === 'patch') this.#storedPatches.add(record.name);
@@ -84,20 +93,20 @@ export class ReplayedFunction implements ContextHost {
 
   /** Whether an earlier execution got further than this one has. */
   get isReplaying(): boolean {
-    return this.#records < this.#storedRecords;
+    return this.#recordCount < this.#storedRecords;
   }
 
   /** Says which limit the journal has exceeded, if any. */
   get exceededLimit(): string | undefined {
     const { records, journalLength } = DURABLE_LIMITS;
-    if (this.#records > records) return `${records} records`;
-    return this.#length > journalLength ? `${journalLength} characters of JSON` : undefined;
+    if (this.#recordCount > records) return `${records} records`;
+    return this.#journalLength > journalLength ? `${journalLength} characters of JSON` : undefined;
   }
 
   /** Must be called for each record, in the order of the journal. */
   count(record: JournalRecord): void {
-    this.#records++;
-    this.#length += jsonLength(record);
+    this.#recordCount++;
+    this.#journalLength += jsonLength(record);
   }
 
   get unhandledErrors(): readonly unknown[] {
@@ -111,18 +120,22 @@ export class ReplayedFunction implements ContextHost {
   get handledTurns(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
-    const beforeLastStart = this.#callCounts.findLastIndex((count) => count > 0);
+    const failuresBeforeLastStart = this.#callCounts.findLastIndex((count) => count > 0);
     // An earlier run has already started work after a kept failure, so any later call counts, started or not.
     const passed = this.#failures.filter(
-      ({ isKept }, index) => index < (isKept ? this.#failuresBeforeLastCall : beforeLastStart),
+      ({ isKept }, index) => index < (isKept ? this.#failuresBeforeLastCall : failuresBeforeLastStart),
     );
-    return passed.flatMap(({ error, turn }) => (error !== undefined && thrown.has(error) ? [] : turn));
+    return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ turn }) => turn);
   }
 
   /** A call that never starts leaves no trace for a retry, so it has not dealt with a new failure. */
   dropUnstarted(runnable: Iterable<Operation>): void {
     for (const { attempts, started, mayHaveHappened, failuresBefore } of runnable)
-      if (attempts === 0 && started === undefined && !mayHaveHappened) this.#callCounts[failuresBefore]!--;
+      if (attempts === 0 && started === undefined && !mayHaveHappened) this.#countCalls(failuresBefore, -1);
+  }
+
+  #countCalls(failuresBefore: number, change: number): void {
+    this.#callCounts[failuresBefore] = (this.#callCounts[failuresBefore] ?? 0) + change;
   }
 
   /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
@@ -132,7 +145,8 @@ export class ReplayedFunction implements ContextHost {
   }
 
   start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
-    const owner = (this.#owner = new FunctionOwner(`the durable function of run ${runId}`));
+    const owner = new FunctionOwner(`the durable function of run ${runId}`);
+    this.#owner = owner;
     this.#isTurnNew = isNew && this.#storedRecords === 0;
     return this.#turn(1, () => {
       new Promise((resolve) => resolve(runUserCode(owner, call))).then(
@@ -143,12 +157,13 @@ export class ReplayedFunction implements ContextHost {
   }
 
   deliver(operation: Operation): Promise<void> {
-    const { earlier, turn } = operation;
-    const ended = operation.ended!;
+    const { earlier, turn, outcome: ended } = operation;
     const isRepeated = earlier?.turn !== undefined;
     this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
-    this.shouldContinueAsNew = isRepeated ? earlier.isLong === true : isLongJournal(this.#records, this.#length);
-    this.#isTurnNew = !isRepeated && this.#records > this.#storedRecords;
+    this.shouldContinueAsNew = isRepeated
+      ? earlier.isLong === true
+      : isLongJournal(this.#recordCount, this.#journalLength);
+    this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
     const isNextItem = this.#failedCode.size > 0 && this.#failedCode.has(operation.code);
     this.#origin = { ...operation.origin, after: operation.step, ...(isNextItem && { follows: operation.step }) };
     if (isFailure(ended)) {
@@ -165,8 +180,9 @@ export class ReplayedFunction implements ContextHost {
     const operation = new Operation(stepIdOf(name, count), request);
     operation.origin = this.#origin;
     if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
-    operation.failuresBefore = this.#failuresBeforeLastCall = this.#failures.length;
-    this.#callCounts[operation.failuresBefore]!++;
+    operation.failuresBefore = this.#failures.length;
+    this.#failuresBeforeLastCall = this.#failures.length;
+    this.#countCalls(operation.failuresBefore, 1);
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());
     if (this.end === undefined) this.listener.requested(operation, isLate);
@@ -189,6 +205,7 @@ export class ReplayedFunction implements ContextHost {
     return value;
   }
 
+  /** A run takes the new branch if its journal has the patch, or if no old code can have reached this call. */
   patched(name: string, isDeprecated: boolean): boolean {
     const known = this.#patches.get(name);
     if (known !== undefined) return known;

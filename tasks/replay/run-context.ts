@@ -37,7 +37,10 @@ const CALL_OPTIONS = ['priority', 'fairnessKey', 'orderKey', 'undo', 'undoOption
 /** The globals are read at each call, because a simulated process replaces them. */
 const REAL_RANDOMNESS: Randomness = { random: () => Math.random(), uuid: () => crypto.randomUUID() };
 
-/** Builds the `run` argument. Its methods do not use `this`, so the function can destructure it. */
+/**
+ * Builds the `run` argument of a durable function. Each method validates its arguments, and passes the call to `host`.
+ * The methods do not use `this`, so the function can destructure `run`.
+ */
 export function runContextOf(
   id: string,
   attachment: Attachment,
@@ -56,26 +59,38 @@ export function runContextOf(
     dueAt: attachment.port.dueAt,
     shard: attachment.port.shard,
     log: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
-    step: (name, work, options) => request(name, stepRequest(placeOf('step', name), work, options, defaults)),
-    sleep: (name, duration) => request(name, sleepRequest(placeOf('sleep', name), duration)),
+    step: (name, work, options) => request(name, stepRequest(checkCall('step', name), work, options, defaults)),
+    sleep: (name, duration) => request(name, sleepRequest(checkCall('sleep', name), duration)),
     waitFor(name: string, options: { readonly timeoutMs?: number } = {}) {
-      const place = placeOf('waitFor', name);
+      const place = checkCall('waitFor', name);
       requireOptions(place, options, ['timeoutMs']);
       const timeoutMs = options.timeoutMs === undefined ? undefined : waitMsOf(place, 'timeoutMs', options.timeoutMs);
       return request(name, { kind: 'signal', name, timeoutMs });
     },
     call: (name, task, input, options = {}) =>
-      request(name, callRequest(placeOf('call', name), task, input, options, defaults)),
-    now: () => (requireOutsideStep('now'), new Date(host.nowMs())),
-    random: () => (requireOutsideStep('random'), host.recorded('random', randomness().random)),
-    uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness().uuid)),
+      request(name, callRequest(checkCall('call', name), task, input, options, defaults)),
+    now() {
+      requireOutsideStep('now');
+      return new Date(host.nowMs());
+    },
+    random() {
+      requireOutsideStep('random');
+      return host.recorded('random', randomness().random);
+    },
+    uuid() {
+      requireOutsideStep('uuid');
+      return host.recorded('uuid', randomness().uuid);
+    },
     patched(name) {
-      placeOf('patched', name);
+      checkCall('patched', name);
       const isPatched = host.patched(name, false);
       if (!isPatched) attachment.options.tookOldBranch?.();
       return isPatched;
     },
-    deprecatePatch: (name) => (placeOf('deprecatePatch', name), void host.patched(name, true)),
+    deprecatePatch(name) {
+      checkCall('deprecatePatch', name);
+      host.patched(name, true);
+    },
     get shouldContinueAsNew() {
       return host.shouldContinueAsNew;
     },
@@ -91,7 +106,7 @@ export function runContextOf(
 }
 
 /** Checks the caller and the name, and returns the prefix of further error messages. */
-function placeOf(method: string, name: string): string {
+function checkCall(method: string, name: string): string {
   requireOutsideStep(method);
   requireName(method, name);
   return `run.${method}("${name}")`;
@@ -114,6 +129,8 @@ function stepRequest(
   requireFunction(place, 'the second argument', call);
   if (options === undefined) return { kind: 'step', call, policy: defaults };
   requireOptions(place, options, STEP_OPTIONS);
+  // A timeout that is computed from a deadline can be 0 or less. That is no mistake: the step times out without
+  // starting.
   const isOverdue = typeof options.timeoutMs === 'number' && options.timeoutMs <= 0;
   const policy = policyOver(place, defaults, isOverdue ? { ...options, timeoutMs: defaults.timeoutMs } : options);
   return {

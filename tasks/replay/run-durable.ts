@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import { nextTurn } from '../../runtime/node/real-time.js';
 import { LIMITS } from '../../scheduler/model/index.js';
 import { DEFAULT_POLICY, policyOver } from './arguments.js';
@@ -12,12 +13,10 @@ import type { Attachment, DurablePort, ExecutionOptions, Outcome, PreparedChild 
 import {
   failureReason,
   lateCallReason,
-  limitReason,
   mismatchReason,
   missingPatchReason,
   neverAwaitedReason,
   notAwaitedReason,
-  staleFailureReason,
   stuckReason,
   waitReason,
 } from './reasons.js';
@@ -26,6 +25,7 @@ import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from '..
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { StepWindow } from './step-window.js';
+import { STOP_MESSAGES, stopOf, type Stop } from './stopping.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -36,12 +36,6 @@ const RECORDS_PER_TURN = 1_000;
 /** A run whose next child does not fit in the store tries again after this long, or when another child ends. */
 const ROOM_POLL_MS = 10_000;
 const WAITS_FOR_ROOM = 'waiting for room in the store for its next child';
-
-const STOP_MESSAGES = {
-  finished: 'the run has finished',
-  failed: 'the run has failed',
-  cancelled: 'the run was cancelled',
-};
 
 /** Replays a run's journal through `durable`, and continues until the run ends or has to wait. */
 export function runDurable<Input, Child extends PreparedChild>(
@@ -56,6 +50,13 @@ export function runDurable<Input, Child extends PreparedChild>(
 /**
  * One execution of a durable function. Its state changes only when a durable record is applied, and `#apply` does not
  * know whether the record is old or new. That is why a replay reaches the same state as the first execution.
+ *
+ * A call such as `run.step('charge', …)` becomes an `Operation` (`#requested`). Unless the journal has its outcome, the
+ * launcher runs it (`#advance`) and the writer appends a record. Once that record is durable, it is applied (`#apply`),
+ * and the function gets the outcome (`#deliver`).
+ *
+ * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stop`). It then
+ * ends those operations (`#windDown`), and runs any compensations (`#compensateOrEnd`).
  */
 class Execution {
   readonly #function: ReplayedFunction;
@@ -77,6 +78,7 @@ class Execution {
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
+  /** See `Stopped.skipsPatch`. */
   #skipsPatch = false;
   #isWoundDown = false;
   #isReadingInbox = false;
@@ -106,12 +108,8 @@ class Execution {
   async start(durable: (run: DurableContext) => unknown): Promise<Outcome> {
     const { port, options } = this.attachment;
     const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, options.stepDefaults ?? {});
-    const context = runContextOf(
-      this.#deliveries.retried?.runId ?? port.runId,
-      this.attachment,
-      this.#function,
-      defaults,
-    );
+    const firstRunId = this.#deliveries.retried?.runId ?? port.runId;
+    const context = runContextOf(firstRunId, this.attachment, this.#function, defaults);
     return this.#run(() => this.#function.start(port.runId, port.isNew ?? !port.isResumed, () => durable(context)));
   }
 
@@ -124,7 +122,9 @@ class Execution {
     this.#outcome = undefined;
     this.#waits.clearInbox();
     this.#launcher.gated.clear();
-    return this.#run(() => this.#lateCall && this.#pause(lateCallReason(this.#lateCall)));
+    return this.#run(() => {
+      if (this.#lateCall !== undefined) this.#pause(lateCallReason(this.#lateCall));
+    });
   }
 
   async #run(begin: () => Promise<void> | void): Promise<Outcome> {
@@ -142,7 +142,7 @@ class Execution {
     await this.#deliver();
     await this.#applyAll(port.records);
     // An earlier execution may have started these steps before it lost its worker.
-    for (const operation of port.isResumed ? this.#runnable : []) operation.mayHaveHappened = operation.kind === 'step';
+    if (port.isResumed) for (const operation of this.#runnable) operation.mayHaveHappened = operation.kind === 'step';
     for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
     while (this.#outcome === undefined) {
       this.#changes.reset();
@@ -177,7 +177,10 @@ class Execution {
 
   #requested(operation: Operation, isLate: boolean): void {
     if (this.#stopped !== undefined) return;
-    if (this.#outcome?.type === 'suspended') return this.#port.warn(lateCallReason((this.#lateCall = operation)));
+    if (this.#outcome?.type === 'suspended') {
+      this.#lateCall = operation;
+      return this.#port.warn(lateCallReason(operation));
+    }
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
     this.#deliveries.requested(operation);
@@ -192,24 +195,20 @@ class Execution {
     return operation;
   }
 
+  /** Whether the function may get another outcome. */
   #isResumable(): boolean {
     return !this.#isOver() && (this.#function.end ?? this.#stopped ?? this.#deliveries.guard?.stopReason) === undefined;
   }
 
   /** Whether the function awaits something that the engine knows nothing about. */
-  #isElsewhere(): boolean {
+  #awaitsForeignPromise(): boolean {
     return this.#isResumable() && (this.#open.size === 0 || this.#function.isInTurn);
   }
 
   /** Gives the function each outcome whose turn has come. */
   async #deliver(): Promise<void> {
     for (let count = 1; this.#isResumable() && !this.#function.isInTurn; count++) {
-      const { missing, guard } = this.#deliveries;
-      const pending = missing && new Set([...this.#deliveries.awaited, ...this.#open.values()]);
-      if (missing && pending!.size > 0) {
-        guard?.skipped(missing);
-        if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), pending);
-      }
+      this.#checkForSkippedStep();
       const operation = this.#deliveries.take();
       if (operation === undefined) return;
       await this.#function.deliver(operation);
@@ -217,7 +216,17 @@ class Execution {
     }
   }
 
-  async #awaitElsewhere(): Promise<void> {
+  /** A retry cannot go on if the function awaits other steps than the one that the earlier runs had next. */
+  #checkForSkippedStep(): void {
+    const { missing, guard } = this.#deliveries;
+    if (missing === undefined) return;
+    const awaited = new Set([...this.#deliveries.awaited, ...this.#open.values()]);
+    if (awaited.size === 0) return;
+    guard?.skipped(missing);
+    if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), awaited);
+  }
+
+  async #waitForForeignPromise(): Promise<void> {
     this.#changes.reset();
     if (!(await this.#changes.next(FOREIGN_WAIT_MS))) this.#pause(stuckReason(FOREIGN_WAIT_MS));
     await this.#deliver();
@@ -226,7 +235,8 @@ class Execution {
   async #applyAll(records: readonly JournalRecord[]): Promise<void> {
     let count = 0;
     for (const record of records) {
-      while (('step' in record || this.#lacksPatch(record)) && this.#isElsewhere()) await this.#awaitElsewhere();
+      while (('step' in record || this.#lacksPatch(record)) && this.#awaitsForeignPromise())
+        await this.#waitForForeignPromise();
       if (++count % RECORDS_PER_TURN === 0) await nextTurn();
       if (this.#isOver()) return;
       const turn = this.#apply(record);
@@ -249,6 +259,7 @@ class Execution {
     return undefined;
   }
 
+  /** The function has not called a patch that the journal has. That pauses the run, unless a new input explains it. */
   #skippedPatch({ name }: Patch): void {
     // If an earlier execution with this input may have run steps, only its code can compensate them.
     const first = this.#port.records.find((one) => 'step' in one || one.type === 'stopped');
@@ -307,7 +318,7 @@ class Execution {
 
   /** Does everything that is possible now, and then ends the execution or waits for a change. */
   async #advance(): Promise<void> {
-    if (this.#function.isInTurn) return this.#awaitElsewhere();
+    if (this.#function.isInTurn) return this.#waitForForeignPromise();
     if (this.#deliveries.retried !== undefined) await this.#deliver();
     if (this.#isOver()) return;
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
@@ -319,39 +330,40 @@ class Execution {
     }
     this.#writer.flush(this.#waits.awaitsChildren);
     const dueMs = this.#waits.nextDueMs;
-    const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.#port.nowMs());
     if (this.#isReadingInbox) await this.#changes.next(undefined);
-    else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
-      await this.#changes.next(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
-    } else if (this.#writer.withholdsChildren && !this.#mustYield())
-      this.#suspend(Math.min(dueMs ?? Infinity, this.#port.nowMs() + ROOM_POLL_MS), WAITS_FOR_ROOM);
-    else if (this.#runnable.size > 0 || this.#writer.withholdsChildren)
-      this.#suspend(this.#port.shortage === undefined ? this.#port.nowMs() : 0, 'waiting for another worker');
+    else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
+      await this.#changes.next(this.#timeoutMsUntil(dueMs));
+    else if (this.#runnable.size > 0 || this.#writer.withholdsChildren) this.#suspendWithWorkLeft(dueMs);
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
-    else if (this.#isElsewhere()) await this.#awaitElsewhere();
+    else if (this.#awaitsForeignPromise()) await this.#waitForForeignPromise();
     else this.#compensateOrEnd();
   }
 
-  #stopIfNeeded(): void {
-    const { end, exceededLimit, latestWork } = this.#function;
-    const { cancelReason } = this.#waits;
-    const { guard, retried, recordedFailure } = this.#deliveries;
-    if (guard?.stopReason !== undefined) this.#stop('failed', guard.stopReason);
-    else if (end === undefined) {
-      if (cancelReason !== undefined) this.#stop('cancelled', cancelReason);
-      else if (exceededLimit !== undefined) this.#stop('failed', limitReason(exceededLimit));
-    } else if (end.type === 'threw') {
-      if (recordedFailure !== undefined && !this.#function.isNewFailure(end.error))
-        this.#stop('failed', staleFailureReason(end.error, recordedFailure));
-      else if (this.#open.size > 0 || !this.#compensations.isEmpty || (retried ?? this.#function.handledTurns))
-        this.#stop('failed', failureReason(end.error));
-    } else if (this.#open.size > 0) {
-      if (latestWork !== undefined && this.#runnable.has(latestWork)) this.#port.warn(notAwaitedReason(latestWork));
-      this.#stop('finished', '');
-    }
+  #timeoutMsUntil(dueMs: number | undefined): number | undefined {
+    if (dueMs === undefined) return undefined;
+    return Math.max(1, Math.min(Math.ceil(dueMs - this.#port.nowMs()), LIMITS.timeoutMs));
   }
 
-  #stop(cause: Stopped['cause'], reason: string): void {
+  /** The run has work that cannot start here, because the store lacks room or the worker is closing. */
+  #suspendWithWorkLeft(dueMs: number | undefined): void {
+    if (this.#writer.withholdsChildren && !this.#mustYield())
+      this.#suspend(Math.min(dueMs ?? Infinity, this.#port.nowMs() + ROOM_POLL_MS), WAITS_FOR_ROOM);
+    else this.#suspend(this.#port.shortage === undefined ? this.#port.nowMs() : 0, 'waiting for another worker');
+  }
+
+  #stopIfNeeded(): void {
+    const stop = stopOf(this.#function, this.#deliveries, {
+      cancelReason: this.#waits.cancelReason,
+      hasOpenOperations: this.#open.size > 0,
+      owesCompensations: !this.#compensations.isEmpty,
+    });
+    if (stop !== undefined) this.#stop(stop);
+  }
+
+  #stop({ cause, reason }: Stop): void {
+    const { latestWork } = this.#function;
+    if (cause === 'finished' && latestWork !== undefined && this.#runnable.has(latestWork))
+      this.#port.warn(notAwaitedReason(latestWork));
     this.#launcher.isStopping = true;
     this.#function.dropUnstarted(this.#runnable);
     const handled =
@@ -381,6 +393,7 @@ class Execution {
     }
   }
 
+  /** Ends each wait whose deadline or message has come. For a step between attempts, that starts the next attempt. */
   #endReadyWaits(): void {
     const nowMs = this.#port.nowMs();
     // An earlier outcome may end the function or move it on, and a signal that it has not taken must stay buffered.
@@ -433,6 +446,7 @@ class Execution {
     }
   }
 
+  /** Whether to sit out a step's backoff without suspending the run: it is short, or a result exists only in memory. */
   #waitsInMemory(): boolean {
     if (this.#launcher.gated.size > 0) return false;
     const limitMs = this.#port.nowMs() + (this.#compensations.holdsOmittedResults ? LIMITS.delayMs : SHORT_BACKOFF_MS);
@@ -457,7 +471,8 @@ class Execution {
   #compensateOrEnd(): void {
     const stopped = this.#stopped;
     if (stopped === undefined || stopped.cause === 'finished') {
-      const end = this.#function.end!;
+      const { end } = this.#function;
+      assert(end !== undefined, 'a function that awaits nothing has ended');
       return this.#end(end.type === 'threw' ? { type: 'failed', reason: failureReason(end.error) } : end);
     }
     if (this.#nextCompensation() !== undefined) return;

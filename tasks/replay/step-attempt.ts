@@ -45,7 +45,7 @@ export class StepAttempt implements CodeOwner {
 
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
-    this.#abortSignal();
+    this.#abortSignalIfNeeded();
     return this.#controller.signal;
   }
 
@@ -73,6 +73,7 @@ export class StepAttempt implements CodeOwner {
     clearTimeout(this.#timer);
   }
 
+  /** Called for an uncaught error in the step's code. Returns whether that has ended the attempt. */
   failed(reason: string): boolean {
     if (this.#isOver) return false;
     this.abort(`ended by an uncaught error: ${reason}`);
@@ -87,13 +88,14 @@ export class StepAttempt implements CodeOwner {
     const failure = { error: { ...reason, message }, mayHaveHappened: true, isStillRunning: true } as const;
     clearTimeout(this.#timer);
     this.#setTimer(() => this.#end({ failure, advice: {} }), this.timing.abortGraceMs);
-    runUserCode(this, () => this.#abortSignal());
+    runUserCode(this, () => this.#abortSignalIfNeeded());
   }
 
   /** The time for which the process is stalled does not count, as for a handler. */
   #setTimer(fire: () => void, delayMs: number): void {
     const { stalledMs = () => 0 } = this.timing;
-    const [startedMs, stalledBeforeMs] = [performance.now(), stalledMs()];
+    const startedMs = performance.now();
+    const stalledBeforeMs = stalledMs();
     this.#timer = setTimeout(() => {
       const stallMs = stalledMs() - stalledBeforeMs;
       const leftMs = startedMs + delayMs + stallMs - performance.now();
@@ -102,7 +104,7 @@ export class StepAttempt implements CodeOwner {
     }, delayMs);
   }
 
-  #abortSignal(): void {
+  #abortSignalIfNeeded(): void {
     if (this.#abortReason === undefined) return;
     this.#controller?.abort(Object.assign(new Error(this.#abortReason.message), { name: this.#abortReason.name }));
   }

@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
 import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
@@ -12,7 +13,10 @@ export interface ReadyWait {
   readonly message?: SignalMessage | ChildMessage;
 }
 
-/** Matches the operations that are waiting with the clock and the inbox. */
+/**
+ * The operations that are waiting: sleeps, `waitFor` calls, children, and steps between two attempts. A wait ends at
+ * its deadline, or with a message from the run's inbox, which is a signal or the outcome of a child.
+ */
 export class Waits {
   /** Set once cancellation has been requested. */
   cancelReason: string | undefined;
@@ -90,7 +94,8 @@ export class Waits {
     const { request, started } = operation;
     if (started?.runId !== undefined) this.#byChildRunId.delete(started.runId);
     if (request.kind !== 'signal') return;
-    const waiters = this.#bySignalName.get(request.name)!;
+    const waiters = this.#bySignalName.get(request.name);
+    assert(waiters !== undefined, 'a waitFor is listed under its name');
     waiters.delete(operation);
     if (waiters.size === 0) this.#bySignalName.delete(request.name);
   }
@@ -103,16 +108,24 @@ export class Waits {
     const first = this.#firstAwaitedMessage();
     const timerId = takeDue(this.#due, Math.min(nowMs, (first?.message.atMs ?? Infinity) - 1));
     if (timerId === undefined && first?.message.body.kind === 'signal' && !takesSignals) return undefined;
-    const ready: ReadyWait | undefined = timerId === undefined ? first : { operation: this.#byTimerId.get(timerId)! };
-    if (ready?.message !== undefined) this.#messages.delete(ready.message);
-    if (ready !== undefined) this.remove(ready.operation);
+    const ready = timerId === undefined ? first : this.#dueWait(timerId);
+    if (ready === undefined) return undefined;
+    if (ready.message !== undefined) this.#messages.delete(ready.message);
+    this.remove(ready.operation);
     return ready;
   }
 
   /** Removes the messages of children that no call waits for, and returns their ids. They precede a `continueAsNew`. */
   takeObsolete(): string[] {
     const obsolete = [...this.#messages].filter((one) => one.body.kind !== 'signal' && !this.#waiterOf(one));
-    return obsolete.map((message) => (this.#messages.delete(message), message.id));
+    for (const message of obsolete) this.#messages.delete(message);
+    return obsolete.map(({ id }) => id);
+  }
+
+  #dueWait(timerId: string): ReadyWait {
+    const operation = this.#byTimerId.get(timerId);
+    assert(operation !== undefined, 'each timer has an operation');
+    return { operation };
   }
 
   #firstAwaitedMessage(): Required<ReadyWait> | undefined {

@@ -1,3 +1,4 @@
+import { assert } from '../../runtime/assert.js';
 import type { Retry, Route } from '../../scheduler/index.js';
 import {
   DEFAULT_SIMULATE,
@@ -44,6 +45,7 @@ export const FAILURE_OPTIONS = Object.freeze({
   route: true,
 } satisfies Record<keyof FailureOptions, true>);
 
+/** Converts the option `onFailure` to the form that a task definition stores. */
 export function notificationFrom(options: FailureOptions, retry: Retry): Notification {
   const { route } = options;
   const work = { executor: executorOf(options), retry, ...fieldValues(FIELDS.work, options) };
@@ -55,6 +57,7 @@ function executorOf({ task, http, shell }: FailureOptions): Notification['execut
   if (count !== 1) throw new TaskRejected(`onFailure: give exactly one of task, http and shell, not ${count}`);
   if (task !== undefined) return functionCall(task, { value: null });
   if (shell !== undefined) return { kind: 'shell', command: shell };
-  const request = typeof http === 'string' ? { url: http } : http!;
+  assert(http !== undefined, 'exactly one of the three is given');
+  const request = typeof http === 'string' ? { url: http } : http;
   return { kind: 'http', method: 'POST', headers: {}, body: '', done: ['2xx'], ...request };
 }

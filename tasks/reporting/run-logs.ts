@@ -36,6 +36,7 @@ export interface RunLogLine {
 
 const TAIL_MAX = 10_000;
 
+/** Implements `Run.logs`. */
 export async function* readRunLogs(
   client: () => Connection,
   clock: Clock,
@@ -52,16 +53,13 @@ export async function* readRunLogs(
   const query = { executionId, ...(attempt !== undefined && { attempt }), ...(tail !== undefined && { tail }) };
   const wait = (delayMs: number): Promise<void> => new Promise((resolve) => clock.after(delayMs, resolve));
   let isFound = false;
-  const reported = new Set<string>();
-  for await (const { lines, unreachable } of logPages(
-    (next) => client().readLogs(next),
-    query,
-    follow === true ? wait : undefined,
-  )) {
+  const reportedMembers = new Set<string>();
+  const pages = logPages((next) => client().readLogs(next), query, follow === true ? wait : undefined);
+  for await (const { lines, unreachable } of pages) {
     isFound = true;
     for (const member of unreachable) {
-      if (!reported.has(member)) onGap?.({ member });
-      reported.add(member);
+      if (!reportedMembers.has(member)) onGap?.({ member });
+      reportedMembers.add(member);
     }
     yield* lines.map(runLogLineOf);
   }

@@ -17,6 +17,7 @@ export interface BroadcastOptions {
   readonly graceMs?: number;
 }
 
+/** Validates the shards of a task or step, and converts them to the stored form. */
 export function shardsOf(shards: Shards): FanOut {
   const given = typeof shards === 'number' ? { count: shards } : shards;
   requireKnown(given, { concurrency: true, ...FIELDS.shards });

@@ -3,6 +3,11 @@ import { withoutUndefined } from '../../service/client/without-undefined.js';
 import { TaskRejected } from '../errors.js';
 import { storedInput } from '../input.js';
 
+/*
+ * The condition of `stepIf`, such as `{ step: 'order', path: 'total', above: 100 }`. The types let the compiler check
+ * that the step exists, that its result has this path, and that the operator fits the value there.
+ */
+
 /** The comparison operators for a value of this type. */
 type Operator<Value> =
   | { readonly equals: Value }
@@ -13,17 +18,20 @@ type Operator<Value> =
   | (Value extends string ? { readonly contains: string } : never)
   | (Value extends readonly (infer Element)[] ? { readonly contains: Element } : never);
 
+/** The field names of an object, or the indexes and `length` of an array. */
 type NamesIn<Value> = Value extends readonly unknown[]
   ? `${number}` | 'length'
   : Value extends object
     ? keyof Value & string
     : never;
+/** The type of that field or element. */
 type PartOf<Value, Name> = Name extends keyof Value
   ? Value[Name]
   : Value extends readonly (infer Element)[]
     ? Element
     : never;
 
+/** The comparisons of each field of a value, and of the fields below it. `Prefix` is the path to the value. */
 type At<Value, Prefix extends string, Deeper extends readonly unknown[]> = {
   [Name in NamesIn<Value>]:
     | ({ readonly path: `${Prefix}${Name}` } & Operator<PartOf<Value, Name>>)
@@ -62,7 +70,8 @@ export function conditionOf(condition: unknown): Condition {
 }
 
 function comparisonOf({ step, path = '', ...operators }: Written): Comparison {
-  const [first, second] = Object.entries(operators);
-  if (first === undefined || second !== undefined) throw new TaskRejected(`the condition on ${step} ${ONE_OPERATOR}`);
-  return { step, path, operator: first[0] as Comparison['operator'], value: storedInput(first[1], first[0]).value };
+  const [entry, ...extra] = Object.entries(operators);
+  if (entry === undefined || extra.length > 0) throw new TaskRejected(`the condition on ${step} ${ONE_OPERATOR}`);
+  const [operator, operand] = entry;
+  return { step, path, operator: operator as Comparison['operator'], value: storedInput(operand, operator).value };
 }

@@ -28,9 +28,18 @@ export type Position = Pick<Step, 'id' | 'after'> &
  * methods take `owner`. That is the path from the root workflow, and it prefixes the step's function names.
  */
 export interface Part {
-  /** The functions to register. `hasOwnInput` means that the input is a step's result, not the workflow input. */
-  functions(owner: string): readonly (readonly [name: string, work: TaskFunction, hasOwnInput?: boolean])[];
+  /** The functions to register. */
+  functions(owner: string): readonly StepFunction[];
   definition(owner: string, input: StoredValue): Step;
+}
+
+/** A function that a worker calls for a step or a compensation. */
+interface StepFunction {
+  /** Such as `order+charge`. */
+  readonly name: string;
+  readonly work: TaskFunction;
+  /** Whether its input is a step's result, and not the workflow's input. */
+  readonly hasOwnInput: boolean;
 }
 
 const RUN_LEVEL_OPTION = 'applies to the whole run, not to a step; pass it to Scheduler.workflow or to submit';
@@ -52,7 +61,7 @@ const MISPLACED_OPTIONS = {
 const WORK_OPTIONS = { retry: true, timeoutMs: true, heartbeatMs: true, leaseMs: true };
 
 /** Rejects options that do not apply to a step, which would otherwise be silently ignored. */
-function checkedOfStep(given: StepOptions<never, never>): StepOptions<never, never> {
+function checkedStepOptions(given: StepOptions<never, never>): StepOptions<never, never> {
   const misplaced = Object.entries(MISPLACED_OPTIONS).find(
     ([name]) => (given as TaskOptions | null)?.[name as RunLevelOption] !== undefined,
   );
@@ -78,21 +87,23 @@ function takesOnlyInput(source: string): boolean {
   return atMostOneParameter.test(source) && !/\barguments\b|\[native code\]/.test(source);
 }
 
+/** A step that calls `work`, and the compensation in `options.undo` if there is one. */
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
-  const { undo, undoOptions = {}, ...taskOptions } = checkedOfStep(options);
+  const { undo, undoOptions = {}, ...taskOptions } = checkedStepOptions(options);
   const undoWork: TaskFunction = (input, context) => {
-    const { [id]: own } = context.steps;
-    const notKept = own && findNotKept(own.result);
+    const stepEnd = context.steps[id];
+    // A result that was too large to store is replaced by the reason why it was not kept.
+    const notKept = stepEnd && findNotKept(stepEnd.result);
     if (notKept !== undefined && !takesOnlyInput(String(undo)))
       throw new PermanentFailure(`not started: undo needs the result of step ${id}, which was not kept: ${notKept}`);
-    const returned = own?.state === 'SUCCEEDED' && notKept === undefined ? own.result : undefined;
+    const returned = stepEnd?.state === 'SUCCEEDED' && notKept === undefined ? stepEnd.result : undefined;
     return undo?.(input as never, returned as never, taskContextOf(context, undo));
   };
   return {
     functions: (owner) => [
-      [`${owner}+${id}`, work],
-      ...(undo === undefined ? [] : [[undoId(`${owner}+${id}`), undoWork] as const]),
+      { name: `${owner}+${id}`, work, hasOwnInput: false },
+      ...(undo === undefined ? [] : [{ name: undoId(`${owner}+${id}`), work: undoWork, hasOwnInput: false }]),
     ],
     definition(owner, input) {
       const name = `${owner}+${id}`;
@@ -109,6 +120,7 @@ export function functionPart(position: Position, work: TaskFunction, options: St
   };
 }
 
+/** The fields that a step and its compensation each store: the function to call, its limits and its route. */
 function workOf(
   id: string,
   name: string,
@@ -123,7 +135,7 @@ function workOf(
 /** Wraps a step so that its functions receive the output of its workflow's schema. */
 export function withSchema(part: Part, schema: StandardSchemaV1 | undefined): Part {
   const functions: Part['functions'] = (owner) =>
-    part.functions(owner).map((one) => (one[2] === true ? one : [one[0], parsingInput(schema, one[1])]));
+    part.functions(owner).map((one) => (one.hasOwnInput ? one : { ...one, work: parsingInput(schema, one.work) }));
   return { ...part, functions };
 }
 
@@ -140,7 +152,11 @@ export function workflowPart(
     functions: (owner) =>
       parts
         .flatMap((part) => part.functions(`${owner}+${position.id}`))
-        .map(([name, work, hasOwnInput]) => [name, withInput(work), hasOwnInput === true || inputFrom !== undefined]),
+        .map(({ name, work, hasOwnInput }) => ({
+          name,
+          work: withInput(work),
+          hasOwnInput: hasOwnInput || inputFrom !== undefined,
+        })),
     definition(owner, input) {
       const steps = parts.map((part) =>
         part.definition(`${owner}+${position.id}`, inputFrom === undefined ? input : { value: null }),

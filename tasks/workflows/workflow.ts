@@ -52,7 +52,7 @@ import type {
 } from './workflow-types.js';
 import type { Stored } from '../../service/values/stored.js';
 import { validInput } from '../input.js';
-import { submitInTransaction } from '../transactions.js';
+import { submitOneInTransaction } from '../transactions.js';
 
 /** The workflow's type after adding step `Id`. If a step in `Before` can be skipped, then so can `Id`. */
 type With<Input, Parsed, StepResults, Skippable, Id extends string, Before, Returned> = Workflow<
@@ -74,6 +74,7 @@ type InputsOf<Children> = {
   [Name in keyof Children]: Children[Name] extends Child<infer Input, unknown> ? Input : never;
 };
 type ResultOf<One> = One extends Child<never, infer Result> ? Result : never;
+/** The ids of the steps whose result has the type `Returned`. */
 type StepsAnswering<StepResults, Returned> = {
   [Id in keyof StepResults & string]: StepResults[Id] extends Returned ? Id : never;
 }[keyof StepResults & string];
@@ -290,7 +291,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     this.submitter.inspect(this.name, optionsOfSubmission(this.options, options));
     const routed = routedAs(task, options);
     if (options.transaction !== undefined)
-      return (await submitInTransaction<never>(this.submitter, options.transaction, [routed]))[0]!;
+      return submitOneInTransaction<never>(this.submitter, options.transaction, routed);
     const accepted = await submitTask(this.submitter.client, routed);
     return this.submitter.runs.of(accepted.executionId, accepted.isDuplicate);
   }
@@ -329,7 +330,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   /** Returns `this`, typed as `never` so that it fits the caller's return type. */
   #add(given: Part): never {
     const part = withSchema(given, this.schema);
-    for (const [name, work] of part.functions(this.name)) this.register(name, work);
+    for (const { name, work } of part.functions(this.name)) this.register(name, work);
     this.#parts.push(part);
     return this as never;
   }

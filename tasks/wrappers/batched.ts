@@ -67,19 +67,22 @@ export function batched<Input, Element, Checkpoint = Plain>(
   const { maxSize, maxWaitMs } = options;
   const waiting = new Set<Item<Input, Checkpoint>>();
   let timer: NodeJS.Timeout | undefined;
-  let startMs = Infinity;
+  /** When `timer` starts the waiting batch. */
+  let startMs: number | undefined;
+  /** The closing signals of the schedulers that use this handler. Each gets one listener. */
   const watched = new WeakSet<AbortSignal>();
   const start = (): void => {
     clearTimeout(timer);
-    startMs = Infinity;
+    startMs = undefined;
     const items = [...waiting];
     waiting.clear();
     if (items.length > 0) void runBatch(handler, items);
   };
   const startWithin = (waitMs: number): void => {
     const [first] = waiting;
-    if (first === undefined || performance.now() + waitMs >= startMs) return;
-    startMs = performance.now() + waitMs;
+    const wantedMs = performance.now() + waitMs;
+    if (first === undefined || (startMs !== undefined && startMs <= wantedMs)) return;
+    startMs = wantedMs;
     clearTimeout(timer);
     timer = first.scope.runInAsyncScope(() => setTimeout(start, waitMs));
   };
@@ -102,7 +105,8 @@ export function batched<Input, Element, Checkpoint = Plain>(
     // The wait alone must not use up the attempt's time.
     const { timeoutMs = Infinity, heartbeatMs = Infinity } = attempt?.[WORK] ?? {};
     const limitMs = Math.min(timeoutMs, heartbeatMs);
-    startWithin(closing?.aborted === true ? 0 : maxWaitMs < limitMs ? maxWaitMs : limitMs / 2);
+    const waitMs = maxWaitMs < limitMs ? maxWaitMs : limitMs / 2;
+    startWithin(closing?.aborted === true ? 0 : waitMs);
   };
   return async (input, context) => {
     const element = await new Promise((resolve, reject) =>

@@ -1,99 +1,146 @@
+import { assert } from '../../../runtime/assert.js';
 import { isFailure, type Earlier } from '../../../service/journal/records.js';
 import type { Operation } from '../operation.js';
 
-/** Compares the outcomes that lead to a call in a retry with those that led to it in an earlier run. */
+/** The steps that led to a call in an earlier run. */
+interface EarlierPath {
+  /** Their ids, latest first. */
+  readonly steps: ReadonlySet<string>;
+  /** The step at which the walk back stopped. It is not in `steps`. Undefined if the journal names none. */
+  readonly stoppedAt: string | undefined;
+}
+
+/**
+ * Compares how a retry reaches a call with how an earlier run reached it. A step "leads to" the calls that the function
+ * makes when it gets that step's outcome.
+ *
+ * A call that came after the failure keeps its idempotency key, unless another failure or another concurrent branch now
+ * leads to it. For example:
+ *
+ *     try {
+ *       await run.step('a', a);
+ *       await run.step('b', b);
+ *     } catch (error) {
+ *       await run.step('alert', alert);
+ *       throw error;
+ *     }
+ *
+ * In the first run `a` fails, and leads to `alert`. In the retry `a` succeeds and `b` fails. The key of `alert` belongs
+ * to the failure of `a`, so `otherFailureBefore` returns `b`, and `RetryGuard` stops the retry.
+ */
 export class RetryPaths {
-  /** A stopped function cannot throw the errors that it has collected. So only a failure that led to new work counts. */
-  readonly handledTurns: number[] = [];
-  readonly called = new Map<string | undefined, Operation>();
-  readonly inFlight = new Set<Operation>();
+  /** This run's calls, by step id. */
+  readonly #calls = new Map<string, Operation>();
+  /** The calls whose outcome the function has not got yet. */
+  readonly #inFlight = new Set<Operation>();
+  /** The `Operation.code` of every call. */
   readonly #calledCode = new Set<string>();
   /** The sleeps and compensated steps that are called elsewhere than before. They have no key, so they are not checked. */
-  readonly #moved = new Set<string>();
-  /** Every run has had the same successes and failures before this turn. */
-  readonly #forkTurn: number = Infinity;
-  readonly #sinceFork = new Map<string, Operation>();
-  /** For a step, how many of `#sinceFork` led to it in the run that first called it. */
-  readonly #causeCounts = new Map<string | undefined, number>();
-  /** The failures of this run after which the function has started no new work. */
-  #undecided: Operation[] = [];
-  /** The calls of this turn. They do not start if the retry stops in it. */
-  readonly #calls: Operation[] = [];
+  readonly #movedSteps = new Set<string>();
+  /** The fork is the first turn whose outcome can differ between the runs. Before it, all had the same outcomes. */
+  readonly #forkTurn: number;
+  /** This run's failures from the fork on, by step id. */
+  readonly #failuresSinceFork = new Map<string, Operation>();
+  /** For a step, how many of `#failuresSinceFork` are on its earlier path, including itself. */
+  readonly #failureCounts = new Map<string, number>();
 
-  constructor(private readonly steps: ReadonlyMap<string, Earlier>) {
-    for (const { late } of steps.values()) if (late) this.#forkTurn = Math.min(this.#forkTurn, late.since ?? 0);
+  constructor(private readonly earlierSteps: ReadonlyMap<string, Earlier>) {
+    this.#forkTurn = Infinity;
+    for (const { late } of earlierSteps.values()) {
+      if (late !== undefined) this.#forkTurn = Math.min(this.#forkTurn, late.since ?? 0);
+    }
   }
 
-  requested(operation: Operation): void {
-    const { earlier } = operation;
-    if (earlier?.after !== undefined && !earlier.late && !this.isInPlace(operation)) this.#moved.add(operation.step);
-    this.called.set(operation.step, operation);
-    this.inFlight.add(operation);
-    this.#calledCode.add(operation.code);
-    if (operation.kind !== 'sleep') this.#calls.push(operation);
+  get hasCallsInFlight(): boolean {
+    return this.#inFlight.size > 0;
   }
 
-  delivered(operation: Operation): void {
-    if (this.#calls.some(isNew)) for (const { turn } of this.#undecided.splice(0)) this.handledTurns.push(turn);
-    else if (this.#calls.length > 0) this.#undecided = this.#undecided.filter(isNew);
-    this.#calls.length = 0;
-    this.inFlight.delete(operation);
-    const { step, turn } = operation;
-    if (!isFailure(operation.ended!)) return;
-    if (turn >= this.#forkTurn) this.#sinceFork.set(step, operation);
-    if (operation.isKept) this.handledTurns.push(turn);
-    else this.#undecided.push(operation);
+  hasCalled(step: string): boolean {
+    return this.#calls.has(step);
   }
 
-  /** Whether the same step leads to the call as before. In `Promise.all`, a kept failure can replace a repeated one. */
-  isInPlace({ origin, earlier }: Operation): boolean {
-    const { after } = origin!;
-    return !this.#moved.has(after) && (after === earlier!.after || this.#sinceFork.get(after)?.isKept === true);
+  requested(call: Operation): void {
+    const { earlier } = call;
+    const isUnchecked = earlier?.after !== undefined && earlier.late === undefined;
+    if (isUnchecked && !this.isInPlace(call, earlier)) this.#movedSteps.add(call.step);
+    this.#calls.set(call.step, call);
+    this.#inFlight.add(call);
+    this.#calledCode.add(call.code);
   }
 
-  /** Finds a failure that may have led to this call, but did not lead to the earlier call with its name. */
-  otherCause({ earlier }: Operation): Operation | undefined {
-    if (this.#causeCount(earlier!) === this.#sinceFork.size) return undefined;
-    const { path } = this.#pathTo(earlier!, new Map());
-    return [...this.#sinceFork.values()].findLast(({ step }) => !path.has(step));
+  delivered(call: Operation): void {
+    this.#inFlight.delete(call);
+    if (isFailure(call.outcome) && call.turn >= this.#forkTurn) this.#failuresSinceFork.set(call.step, call);
   }
 
-  /** Whether the call comes from another concurrent branch than before, and not from the code after both branches. */
-  isInOtherBranch(operation: Operation): boolean {
+  /** Whether the same step leads to the call as in the earlier run, and that step has not moved itself. */
+  isInPlace({ origin }: Operation, earlier: Earlier): boolean {
+    assert(origin !== undefined, 'every call of the function has an origin');
+    if (this.#movedSteps.has(origin.after)) return false;
+    // `Promise.all` rejects with its first failure. Once that step succeeds, a kept failure leads to the call instead.
+    return origin.after === earlier.after || this.#failuresSinceFork.get(origin.after)?.isKept === true;
+  }
+
+  /** Finds the latest failure since the fork that did not lead to the earlier call, and so may have led to this one. */
+  otherFailureBefore(earlier: Earlier): Operation | undefined {
+    if (this.#countFailuresBefore(earlier) === this.#failuresSinceFork.size) return undefined;
+    const { steps } = this.#pathTo(earlier);
+    return [...this.#failuresSinceFork.values()].findLast(({ step }) => !steps.has(step));
+  }
+
+  /**
+   * Whether the call comes from another concurrent branch than before. The old branch is that of the latest step on the
+   * earlier path that this run has called too. Code that follows both branches, as after `Promise.all`, is in neither.
+   */
+  isInOtherBranch(call: Operation, earlier: Earlier): boolean {
     // The next item of a pool goes to whichever branch is free. Earlier items have had its code under other names.
-    if (this.#calledCode.has(operation.code)) return false;
-    const source = this.called.get(this.#pathTo(operation.earlier!, this.called).start);
-    const [before, now] = [this.#chainOf(source), this.#chainOf(operation)];
-    if (source === undefined || now.has(source)) return false;
-    const isCaught = (one: Operation): boolean =>
-      one.error !== undefined && one.turn < this.#forkTurn && !before.has(one);
-    return [...now].some(isCaught) || [...this.inFlight].some((one) => this.#chainOf(one).has(source));
+    if (this.#calledCode.has(call.code)) return false;
+    const { stoppedAt } = this.#pathTo(earlier, (step) => this.#calls.has(step));
+    const oldBranchEnd = this.#callOf(stoppedAt);
+    const newBranch = this.#chainTo(call);
+    if (oldBranchEnd === undefined || newBranch.has(oldBranchEnd)) return false;
+
+    const oldBranch = this.#chainTo(oldBranchEnd);
+    const followsCaughtFailure = [...newBranch].some(
+      (step) => step.error !== undefined && step.turn < this.#forkTurn && !oldBranch.has(step),
+    );
+    return followsCaughtFailure || [...this.#inFlight].some((open) => this.#chainTo(open).has(oldBranchEnd));
+  }
+
+  #callOf(step: string | undefined): Operation | undefined {
+    return step === undefined ? undefined : this.#calls.get(step);
   }
 
   /** The call, and the steps that have led to it in this run. */
-  #chainOf(last: Operation | undefined): Set<Operation> {
+  #chainTo(call: Operation): Set<Operation> {
     const chain = new Set<Operation>();
-    for (let one = last; one !== undefined; one = this.called.get(one.origin?.after)) chain.add(one);
+    let link: Operation | undefined = call;
+    while (link !== undefined) {
+      chain.add(link);
+      link = this.#callOf(link.origin?.after);
+    }
     return chain;
   }
 
   /** The counts are cached, so that a long loop is not walked again for each item. */
-  #causeCount(step: Earlier): number {
-    const { start, path } = this.#pathTo(step, this.#causeCounts);
-    let count = this.#causeCounts.get(start) ?? 0;
-    for (const id of [...path].reverse()) this.#causeCounts.set(id, (count += Number(this.#sinceFork.has(id))));
+  #countFailuresBefore(earlier: Earlier): number {
+    const { steps, stoppedAt } = this.#pathTo(earlier, (step) => this.#failureCounts.has(step));
+    let count = stoppedAt === undefined ? 0 : (this.#failureCounts.get(stoppedAt) ?? 0);
+    for (const step of [...steps].reverse()) {
+      if (this.#failuresSinceFork.has(step)) count++;
+      this.#failureCounts.set(step, count);
+    }
     return count;
   }
 
-  /** The steps that led to the earlier call, latest first, back to a step that is in `known`. */
-  #pathTo({ after }: Earlier, known: ReadonlyMap<unknown, unknown>): { start: string | undefined; path: Set<string> } {
-    const path = new Set<string>();
-    let id = after;
-    for (; id !== undefined && !known.has(id) && !path.has(id); id = this.steps.get(id)?.after) path.add(id);
-    return { start: id, path };
+  /** Walks back from an earlier call, through the steps that led to it. */
+  #pathTo(earlier: Earlier, stopsAt: (step: string) => boolean = () => false): EarlierPath {
+    const steps = new Set<string>();
+    let step = earlier.after;
+    while (step !== undefined && !stopsAt(step) && !steps.has(step)) {
+      steps.add(step);
+      step = this.earlierSteps.get(step)?.after;
+    }
+    return { steps, stoppedAt: step };
   }
-}
-
-function isNew({ earlier }: Operation): boolean {
-  return earlier === undefined;
 }
