@@ -3,7 +3,7 @@ import type { Context, ReplyTo } from '../../../runtime/actor/context.js';
 import type { PlainObject } from '../../../runtime/schema/data.js';
 import { newLessor, type Lessor, type LessorOptions, type LessorContinuation } from '../../replicated-store/index.js';
 import { emptyHub, type StoreLimits } from '../../store/index.js';
-import { defaultServerOptions, type LeaseServerOptions, type WatchOptions, type WatchServer } from '../server/state.js';
+import { defaultServerOptions, type WatchOptions, type WatchServer } from '../server/state.js';
 import type { ServerMessage, ServerMessageOf } from './server-messages.js';
 
 /** The options of a replicated store server. They must be the same on all servers. */
