@@ -5,15 +5,15 @@ import type { Coordinator } from '../../protocols/coordinator/index.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { leaseCoordinator } from '../../protocols/lease/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
-import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/upgrader.js';
-import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
+import { UPGRADER_ACTOR } from '../../scheduler/upgrade/index.js';
+import { storeUpgrader, upgrader } from '../../scheduler/upgrade/upgrader.js';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../scheduler/model/cluster-versions.js';
 import { scenario, type Scenario } from '../../sim/index.js';
 import { simulate } from '../../testing/vitest.js';
 import { beaconOf } from './beacon.js';
 import { goesBack, goesUp, reaches, stepsTogether, waits } from './versions.fixture.js';
 
-// Upgrades a cluster from a build without cluster versions to a build with them, node by node and with occasional
-// rollbacks, while faults are injected.
+// Upgrades a cluster from one version to the next, node by node and with occasional rollbacks, while faults are injected.
 
 const MEMBERS: readonly NodeId[] = Object.freeze(['n1', 'n2', 'n3']);
 const NEXT = NEWEST_VERSION;
@@ -31,24 +31,28 @@ const FAULTS = Object.freeze([
 
 function upgradeScenario(coordinator: Coordinator, stores: readonly NodeId[]): Scenario {
   const cluster = { members: MEMBERS, stores };
-  const params = { newest: NEXT, ...cluster };
-  const member: Program = (node) => coordinator.memberActors(node, cluster, null);
-  const store: Program = (node) => coordinator.storeActors(node, cluster, null);
+  const ofMember = { actors: [], hasDispatcher: false, isReplica: coordinator === gossipCoordinator };
+  const member =
+    (newest: number): Program =>
+    (node) => [
+      beaconOf(newest),
+      ...coordinator.memberActors(node, cluster, null),
+      { name: UPGRADER_ACTOR, definition: upgrader, params: { newest, ...cluster, ...ofMember } },
+    ];
+  const store =
+    (newest: number): Program =>
+    (node) => [
+      beaconOf(newest),
+      ...coordinator.storeActors(node, cluster, null),
+      { name: UPGRADER_ACTOR, definition: storeUpgrader, params: { newest, ...cluster } },
+    ];
   return scenario({
     name: `upgrade-${coordinator.name}`,
     programs: {
-      member: (node, given) => [beaconOf(1), ...member(node, given)],
-      'member-next': (node, given) => [
-        beaconOf(NEXT),
-        ...member(node, given),
-        { name: UPGRADER_ACTOR, definition: upgrader, params },
-      ],
-      store: (node, given) => [beaconOf(1), ...store(node, given)],
-      'store-next': (node, given) => [
-        beaconOf(NEXT),
-        ...store(node, given),
-        { name: UPGRADER_ACTOR, definition: storeUpgrader, params },
-      ],
+      member: member(OLDEST_VERSION),
+      'member-next': member(NEXT),
+      store: store(OLDEST_VERSION),
+      'store-next': store(NEXT),
     },
     setup: () => ({
       nodes: [

@@ -1,5 +1,6 @@
 import type { Declared, ObservedRecord } from '../../runtime/actor/observation.js';
 import type { SchedulerObservation } from '../../scheduler/index.js';
+import { OLDEST_VERSION } from '../../scheduler/model/index.js';
 import type { Lookout, Monitor, Setup } from '../../sim/index.js';
 import { watching, type BuildObservation } from '../watching.js';
 
@@ -57,7 +58,7 @@ const idsOf = (setup: Setup): readonly string[] => setup.nodes.map(({ id }) => i
  */
 export function stepsTogether(setup: Setup): Monitor {
   const builds = new Builds(idsOf(setup));
-  let reached = 1;
+  let reached = OLDEST_VERSION;
   return watching(VERSION_TYPES, (observation, record) => {
     builds.see(observation, record);
     if (observation.type !== 'version-reached' || observation.version <= reached) return undefined;

@@ -22,7 +22,12 @@ interface Started {
   readonly events: NodeEvent[];
 }
 
-async function start(name: string, newestVersion: number, peers: NodeOptions['peers'] = {}): Promise<Started> {
+async function start(
+  name: string,
+  newestVersion: number,
+  peers: NodeOptions['peers'] = {},
+  oldestVersion = 1,
+): Promise<Started> {
   const events: NodeEvent[] = [];
   const node = await startNode({
     node: name,
@@ -31,6 +36,7 @@ async function start(name: string, newestVersion: number, peers: NodeOptions['pe
     listen: { host: HOST, port: 0 },
     peers: { n1: NOWHERE, n2: NOWHERE, n3: NOWHERE, ...peers },
     dataDirectory: join(directory, name),
+    oldestVersion,
     newestVersion,
     limits: { minBackoffMs: 5, maxBackoffMs: 20 },
     event: (event) => events.push(event),
@@ -48,6 +54,17 @@ async function until(what: string, holds: () => boolean): Promise<void> {
 }
 
 const refusals = ({ events }: Started): readonly object[] => events.filter(({ type }) => type === 'refused-by-peer');
+
+it('nodes connect at their oldest version without storing it, so that an older build can use their data', async () => {
+  const { node: n2 } = await start('n2', 4, {}, 3);
+  const { node: n1 } = await start('n1', 4, { n2: { host: HOST, port: n2.port } }, 3);
+  await until('n1 is connected', () => n1.isConnectedTo('n2'));
+  expect([n1.version, n2.version]).toEqual([3, 3]);
+  n2.raiseVersion(3);
+  await Promise.all([n1.stop(), n2.stop()]);
+  expect((await start('n1', 2)).node.version).toBe(1);
+  await expect(start('n2', 2)).rejects.toThrow('has been upgraded to version 3');
+});
 
 describe('a cluster that has raised its version', () => {
   it('upgrades nodes that understand the version, and they remember it', async () => {

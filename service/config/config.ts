@@ -146,8 +146,8 @@ export const configSchema = z.strictObject({
   /** Caps the cluster's data format version, so that an upgrade can be rolled back. One node's cap applies to all. */
   stayAtVersion: z
     .int()
-    .min(OLDEST_VERSION, {
-      error: `must be at least ${OLDEST_VERSION}. Remove it, and upgrade a cluster below that version with a full stop`,
+    .refine((version) => version >= OLDEST_VERSION, {
+      error: `must be at least ${OLDEST_VERSION}; remove it, and upgrade a cluster below that version with a full stop`,
     })
     .optional(),
   /** The HTTP server. Off by default. */

@@ -1,17 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../test-support/free-port.js';
-import type { StoreClient } from '../../protocols/recipes/client/client.js';
-import { SCHEDULER_ACTOR } from '../../scheduler/index.js';
-import { knownVersion } from '../../scheduler/upgrade/cluster-version.js';
-import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../scheduler/model/cluster-versions.js';
+import { startNode } from '../../runtime/node/index.js';
 import { Scheduler } from '../../tasks/index.js';
 import { readConfig } from '../config/config.js';
 import { startConfiguredNode } from '../node/configured-node.js';
-
-const FOLLOWERS = [SCHEDULER_ACTOR, 'planner', 'worker', 'dispatcher', 'runner', 'conductor'];
 
 function scratchFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'orrery-upgrade-'));
@@ -19,44 +15,73 @@ function scratchFolder(): string {
   return folder;
 }
 
-/** Starts and stops a node. Returns the version upgrades made at startup, and the version known to each actor. */
-async function versionsAtStart(folder: string, fields: object): Promise<{ raised: unknown[]; known: unknown[] }> {
+function configIn(folder: string, fields: object) {
   const file = join(folder, 'n1.json');
   const defaults = { node: 'n1', cluster: 'test', coordinator: 'raft', listen: '127.0.0.1:0', dataDirectory: 'data' };
   writeFileSync(file, JSON.stringify({ ...defaults, ...fields }));
+  return readConfig(file);
+}
+
+/** Starts and stops a node. Returns the versions that it stored at startup, and whether it accepted requests by then. */
+async function versionsAtStart(folder: string, fields: object): Promise<{ raised: unknown[]; hasTime: unknown }> {
   const raised: unknown[] = [];
-  const running = await startConfiguredNode(readConfig(file), {
+  const running = await startConfiguredNode(configIn(folder, fields), {
     log: (_level, message, logged) => void (message === 'version-raised' && raised.push(logged?.['version'])),
     halted: () => undefined,
   });
-  const versionOf = ({ store }: { store: StoreClient }): number => knownVersion(store);
-  const known = [...new Set(FOLLOWERS.map((name) => running.node.stateOf(name, versionOf)))];
-  const versions = { raised: [...raised], known };
+  const hasTime = running.node.stateOf('scheduler', ({ epochMs }: { epochMs: number | null }) => epochMs !== null);
+  const versions = { raised: [...raised], hasTime };
   await running.stop();
   return versions;
 }
 
-test.each([{ coordinator: 'raft' }, { coordinator: 'lease', stores: ['n1'] }])(
-  'a sole node on $coordinator reaches the newest version in one step before it has started',
+test.each([{ coordinator: 'raft' }, { coordinator: 'lease', stores: ['n1'] }, { coordinator: 'gossip' }])(
+  'a new sole node on $coordinator is at the newest version before it has started',
   async (fields) => {
-    const versions = await versionsAtStart(scratchFolder(), fields);
-    expect(versions).toEqual({ raised: [NEWEST_VERSION], known: [NEWEST_VERSION] });
+    expect(await versionsAtStart(scratchFolder(), fields)).toEqual({ raised: [NEWEST_VERSION], hasTime: true });
   },
   60_000,
 );
 
-test('a sole node stops at stayAtVersion, and skips to the newest version once that is removed', async () => {
+test('a sole node stops at stayAtVersion, and raises its version once that is removed', async () => {
   const folder = scratchFolder();
-  expect(await versionsAtStart(folder, { stayAtVersion: 1 })).toEqual({ raised: [], known: [1] });
-  expect(await versionsAtStart(folder, { stayAtVersion: 5 })).toEqual({ raised: [5], known: [5] });
-  expect(await versionsAtStart(folder, {})).toEqual({ raised: [NEWEST_VERSION], known: [NEWEST_VERSION] });
-  expect(await versionsAtStart(folder, {})).toEqual({ raised: [], known: [NEWEST_VERSION] });
+  const pinned = { stayAtVersion: OLDEST_VERSION };
+  expect(await versionsAtStart(folder, pinned)).toEqual({ raised: [OLDEST_VERSION], hasTime: true });
+  expect(await versionsAtStart(folder, {})).toEqual({ raised: [NEWEST_VERSION], hasTime: true });
+  expect(await versionsAtStart(folder, {})).toEqual({ raised: [], hasTime: true });
 }, 60_000);
+
+test('stayAtVersion below the last release is rejected', () => {
+  expect(() => configIn(scratchFolder(), { stayAtVersion: 13 })).toThrow(/stayAtVersion.*at least 14.*full stop/);
+});
 
 test('a member starts without waiting for its peers', async () => {
   const peers = { n2: `127.0.0.1:${await freePort()}` };
-  expect(await versionsAtStart(scratchFolder(), { peers })).toEqual({ raised: [], known: [1] });
+  expect(await versionsAtStart(scratchFolder(), { peers })).toEqual({ raised: [], hasTime: false });
 }, 15_000);
+
+test('a node and a peer before the last release refuse each other, and both say how to upgrade', async () => {
+  const [folder, port, said] = [scratchFolder(), await freePort(), [] as string[]];
+  const old = await startNode({
+    node: 'n2',
+    cluster: 'test',
+    actors: [],
+    listen: { host: '127.0.0.1', port: 0 },
+    peers: { n1: { host: '127.0.0.1', port } },
+    dataDirectory: join(folder, 'old'),
+    newestVersion: 13,
+    event: (event) => void (event.type === 'refused-by-peer' && said.push(event.reason)),
+  });
+  onTestFinished(() => old.stop());
+  const config = configIn(folder, { listen: `127.0.0.1:${port}`, peers: { n2: `127.0.0.1:${old.port}` } });
+  const running = await startConfiguredNode(config, { log: () => undefined, halted: () => undefined });
+  onTestFinished(() => running.stop());
+
+  await expect.poll(() => said[0]).toContain('n1 needs at least 14; stop all nodes');
+  const status = async () => JSON.stringify(await running.ask({ verb: 'status' }));
+  await expect.poll(status).toMatch(/n1 waits for n2, because .* full stop/);
+  expect([old.version, existsSync(join(folder, 'data/cluster-version.json'))]).toEqual([1, false]);
+}, 120_000);
 
 test('the first task in a new folder keeps its checkpoint', async () => {
   const scheduler = new Scheduler({ folder: scratchFolder(), log: () => undefined });
