@@ -166,7 +166,7 @@ const CONDITION = /^[a-z-]{1,64}$/;
 
 /**
  * Returns the peer's `condition` (see `NodeOptions.condition`) from the body of a pong. A body in any other format is
- * ignored. Older releases ignore the body altogether.
+ * ignored.
  */
 export function decodeCondition(body: Uint8Array): string {
   const text = Buffer.from(body.subarray(0, LONGEST_TEXT)).toString('latin1');
@@ -176,7 +176,7 @@ export function decodeCondition(body: Uint8Array): string {
 /** The version in package.json, which a bundle cannot read. Every ping carries it. */
 export const RELEASE = '0.5.0';
 
-/** Returns the peer's release from the body of a ping, or null if there is none, as before 0.4.0. */
+/** Returns the peer's release from the body of a ping, or null if there is none. */
 export function decodeRelease(body: Uint8Array): string | null {
   const text = Buffer.from(body.subarray(0, LONGEST_TEXT)).toString('latin1');
   return /^\d[\w.+-]{0,63}$/.test(text) ? text : null;

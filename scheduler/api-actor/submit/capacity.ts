@@ -3,18 +3,15 @@ import { readStore, transact, type Settled } from '../../../protocols/recipes/cl
 import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { Execution } from '../../model/execution/records.js';
-import { hasReusableKey } from '../../model/task.js';
 import { askToRetry, rejectSubmission, type Submitter } from '../../requests/responses.js';
 import { KEYS } from '../../store/keys.js';
 import { foundIn, put, readExecution } from '../../store/operations.js';
 import type { CreateContinuation, FurtherWrites, RefusalContinuation, SpaceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { accept, createQueued, createWithSlotIfFree } from './create.js';
-import { debounce } from './debounce.js';
-import { createFromRow } from './outbox.js';
-import { createUnlessKeyIsHeld } from './reusable-keys.js';
+import { accept } from './create.js';
 import { IN_FLIGHT_SHARE } from '../../capacity/gate.js';
 import { withOpaqueInput } from '../../model/values/opaque.js';
+import { routeSubmission } from './stages.js';
 
 /*
  * The store accepts every write, so that a full store can be drained. This is the gate for submissions. They
@@ -88,16 +85,11 @@ function hasRoom({ store: { isFull, usage }, intake }: ApiState): boolean {
 
 function create(context: ApiContext, state: ApiState, submission: CreateContinuation): void {
   const { inFlight } = state.intake;
-  const { task, createdMs, notBeforeMs } = submission.execution;
+  const { task } = submission.execution;
   const bytes = RECORD_BYTES + estimatedBytes(task.executor) + estimatedBytes(submission.signal ?? null);
   inFlight.bytes += bytes;
   submission.load = { bytes, inFlight };
-  if (submission.manual) createQueued(context, state, submission, submission.manual);
-  else if (submission.row) createFromRow(context, state, submission, submission.row);
-  else if (task.debounceMs !== undefined) debounce(context, state, submission);
-  else if (hasReusableKey(task)) createUnlessKeyIsHeld(context, state, submission);
-  else if (notBeforeMs === createdMs) createWithSlotIfFree(context, state, submission);
-  else createQueued(context, state, submission);
+  routeSubmission(context, state, submission);
 }
 
 /** The response to any transaction says whether the store is full. */

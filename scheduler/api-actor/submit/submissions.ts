@@ -23,6 +23,7 @@ import { isSignalRefused } from '../durable/signals.js';
 import { createIfRoom } from './capacity.js';
 import { withExpandedInput, withOpaqueInput } from '../../model/values/opaque.js';
 
+/** Starts a submission on its way through the stages in `stages.ts`. */
 export function submit(context: ApiContext, state: ApiState, request: RequestOf<'submit'>, row?: OutboxEpoch): void {
   const { submissionId, keepsSchedule, signal } = request;
   const submitter = {
