@@ -1,3 +1,5 @@
+// Reads the lists of planted bugs in props/planted, which are called the corpus, and applies a bug's edits to the
+// sources.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';

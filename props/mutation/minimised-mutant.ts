@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { PlantedBug } from './corpus.js';
-import { runCli, type MutantOutcome } from './mutant-hunt.js';
+import { readJson, runCli, type MutantOutcome } from './mutant-hunt.js';
 
 const minimiseDocument = z.object({
   artifact: z.string(),
@@ -60,9 +60,5 @@ export function isSmallEnough({ leastFaults }: PlantedBug, minimised: MinimisedM
 
 async function runForDocument(cli: string, args: readonly string[]): Promise<unknown> {
   const { stdout } = await runCli(cli, args, 5 * LIMIT_S * 1000);
-  try {
-    return JSON.parse(stdout) as unknown;
-  } catch {
-    return undefined;
-  }
+  return readJson(stdout);
 }

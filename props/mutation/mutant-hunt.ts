@@ -48,15 +48,25 @@ export function runCli(
   cli: string,
   args: readonly string[],
   timeoutMs: number,
-): Promise<{ code: number; stdout: string; stderr: string }> {
+): Promise<{ code: number | 'killed'; stdout: string; stderr: string }> {
   return new Promise((resolve) => {
     const options = { timeout: Math.ceil(timeoutMs), maxBuffer: 1 << 28, encoding: 'utf8' as const };
     execFile(process.execPath, [cli, ...args], options, (error, stdout, stderr) => {
-      // A killed process may have printed partial JSON, so return -1 to mark the output as incomplete.
-      const code = error === null ? 0 : error.killed !== true && typeof error.code === 'number' ? error.code : -1;
+      if (error === null) return resolve({ code: 0, stdout, stderr });
+      // A killed process may have printed partial JSON.
+      const code = error.killed !== true && typeof error.code === 'number' ? error.code : 'killed';
       resolve({ code, stdout, stderr });
     });
   });
+}
+
+/** Parses what a command printed. Undefined if that is not JSON, for example because the command was killed. */
+export function readJson(stdout: string): unknown {
+  try {
+    return JSON.parse(stdout);
+  } catch {
+    return undefined;
+  }
 }
 
 /** The time that a child process gets in addition to the search budget, for starting up and for writing its results. */
@@ -146,7 +156,7 @@ async function huntSeed(
     outDirectory,
   ];
   const { stdout, stderr, code } = await runCli(cli, args, Math.max(0, budgetMs) + GRACE_MS);
-  if (code === -1) return undefined;
+  if (code === 'killed') return undefined;
   try {
     return huntDocument.parse(JSON.parse(stdout)).runs[0];
   } catch (error) {

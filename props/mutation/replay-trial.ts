@@ -43,7 +43,7 @@ export async function tryReplay(scratch: ScratchBuild, bug: ReplayedBug): Promis
 async function replay({ cli }: ScratchBuild, { name, artifact }: ReplayedBug): Promise<TrialResult['verdict']> {
   const args = ['regressions', dirname(artifact), '--only', name, '--json', '-'];
   const { code, stdout } = await runCli(cli, args, LIMIT_MS);
-  if (code === -1) return 'hung';
+  if (code === 'killed') return 'hung';
   if (stdout === '') return 'broken';
   const [{ comparison }] = document.parse(JSON.parse(stdout)).regressions;
   if (comparison === null) return 'hung';

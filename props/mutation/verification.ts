@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { EXIT } from '../../terminal/exit-code.js';
-import { runCli, type MutantOutcome } from './mutant-hunt.js';
+import { readJson, runCli, type MutantOutcome } from './mutant-hunt.js';
 
 const TIMEOUT_MS = 300_000;
 /** Seeds take longer without the bug, because none of them fails early. */
@@ -67,12 +67,4 @@ async function isReplayed({ bug, seed, step, fingerprint }: MutantOutcome, plant
   const run = replayDocument.safeParse(readJson(stdout)).data;
   if (run === undefined || run.fingerprint !== fingerprint) return false;
   return run.violations.some((violation) => violation.property === bug.expects && violation.step === step);
-}
-
-function readJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,3 +1,5 @@
+// The scenarios `product-embedded` and `product-cluster`. A seed draws an application, its nodes, a workload and
+// faults. README.md describes the phases of a seed.
 import { basename } from 'node:path';
 import type { Program } from '../../runtime/actor/actor.js';
 import type { Random } from '../../runtime/ports.js';
@@ -17,16 +19,26 @@ import { drawJob, longJob } from './application/draw-job.js';
 import { productProperties } from './properties/index.js';
 import { isInstalled } from './application/packages.js';
 import { InvalidRun } from '../../sim/world/inputs/invalid-run.js';
+import { itemAt } from '../required.js';
 import { drawOperations } from './application/draw-operations.js';
 import { FOCUS } from './application/features.js';
 
 export { productCapacityScenario } from './capacity/scenario.js';
 
 const HAS_PG = isInstalled('pg');
-/** `drawFaultsAtWork` adds crashes, stalls and partitions. The simulator's own would often last from the start-up until the calm. */
+/**
+ * The faults that the simulator draws itself. Its crashes, stalls and partitions would often last from the start-up
+ * until the calm, so `drawFaultsAtWork` draws those.
+ */
 const NODE_FAULTS = ['slow-disk', 'unsynced-lost', 'rename-lost', 'torn-sectors'];
 
 const NETWORK_FAULTS = ['reset', 'hold', 'half-open', 'slow-link'];
+const REPLACED_MODULES = [
+  'runtime/node/requests/tunable',
+  'service/config/history-limits',
+  'scheduler/options',
+  'runtime/actor/deployed-node',
+];
 const TABLES = [
   OUTBOX_TABLES,
   SQL_GUARD_TABLES,
@@ -38,13 +50,9 @@ function programFile(name: string): URL {
   return packageFile(`dist/props/product/programs/${name}.js`, 'this scenario');
 }
 
+/** Maps modules of the product to their versions in `programs/replacements/`. */
 function replacementsFor({ archive }: Application): Record<string, URL> {
-  const own = [
-    'runtime/node/requests/tunable',
-    'service/config/history-limits',
-    'scheduler/options',
-    'runtime/actor/deployed-node',
-  ].map(
+  const replaced = REPLACED_MODULES.map(
     (module) =>
       [
         packageFile(`dist/${module}.js`, 'this scenario').href,
@@ -52,7 +60,7 @@ function replacementsFor({ archive }: Application): Record<string, URL> {
       ] as const,
   );
   return {
-    ...Object.fromEntries(own),
+    ...Object.fromEntries(replaced),
     ...(archive === 'sqlite' && { '@photostructure/sqlite': programFile('replacements/sqlite') }),
   };
 }
@@ -82,17 +90,18 @@ function workItem(atMs: number, item: Job | Operation): WorkItem {
 
 function drawWorkload(dice: Dice, hand: Hand, application: Application): WorkItem[] {
   const { cluster, members } = application;
-  let count = 0;
-  const nextJob = (): Job => drawJob(dice, application, `j${count++}`);
+  let jobCount = 0;
+  const nextJob = (): Job => drawJob(dice, application, `j${jobCount++}`);
   const jobs = cluster ? dice.list(2, 3, nextJob) : dice.list(4, 7, nextJob);
   const calmJobs = dice.list(2, cluster ? 2 : 3, () => ({ ...nextJob(), awaitsCalm: true }));
   // Work comes in waves, so that runs compete for slots and an operation finds runs in flight.
   const firstMs = members.length > 1 ? 3_000 : 1_500;
   const wavesMs = [firstMs, firstMs, dice.between(firstMs, FAULT_MS - 3_000)];
   const workload = [...jobs, ...calmJobs, ...drawOperations(dice, hand, application, jobs)].flatMap((item) => {
-    const atMs = dice.pick(wavesMs) + dice.between(0, 700) + (['job', 'pause', 'cart'].includes(item.kind) ? 0 : 500);
+    const lagMs = ['job', 'pause', 'cart'].includes(item.kind) ? 0 : 500;
+    const atMs = dice.pick(wavesMs) + dice.between(0, 700) + lagMs;
     const movesWorkers = cluster !== undefined && (item.kind === 'restart' || item.kind === 'hand-over');
-    const longJobs = movesWorkers ? dice.list(2, 2, () => longJob(application, `j${count++}`)) : [];
+    const longJobs = movesWorkers ? dice.list(2, 2, () => longJob(application, `j${jobCount++}`)) : [];
     return [...longJobs.map((job) => workItem(atMs - 500, job)), workItem(atMs, item)];
   });
   return workload.sort((left, right) => left.atMs - right.atMs);
@@ -116,13 +125,16 @@ function drawSetup(random: Random, isCluster: boolean): Setup {
   return { nodes, workload: drawWorkload(dice, hand, application), storage: {} };
 }
 
-/** The simulator's own faults favour each kind of activity's first occurrences, which here are the start-up. These hit the work. */
+/**
+ * Draws faults that hit the work of the seed's features. The simulator's own faults favour the first occurrences of
+ * each kind of activity, which here are the start-up.
+ */
 function drawFaultsAtWork({ nodes }: Setup, random: Random): PlannedFault[] {
   const dice = new Dice(random);
-  const { theme, features, members, cluster } = parseApplication(nodes[0]!.params as string);
-  const midpoints = features.flatMap((feature) => FOCUS[feature].midpoints);
-  if (theme === 'outbox') midpoints.push('rows-read');
-  if (['deploys', 'restore', 'membership', 'failover'].includes(theme)) midpoints.push('procedure-in-flight');
+  const { theme, features, members, cluster } = parseApplication(itemAt(nodes, 0).params as string);
+  const triggers = features.flatMap((feature) => FOCUS[feature].faultTriggers);
+  if (theme === 'outbox') triggers.push('rows-read');
+  if (['deploys', 'restore', 'membership', 'failover'].includes(theme)) triggers.push('procedure-in-flight');
   const victims = theme === 'failover' ? members : nodes.filter(({ role }) => role !== 'client').map(({ id }) => id);
   return dice.list(theme === 'crashes' || theme === 'failover' ? 3 : 0, 4, (index): PlannedFault => {
     const node = dice.pick(victims);
@@ -133,7 +145,7 @@ function drawFaultsAtWork({ nodes }: Setup, random: Random): PlannedFault[] {
             { ms: dice.between(500, FAULT_MS - 1) },
             { on: dice.pick(['file:write', 'file:sync']), node, occurrence: dice.between(1, 100) },
           ])
-        : { on: dice.pick(midpoints), occurrence: dice.between(1, dice.pick([2, 8])) },
+        : { on: dice.pick(triggers), occurrence: dice.between(1, dice.pick([2, 8])) },
       forMs: dice.pick([20, 20, 300, 1_500, 4_000]),
     };
     if (cluster !== undefined && dice.oneIn(2)) {

@@ -1,3 +1,4 @@
+import { itemAt } from '../../props/required.js';
 import { actor, type Actor } from '../../runtime/actor/actor.js';
 import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
@@ -64,7 +65,7 @@ export const outside: Actor<OutsideState, OutsideMessage, OutsideParams> = actor
 function submit(context: OutsideContext, state: OutsideState, submissionId: string): void {
   const task = state.unanswered.get(submissionId);
   if (task === undefined) return;
-  const apiActor = addressOf(state.members[state.asked++ % state.members.length]!, SCHEDULER_ACTOR);
+  const apiActor = addressOf(itemAt(state.members, state.asked++ % state.members.length), SCHEDULER_ACTOR);
   context.ask(apiActor, { type: 'submit', submissionId, task }, { timeoutMs: ASK_TIMEOUT_MS, tag: submissionId });
 }
 

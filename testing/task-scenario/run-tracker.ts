@@ -49,6 +49,7 @@ export const NEVER_STARTED: SimulatedExecution = Object.freeze({
   effects: [],
 });
 
+/** What is known about one run and its steps, each by its id. */
 interface Entry {
   /**
    * True if the simulation waits for this run to end. Schedules keep ticking forever, so the simulation does not wait
@@ -143,10 +144,14 @@ export class RunTracker implements Observer {
 
   #entryOf(executionId: string): Entry {
     const id = runIdOf(executionId);
-    if (!this.#entries.has(id)) {
-      this.#entries.set(id, { isAwaited: !this.#isCalm, open: new Set(), ended: new Map(), effects: new Map() });
-    }
-    return this.#entries.get(id)!;
+    const entry: Entry = this.#entries.get(id) ?? {
+      isAwaited: !this.#isCalm,
+      open: new Set(),
+      ended: new Map(),
+      effects: new Map(),
+    };
+    this.#entries.set(id, entry);
+    return entry;
   }
 }
 

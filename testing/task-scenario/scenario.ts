@@ -1,3 +1,4 @@
+import { required } from '../../props/required.js';
 import type { Calendar } from '../../runtime/ports.js';
 import { isUndoId, namedWorkOf, NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type TaskDefinition } from '../../scheduler/index.js';
@@ -89,11 +90,11 @@ export function scenarioOfTasks(
   const hasTicks = ({ schedule }: TaskDefinition): boolean =>
     schedule.kind !== 'cron' || nextTickOf(calendar, schedule, fromMs) !== undefined;
   const schedules = tasks.filter(hasTicks).flatMap(({ schedule }) => (schedule.kind === 'cron' ? [schedule] : []));
-  // `required` lists the tasks that must run in at least one seed. A schedule with no future ticks is normally left
+  // `mustRun` lists the tasks that must run in at least one seed. A schedule with no future ticks is normally left
   // out. It is included if it has an expectation. It is also included if no task can run at all, so that an empty
   // simulation fails.
-  const required = tasks.some(hasTicks) ? tasks.filter((task) => hasTicks(task) || expectations.has(task.id)) : tasks;
-  const mustRun = required.map(({ id }) => id);
+  const runnable = tasks.some(hasTicks) ? tasks.filter((task) => hasTicks(task) || expectations.has(task.id)) : tasks;
+  const mustRun = runnable.map(({ id }) => id);
   const workers = typeof options.workers === 'object' ? options.workers : workersFor(tasks, options.workers ?? 3);
   // How many workers may be down at the same time: a minority, but at least one.
   const maxDown = Math.max(1, Math.floor((Object.keys(workers).length - 1) / 2));
@@ -102,10 +103,10 @@ export function scenarioOfTasks(
     name,
     programs: {
       member: (node, params) => [
-        ...programs['member']!(node, params),
+        ...required(programs['member'], 'the member program')(node, params),
         { name: 'history', definition: historyReader, params: null },
       ],
-      store: programs['store']!,
+      store: required(programs['store'], 'the store program'),
       outside: (_node, params) => [{ name: OUTSIDE_ACTOR, definition: outside, params }],
     },
     setup: (random) => ({

@@ -1,3 +1,4 @@
+import { itemAt } from '../../props/required.js';
 import type { Calendar, Random } from '../../runtime/ports.js';
 import type { CronSchedule, TaskDefinition } from '../../scheduler/index.js';
 import { nextTickOf } from '../../scheduler/store/index.js';
@@ -23,7 +24,7 @@ export function drawEpochMs(
 ): number {
   const afterMs = fromMs + random.between(0, MINUTES_A_YEAR) * 60_000;
   if (schedules.length === 0) return afterMs;
-  const schedule = schedules[random.between(0, schedules.length - 1)]!;
+  const schedule = itemAt(schedules, random.between(0, schedules.length - 1));
   const tickMs = nextTickOf(calendar, schedule, afterMs) ?? nextTickOf(calendar, schedule, fromMs) ?? afterMs;
   return Math.max(0, tickMs - READY_MS - random.between(SPREAD_MS / 2, SPREAD_MS));
 }

@@ -1,5 +1,6 @@
 // The plain data that describes a generated application and what its users do.
 import type { ScheduleOptions, SubmitOptions, TaskOptions } from '../../../tasks/index.js';
+import { required } from '../../required.js';
 import type { ValueSpec } from './values.js';
 import type { Exercise, Feature, Theme } from './themes.js';
 
@@ -17,6 +18,7 @@ export const MANY_ATTEMPTS = 60;
 /** How often each fault point of the actors fires, in percent. */
 export type FaultPoints = Readonly<Record<string, number>>;
 
+/** The tasks and the deployment that one seed has drawn. Every process gets it as JSON. */
 export interface Application {
   readonly theme: Theme;
   readonly features: readonly Feature[];
@@ -45,6 +47,7 @@ export interface Application {
   readonly cluster?: ClusterSpec;
 }
 
+/** The settings of a seed whose applications connect to the members over HTTP. */
 export interface ClusterSpec {
   readonly leaseMs: number;
   /** The nodes that can replace a member. */
@@ -55,6 +58,7 @@ export interface ClusterSpec {
   readonly requestTimeoutMs: number;
   /** The application's nodes that connect to the members themselves, and not through the proxy. */
   readonly direct: readonly string[];
+  /** How the application passes its database to the outbox: as a `pg` pool, or as a query function of either style. */
   readonly driver: 'pool' | 'function' | 'camel-case';
   /** If true, the first rows that `app1` reads from the outbox arrive minutes late, after the store has forgotten their runs. */
   readonly delaysRows: boolean;
@@ -94,6 +98,7 @@ export const STEP_KINDS = [
 export interface WorkflowStep {
   readonly id: string;
   readonly kind: (typeof STEP_KINDS)[number];
+  /** The id of the step that it follows. Every workflow starts with a step named `list`. */
   readonly after: string;
   readonly hasUndo: boolean;
 }
@@ -101,12 +106,14 @@ export interface WorkflowStep {
 /** What one handler, step or compensation does. If it succeeds, it has one side effect. */
 export interface Work {
   readonly ms: number;
+  /** The number of lines that it logs. */
   readonly lines: number;
   readonly lineLength: number;
   readonly result: ValueSpec;
   /**
-   * The first five succeed, at the latest when they are tried again. `rejects` fails permanently, `throws` fails in every
-   * attempt, `lingers` times out after its effect, and `broken` fails until the operator has repaired the job.
+   * `flaky`, `postpones`, `hangs` and `snoozes` succeed when they are tried again. `rejects` fails permanently,
+   * `throws` fails in every attempt, `lingers` times out after its effect, and `broken` fails until the user has
+   * repaired the job.
    */
   readonly behaviour:
     | 'succeeds'
@@ -151,11 +158,16 @@ export interface Job {
   readonly id: string;
   readonly program: Program;
   readonly options: Omit<SubmitOptions, 'transaction' | 'at'>;
+  /**
+   * How it is submitted: with the registered task, with `defineTask`, with `at` in place of `delayMs`, or through the
+   * outbox, in a transaction that commits or rolls back.
+   */
   readonly via: 'task' | 'definition' | 'date' | 'commit' | 'rollback';
   readonly signals: readonly { readonly name: string; readonly afterMs: number; readonly payload: ValueSpec }[];
   readonly followsLog: boolean;
   /** If true, the user starts the job only when the scheduler has recovered from all faults and restarts. */
   readonly awaitsCalm?: boolean;
+  /** What the user does with the job: await its result, cancel it, submit it several times, and so on. */
   readonly story:
     | { readonly kind: 'await' | 'repeat' | 'repair' | 'repair-undo' }
     /** Without `afterMs`, the user cancels as soon as waiting for the result fails, as it does in a crash. */
@@ -174,9 +186,11 @@ export type Release = 'plain' | 'original' | 'patched';
 /** What happens to a member's SQLite archive while the member is down. */
 export type ArchiveFate = 'kept' | 'deleted' | 'damaged';
 
+/** What the operator does while the jobs run. `programs/user/operator.ts` carries it out. */
 export type Operation =
   | { readonly kind: 'deploy'; readonly release: Release; readonly graceMs: number }
   | { readonly kind: 'pause'; readonly task: string; readonly forMs: number }
+  /** Sends signals, with these gaps, to a durable run that collects them like items in a shopping cart. */
   | { readonly kind: 'cart'; readonly gapsMs: readonly number[]; readonly isPaused: boolean }
   | { readonly kind: 'restart'; readonly member: string; readonly downMs: number; readonly archive: ArchiveFate }
   | { readonly kind: 'restore'; readonly cancelsFirst: boolean }
@@ -187,11 +201,15 @@ export type Operation =
   | { readonly kind: 'archive-outage'; readonly forMs: number; readonly restarted: readonly string[] }
   | { readonly kind: 'probe'; readonly probe: Probe };
 
+/** A probe is a short script that uses one part of the library during the faults. */
 export const PROBES = ['invalid-calls', 'absent-input', 'quota', 'services', 'schedules', 'broadcast'] as const;
 export type Probe = (typeof PROBES)[number] | 'rejected-rows' | 'malformed-requests';
 
 export function taskOf({ tasks }: Application, { task }: Pick<Program, 'task'>): TaskSpec {
-  return tasks.find(({ name }) => name === task)!;
+  return required(
+    tasks.find(({ name }) => name === task),
+    `the task ${task}`,
+  );
 }
 
 /** Whether a lost attempt or two can fail the task's runs. */
@@ -199,6 +217,7 @@ export function hasFewAttempts({ options }: TaskSpec): boolean {
   return (options.retry?.maxAttempts ?? MANY_ATTEMPTS) < MANY_ATTEMPTS;
 }
 
+/** Whether a submission's key can start a second run, because it expires or is debounced. */
 export function reusesKeys({ options }: TaskSpec): boolean {
   return (options.debounceMs ?? options.dedupeForMs ?? options.dedupeWhileOpen) !== undefined;
 }

@@ -1,6 +1,8 @@
-// Independent draws would leave a third of the exercises out of a short hunt. So consecutive seeds form a round, which
-// deals the themes, features, probes and exercises like cards.
+// Decides what each seed covers. Consecutive seeds form a round, which deals the themes, features, probes and exercises
+// to its seeds like cards. So seeds 1 to 12 cover them all, where independent draws would miss a third of the
+// exercises.
 import { randomStream } from '../../../runtime/random.js';
+import { itemAt } from '../../required.js';
 import { PROBES, type Application, type Probe } from './application.js';
 import { Dice } from './dice.js';
 import {
@@ -27,7 +29,7 @@ import {
 
 const EMBEDDED_ROUND = 12;
 const CLUSTER_ROUND = 11;
-const ANYWHERE: readonly Exercise[] = [...LIBRARY_EXERCISES, ...RACE_EXERCISES, ...FLOW_EXERCISES];
+const UNRESTRICTED_EXERCISES: readonly Exercise[] = [...LIBRARY_EXERCISES, ...RACE_EXERCISES, ...FLOW_EXERCISES];
 
 /** One seed's share of its round. */
 export interface Hand extends Pick<Application, 'theme' | 'settings' | 'outlivesHistory'> {
@@ -42,15 +44,16 @@ export function handOf(seed: number, isCluster: boolean): Hand {
   const size = isCluster ? CLUSTER_ROUND : EMBEDDED_ROUND;
   const round = Math.floor((seed - 1) / size);
   const dice = new Dice(randomStream(`round ${round}`));
-  return dice.shuffle(isCluster ? dealCluster(dice) : dealEmbedded(dice))[seed - 1 - round * size]!;
+  return itemAt(dice.shuffle(isCluster ? dealCluster(dice) : dealEmbedded(dice)), seed - 1 - round * size);
 }
 
 function handsFor(dice: Dice, themes: readonly Theme[], allProbes: readonly Probe[]): Hand[] {
-  const [features, probes] = [dice.shuffle(FEATURES), dice.shuffle(allProbes)];
+  const features = dice.shuffle(FEATURES);
+  const probes = dice.shuffle(allProbes);
   return dice.shuffle(themes).map((theme, index) => ({
     theme,
-    features: [features[index]!, features[(index + themes.length) % features.length]!],
-    probe: probes[index % probes.length]!,
+    features: [itemAt(features, index), itemAt(features, (index + themes.length) % features.length)],
+    probe: itemAt(probes, index % probes.length),
     hasTinyBatches: index % 2 === 0,
     settings: 'config',
     outlivesHistory: false,
@@ -60,23 +63,24 @@ function handsFor(dice: Dice, themes: readonly Theme[], allProbes: readonly Prob
 
 function dealEmbedded(dice: Dice): Hand[] {
   const themes = [...EMBEDDED_THEMES, ...dice.some(EMBEDDED_ROUND - EMBEDDED_THEMES.length, EMBEDDED_THEMES)];
-  const others = dice.shuffle(['folder', 'folder', 'http', 'http']);
+  // Most seeds get a configuration file. Up to four, whose themes do not need one, get simpler settings.
+  const simplerSettings = dice.shuffle(['folder', 'folder', 'http', 'http']);
   const hands = handsFor(dice, themes, PROBES).map((hand, index, all): Hand => {
-    const { theme } = hand;
-    if (index === all.findIndex((one) => one.theme === 'retention'))
-      return { ...hand, outlivesHistory: true, settings: dice.pick(['http', 'config']) };
-    return { ...hand, settings: (['crashes', 'deploys', 'pauses'].includes(theme) && others.pop()) || 'config' };
+    const isFirstRetention = index === all.findIndex(({ theme }) => theme === 'retention');
+    if (isFirstRetention) return { ...hand, outlivesHistory: true, settings: dice.pick(['http', 'config']) };
+    const needsConfig = !['crashes', 'deploys', 'pauses'].includes(hand.theme);
+    return { ...hand, settings: needsConfig ? 'config' : (simplerSettings.pop() ?? 'config') };
   });
-  // The pruning of the archive expects all runs to be old.
-  const open = hands.filter(({ outlivesHistory }) => !outlivesHistory);
-  const served = open.filter(({ settings }) => settings === 'config');
+  // A seed that outlives its history gets no exercises, because its check of pruning expects all runs to be old.
+  const exercising = hands.filter(({ outlivesHistory }) => !outlivesHistory);
+  const withApi = exercising.filter(({ settings }) => settings === 'config');
   deal(
     dice,
     isInstalled('node-sqlite3-wasm') ? PAGED_EXERCISES : ['bulkChanges', 'listings'],
-    served.filter(({ hasTinyBatches }) => hasTinyBatches),
+    withApi.filter(({ hasTinyBatches }) => hasTinyBatches),
   );
-  deal(dice, [...API_EXERCISES, ...REMOTE_EXERCISES, ...LOCAL_MEMBER_EXERCISES, ...SESSION_EXERCISES], served);
-  deal(dice, [...ANYWHERE, ...INTERRUPTED_EXERCISES, ...STANDALONE_EXERCISES], open);
+  deal(dice, [...API_EXERCISES, ...REMOTE_EXERCISES, ...LOCAL_MEMBER_EXERCISES, ...SESSION_EXERCISES], withApi);
+  deal(dice, [...UNRESTRICTED_EXERCISES, ...INTERRUPTED_EXERCISES, ...STANDALONE_EXERCISES], exercising);
   return hands;
 }
 
@@ -93,7 +97,11 @@ function dealCluster(dice: Dice): Hand[] {
     hands.filter(({ theme }) => theme === 'outbox'),
   );
   // Embedded seeds run the other exercises at a fraction of the cost.
-  deal(dice, [dice.pick(ANYWHERE), dice.pick([...API_EXERCISES, ...REMOTE_EXERCISES, 'bulkChanges'])], hands);
+  deal(
+    dice,
+    [dice.pick(UNRESTRICTED_EXERCISES), dice.pick([...API_EXERCISES, ...REMOTE_EXERCISES, 'bulkChanges'])],
+    hands,
+  );
   deal(
     dice,
     [dice.pick(['listings', 'longLogs'])],
@@ -102,9 +110,10 @@ function dealCluster(dice: Dice): Hand[] {
   return hands;
 }
 
+/** Gives each exercise to the hand that has the fewest so far. */
 function deal(dice: Dice, exercises: readonly Exercise[], hands: readonly Hand[]): void {
-  for (const exercise of dice.shuffle(exercises))
-    hands
-      .reduce((least, hand) => (hand.exercises.length < least.exercises.length ? hand : least))
-      .exercises.push(exercise);
+  for (const exercise of dice.shuffle(exercises)) {
+    const emptiest = hands.reduce((least, hand) => (hand.exercises.length < least.exercises.length ? hand : least));
+    emptiest.exercises.push(exercise);
+  }
 }

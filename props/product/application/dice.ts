@@ -1,4 +1,5 @@
 import type { Random } from '../../../runtime/ports.js';
+import { itemAt } from '../../required.js';
 
 /** Random choices from a seed. */
 export class Dice {
@@ -13,13 +14,13 @@ export class Dice {
   }
 
   pick<const T>(choices: readonly T[]): T {
-    return choices[this.between(0, choices.length - 1)]!;
+    return itemAt(choices, this.between(0, choices.length - 1));
   }
 
   /** Picks `count` different choices. */
   some<const T>(count: number, choices: readonly T[]): T[] {
     const left = [...choices];
-    return Array.from({ length: count }, () => left.splice(this.between(0, left.length - 1), 1)[0]!);
+    return Array.from({ length: count }, () => itemAt(left.splice(this.between(0, left.length - 1), 1), 0));
   }
 
   shuffle<const T>(choices: readonly T[]): T[] {
@@ -31,6 +32,7 @@ export class Dice {
     return this.oneIn(count) ? fields : undefined;
   }
 
+  /** Draws a list of `low` to `high` items. */
   list<T>(low: number, high: number, draw: (index: number) => T): T[] {
     return Array.from({ length: this.between(low, high) }, (_, index) => draw(index));
   }

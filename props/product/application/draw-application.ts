@@ -1,3 +1,4 @@
+// Draws the tasks and the deployment of a seed. Its theme decides what it must have, and the rest is random.
 import type { TaskOptions } from '../../../tasks/index.js';
 import {
   MANY_ATTEMPTS,
@@ -11,6 +12,7 @@ import type { Hand } from './deal.js';
 import type { Dice } from './dice.js';
 import type { Feature } from './themes.js';
 
+/** Fault points that make the scheduler's leaders resign, in percent. */
 const RESIGNATIONS = { 'conductor.resign-early': 5, 'dispatcher.resign-early': 5, 'planner.resign-early': 5 };
 
 export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): Application {
@@ -18,7 +20,7 @@ export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): App
   const features = [...hand.features];
   if (theme === 'deploys') features.push('patches');
   if (theme === 'shared-archive' || theme === 'restart') features.push('logs');
-  const isSmall = theme === 'small-store' || (settings === 'config' && dice.oneIn(theme === 'outbox' ? 2 : 10));
+  const hasSmallStore = theme === 'small-store' || (settings === 'config' && dice.oneIn(theme === 'outbox' ? 2 : 10));
   const isReplicated =
     isCluster && (theme === 'failover' || theme === 'membership' || dice.oneIn(theme === 'restart' ? 2 : 16));
   const kinds = [
@@ -42,25 +44,30 @@ export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): App
     hasDatabase: theme === 'outbox' || theme === 'shared-archive' || (isCluster && dice.oneIn(16)),
     tasks: kinds.map((kind, index) => drawTask(dice, kind, index, settings === 'config', features)),
     members: isReplicated ? ['n1', 'n2', 'n3'] : [isCluster ? 'n1' : 'app'],
-    apps: !isCluster
-      ? ['app']
-      : dice.oneIn(['outbox', 'deploys'].includes(theme) ? 2 : 5)
-        ? ['app1', 'app2']
-        : ['app1'],
+    apps: isCluster ? drawRemoteApps(dice, theme) : ['app'],
     settings,
-    archive:
-      theme === 'shared-archive' ? 'postgres' : settings === 'folder' ? dice.pick(['absent', 'sqlite']) : 'sqlite',
+    archive: drawArchive(dice, hand),
     concurrency: dice.pick([2, 4, 32]),
     prefetch: isCluster || settings === 'folder' ? 0 : dice.pick([0, 0, 4]),
-    ...(isSmall && { capacityBytes: 400_000 }),
+    ...(hasSmallStore && { capacityBytes: 400_000 }),
     outlivesHistory,
   };
   return isCluster ? { ...application, cluster: drawCluster(dice, application) } : application;
 }
 
+function drawRemoteApps(dice: Dice, theme: Application['theme']): string[] {
+  const hasTwo = dice.oneIn(['outbox', 'deploys'].includes(theme) ? 2 : 5);
+  return hasTwo ? ['app1', 'app2'] : ['app1'];
+}
+
+function drawArchive(dice: Dice, { theme, settings }: Hand): Application['archive'] {
+  if (theme === 'shared-archive') return 'postgres';
+  return settings === 'folder' ? dice.pick(['absent', 'sqlite']) : 'sqlite';
+}
+
 function drawCluster(dice: Dice, { theme, members, apps, capacityBytes }: Application): ClusterSpec {
   const driver = dice.pick(['pool', 'function', 'camel-case']);
-  const hasSmallValues = capacityBytes !== undefined;
+  const hasSmallStore = capacityBytes !== undefined;
   return {
     leaseMs: dice.pick(members.length > 1 ? [3_000, 3_000, 6_000] : [2_000, 3_000]),
     spares: theme === 'membership' ? ['n4'] : [],
@@ -69,10 +76,10 @@ function drawCluster(dice: Dice, { theme, members, apps, capacityBytes }: Applic
     direct: theme === 'proxy' || dice.oneIn(theme === 'membership' ? 2 : 5) ? dice.pick([[], apps.slice(1)]) : apps,
     usesLightClient: dice.oneIn(3),
     driver,
-    delaysRows: theme === 'outbox' && apps.length > 1 && hasSmallValues && driver !== 'pool',
+    delaysRows: theme === 'outbox' && apps.length > 1 && hasSmallStore && driver !== 'pool',
     proxy: {
       buffers: dice.oneIn(3),
-      maxBodyBytes: hasSmallValues ? 100_000 : 8_000_000,
+      maxBodyBytes: hasSmallStore ? 100_000 : 8_000_000,
       failurePercent: theme === 'proxy' ? dice.pick([4, 15, 30]) : 0,
       stopsAfter: theme === 'proxy' ? dice.pick([0, 0, 1, 2]) : 0,
     },

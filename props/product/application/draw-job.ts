@@ -1,3 +1,6 @@
+// Draws jobs. A job has a program, which says what its run does, and a story, which says what the user does with the
+// run.
+import { itemAt } from '../../required.js';
 import {
   hasFewAttempts,
   LONG_WORK_MS,
@@ -14,11 +17,16 @@ import type { Dice } from './dice.js';
 import { NO_VALUE, VALUE_KINDS, type ValueSpec } from './values.js';
 import { FOCUS } from './features.js';
 
-const SMALL = [0, 1, 20, 20, 300];
+const SMALL_SIZES = [0, 1, 20, 20, 300];
 /** These sizes lie on both sides of the thresholds at which values are stored differently, up to the limit of a value. */
-const LARGE = [5_000, 9_000, 20_000, 70_000, 140_000, 440_000];
+const LARGE_SIZES = [5_000, 9_000, 20_000, 70_000, 140_000, 440_000];
 
-/** The application's tasks may rule a feature out. */
+const LONG_LOGS = [
+  { lines: 2, lineLength: 20_000 },
+  { lines: 1_100, lineLength: 0 },
+  { lines: 150, lineLength: 8_000 },
+];
+/** After this many draws, any job will do: the application's tasks may rule a feature out. */
 const DRAWS_MAX = 100;
 
 /** Draws a job that uses one of the seed's features. */
@@ -41,8 +49,8 @@ function drawAnyJob(dice: Dice, application: Application, id: string): Job {
     mayUseOutbox && (application.theme === 'outbox' || dice.oneIn(2))
       ? dice.pick(['commit', 'commit', 'commit', 'commit', 'rollback'])
       : dice.pick(['task', 'task', 'definition', 'date']);
-  const repairs = story.kind === 'repair' ? dice.between(1, 2) : story.kind === 'repair-undo' ? 1 : 0;
-  const drawer = new ProgramDrawer(dice, application, story, hasKey && story.kind !== 'repeat', repairs);
+  const isReachable = hasKey && story.kind !== 'repeat';
+  const drawer = new ProgramDrawer(dice, application, story, isReachable, drawRepairs(dice, story));
   const program = drawer.program(task, 0);
   const options: Job['options'] = {
     ...(hasKey && { key: dice.pick([id, id, `${id} ключ/+%`]) }),
@@ -66,10 +74,15 @@ function drawAnyJob(dice: Dice, application: Application, id: string): Job {
   };
 }
 
+function drawRepairs(dice: Dice, story: Job['story']): number {
+  if (story.kind === 'repair') return dice.between(1, 2);
+  return story.kind === 'repair-undo' ? 1 : 0;
+}
+
 /** A job whose attempt can outlive the member that assigned it. */
 export function longJob({ tasks }: Application, id: string): Job {
   const work: Work = { ms: LONG_WORK_MS, lines: 1, lineLength: 0, result: NO_VALUE, behaviour: 'succeeds' };
-  const program = { task: tasks[0]!.name, input: NO_VALUE, work: [work], statements: [], repairs: 0 };
+  const program = { task: itemAt(tasks, 0).name, input: NO_VALUE, work: [work], statements: [], repairs: 0 };
   return {
     kind: 'job',
     id,
@@ -82,6 +95,7 @@ export function longJob({ tasks }: Application, id: string): Job {
   };
 }
 
+/** Draws a story that suits the kind of task. A story that is listed twice is twice as likely. */
 function drawStory(dice: Dice, task: TaskSpec): Job['story'] {
   const cancel = {
     kind: 'cancel',
@@ -129,7 +143,9 @@ function drawStory(dice: Dice, task: TaskSpec): Job['story'] {
   ]);
 }
 
+/** Draws a program that fits a story. `depth` is 0 for the submitted run, and 1 for a child. */
 class ProgramDrawer {
+  /** The signals that the user must send to the program. */
   readonly signals: Job['signals'][number][] = [];
 
   constructor(
@@ -149,26 +165,26 @@ class ProgramDrawer {
       const failing = dice.pick(task.steps);
       const work = task.steps.map((step) => ({
         ...this.#work(step === failing ? failure : undefined),
-        result: this.#value(SMALL),
+        result: this.#value(SMALL_SIZES),
       }));
-      return { ...empty, input: this.#value(SMALL), work };
+      return { ...empty, input: this.#value(SMALL_SIZES), work };
     }
-    const special =
-      hasFewAttempts(task) && dice.oneIn(5)
-        ? 'throws'
-        : dice.oneIn(10)
-          ? 'snoozes'
-          : task.kind === 'batch' && dice.oneIn(4)
-            ? 'hangs'
-            : undefined;
+    const rare = this.#rareBehaviour(task);
     const unstorable = depth === 0 && this.story.kind === 'await' && dice.maybe(5, this.#unstorable());
     return {
       ...empty,
       input: this.#value(),
-      work: [{ ...this.#work(failure ?? special), ...unstorable }],
+      work: [{ ...this.#work(failure ?? rare), ...unstorable }],
     };
   }
 
+  #rareBehaviour(task: TaskSpec): Work['behaviour'] | undefined {
+    if (hasFewAttempts(task) && this.dice.oneIn(5)) return 'throws';
+    if (this.dice.oneIn(10)) return 'snoozes';
+    return task.kind === 'batch' && this.dice.oneIn(4) ? 'hangs' : undefined;
+  }
+
+  /** How the submitted run fails, if it does. */
   #failure(): 'broken' | 'rejects' | undefined {
     if (this.story.kind === 'repair') return 'broken';
     return this.story.kind === 'repair-undo' || this.dice.oneIn(5) ? 'rejects' : undefined;
@@ -180,10 +196,8 @@ class ProgramDrawer {
       this.application.capacityBytes !== undefined || ['burst', 'schedule', 'shards'].includes(story.kind);
     const { features, theme } = this.application;
     const isLarge = dice.oneIn(features.includes('large-values') || theme === 'small-store' ? 3 : 40);
-    return {
-      kind: dice.pick(VALUE_KINDS),
-      size: dice.pick(sizes ?? (isLarge ? (isLimited ? [9_000] : LARGE) : SMALL)),
-    };
+    const largeSizes = isLimited ? [9_000] : LARGE_SIZES;
+    return { kind: dice.pick(VALUE_KINDS), size: dice.pick(sizes ?? (isLarge ? largeSizes : SMALL_SIZES)) };
   }
 
   #unstorable(): Pick<Work, 'result'> {
@@ -193,18 +207,11 @@ class ProgramDrawer {
   #work(behaviour?: Work['behaviour']): Work {
     const { dice } = this;
     const isBurst = this.story.kind === 'burst';
-    const [lines, lineLength] =
-      !isBurst && this.application.features.includes('logs') && dice.oneIn(25)
-        ? dice.pick([
-            [2, 20_000],
-            [1_100, 0],
-            [150, 8_000],
-          ])
-        : [dice.pick([0, 0, 1, 3]), 0];
+    const hasLongLog = !isBurst && this.application.features.includes('logs') && dice.oneIn(25);
+    const log = hasLongLog ? dice.pick(LONG_LOGS) : { lines: dice.pick([0, 0, 1, 3]), lineLength: 0 };
     return {
       ms: dice.pick(isBurst ? [0, 100] : [0, 0, 20, 200, 700]),
-      lines,
-      lineLength,
+      ...log,
       result: this.#value(),
       behaviour:
         behaviour ??
@@ -218,17 +225,17 @@ class ProgramDrawer {
     if (depth === 0 && story.kind === 'repair-undo')
       body.push({ kind: 'step', work: this.#work(), undo: this.#work('broken') });
     if (failure === 'broken') body.push(this.#failing(depth, failure), this.#step());
-    else if (failure !== undefined)
-      body.push(
-        dice.oneIn(3)
-          ? { kind: dice.pick(['throw', 'continue-oversized']) }
-          : dice.oneIn(3)
-            ? { kind: 'step', work: this.#work('lingers'), ...this.#undo() }
-            : this.#failing(depth, failure),
-      );
+    else if (failure !== undefined) body.push(this.#finalFailure(depth, failure));
     if (depth === 0 && dice.oneIn(6)) body.unshift({ kind: 'step', work: this.#work() }, { kind: 'continue' });
     if (depth === 0 && dice.oneIn(6)) this.#signal('unexpected');
     return body;
+  }
+
+  #finalFailure(depth: number, failure: Work['behaviour']): Statement {
+    const { dice } = this;
+    if (dice.oneIn(3)) return { kind: dice.pick(['throw', 'continue-oversized']) };
+    if (dice.oneIn(3)) return { kind: 'step', work: this.#work('lingers'), ...this.#undo() };
+    return this.#failing(depth, failure);
   }
 
   #statement(depth: number): Statement {
@@ -268,8 +275,9 @@ class ProgramDrawer {
     return this.dice.maybe(2, { undo: { ...this.#work(), result: NO_VALUE } });
   }
 
-  #child(index = this.dice.between(0, 1), failure?: 'broken' | 'rejects'): Program {
-    return this.program(this.application.tasks[index]!, 1, failure);
+  /** Task 0 is a handler, and task 1 a durable function. */
+  #child(taskIndex = this.dice.between(0, 1), failure?: 'broken' | 'rejects'): Program {
+    return this.program(itemAt(this.application.tasks, taskIndex), 1, failure);
   }
 
   #fanOut(): Statement {
@@ -277,7 +285,7 @@ class ProgramDrawer {
       ms: this.story.kind === 'cancel' ? 700 : 50,
       lines: 0,
       lineLength: 0,
-      result: this.#value(SMALL),
+      result: this.#value(SMALL_SIZES),
       behaviour: 'succeeds',
     };
     const child = { ...this.#child(0), input: NO_VALUE, work: [work] };
@@ -291,6 +299,7 @@ class ProgramDrawer {
     return { kind: 'step', work: this.#work(behaviour) };
   }
 
+  /** A failing statement for the body of a `try`. */
   #caught(depth: number): Statement {
     const work = { ...this.#work(), ...this.#unstorable() };
     return this.dice.pick<Statement>([

@@ -2,6 +2,7 @@ import type { Application, Job, Operation } from './application.js';
 import type { Hand } from './deal.js';
 import type { Dice } from './dice.js';
 
+/** Draws what the operator does in a seed: the operations of its theme, a few optional ones, and its exercises. */
 export function drawOperations(
   dice: Dice,
   { probe, exercises }: Hand,

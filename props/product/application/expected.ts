@@ -1,4 +1,5 @@
 // Computes what a program does without faults. It shares no code with the scheduler.
+import { itemAt } from '../../required.js';
 import {
   taskOf,
   type Application,
@@ -25,6 +26,7 @@ export interface Expected {
 /** `message` is what a durable function records when it catches the failure. */
 class Failure extends Error {}
 
+/** Interprets a job's program as the run `path`. With `isRepaired`, its `broken` work succeeds. */
 export function expectedOf(
   application: Application,
   { program, story }: Job,
@@ -57,7 +59,7 @@ class Model {
     if (task.kind === 'workflow') return this.#workflow(task, program, path);
     if (task.kind === 'durable')
       return program.statements.map((statement, index) => describe(this.#statement(statement, `${path}/${index}`)));
-    const work = program.work[0]!;
+    const work = itemAt(program.work, 0);
     if (task.options.retry?.maxAttempts === 1 && ['flaky', 'postpones', 'hangs'].includes(work.behaviour))
       throw new Failure();
     return this.#work(work, path);
@@ -76,16 +78,10 @@ class Model {
       case 'patch':
         return requireKept(this.#work(statement.work, path));
       case 'call':
-        return requireKept(
-          this.#catching(
-            () => this.run(statement.child, path),
-            () => {
-              throw new Failure('TaskFailed');
-            },
-          ),
-        );
+        return requireKept(this.#child(statement.child, path));
       case 'submit':
-        return void this.run(statement.child, detachedFrom(path));
+        this.run(statement.child, detachedFrom(path));
+        return undefined;
       case 'all':
         return statement.branches.map((branch, index) => this.#statement(branch, `${path}.${index}`));
       case 'try':
@@ -105,6 +101,16 @@ class Model {
     }
   }
 
+  /** Whatever makes a child fail, its parent sees `TaskFailed`. */
+  #child(program: Program, path: string): unknown {
+    try {
+      return this.run(program, path);
+    } catch (error) {
+      throw error instanceof Failure ? new Failure('TaskFailed') : error;
+    }
+  }
+
+  /** The effects of a body that fails are not certain, so they are forgotten. */
   #catching(body: () => unknown, handle: (message: string) => unknown): unknown {
     const { length } = this.effects;
     try {
@@ -119,14 +125,14 @@ class Model {
   #workflow({ steps = [] }: TaskSpec, { work }: Program, path: string): unknown {
     const results: Record<string, unknown> = { list: LIST };
     steps.forEach((step, index) => {
-      const perform = (suffix = ''): unknown => this.#work(work[index]!, `${path}/${step.id}${suffix}`);
+      const perform = (suffix = ''): unknown => this.#work(itemAt(work, index), `${path}/${step.id}${suffix}`);
       results[step.id] = resultOfStep(step, results[step.after], perform);
     });
     return results;
   }
 }
 
-/** Only a skipped step has the result null. */
+/** `before` is the result of the step that it follows. Only a skipped step has the result null. */
 function resultOfStep({ kind }: WorkflowStep, before: unknown, perform: (suffix?: string) => unknown): unknown {
   if (kind === 'always') return [perform(), before === null ? 'SKIPPED' : 'SUCCEEDED'];
   if (kind === 'skipped' || kind === 'on-failure' || (before === null && kind !== 'join')) return null;
@@ -137,6 +143,7 @@ function resultOfStep({ kind }: WorkflowStep, before: unknown, perform: (suffix?
   return [perform(), describe(before)];
 }
 
+/** A step or child whose result cannot be stored throws a `TypeError` in the durable function. */
 function requireKept(value: unknown): unknown {
   if (describe(value) === NOT_KEPT) throw new Failure('TypeError');
   return value;

@@ -5,22 +5,25 @@ import type { Feature } from './themes.js';
 
 interface Focus {
   isUsedBy(job: Job, task: TaskSpec): boolean;
-  /** The observations that come in the middle of the feature's work. */
-  readonly midpoints: readonly ProductObservation['type'][];
+  /** The observations that come in the middle of the feature's work, where a fault does the most harm. */
+  readonly faultTriggers: readonly ProductObservation['type'][];
 }
 
+/** All statements, including the nested ones. */
 function statementsOf({ statements }: Pick<Program, 'statements'>): Statement[] {
-  return statements.flatMap((one) => [
-    one,
-    ...statementsOf({ statements: 'branches' in one ? one.branches : 'body' in one ? [one.body] : [] }),
-  ]);
+  return statements.flatMap((statement) => [statement, ...statementsOf({ statements: nestedIn(statement) })]);
+}
+
+function nestedIn(statement: Statement): readonly Statement[] {
+  if ('branches' in statement) return statement.branches;
+  return 'body' in statement ? [statement.body] : [];
 }
 
 function workOf(program: Program): Work[] {
   return [...program.work, ...statementsOf(program).flatMap((one) => ('work' in one ? one.work : []))];
 }
 
-function has({ program }: Job, ...kinds: readonly Statement['kind'][]): boolean {
+function hasStatement({ program }: Job, ...kinds: readonly Statement['kind'][]): boolean {
   return statementsOf(program).some(({ kind }) => kinds.includes(kind));
 }
 
@@ -28,48 +31,54 @@ export const FOCUS: Readonly<Record<Feature, Focus>> = {
   handlers: {
     isUsedBy: ({ program }, { kind }) =>
       kind !== 'workflow' && program.work.some((one) => one.behaviour !== 'succeeds'),
-    midpoints: ['work-started', 'work-ended'],
+    faultTriggers: ['work-started', 'work-ended'],
   },
   bursts: {
     isUsedBy: ({ story }) => story.kind === 'burst' || story.kind === 'shards',
-    midpoints: ['submission-in-flight', 'work-ended'],
+    faultTriggers: ['submission-in-flight', 'work-ended'],
   },
   keys: {
     isUsedBy: ({ story }, task) => story.kind === 'duplicates' || reusesKeys(task),
-    midpoints: ['submission-in-flight'],
+    faultTriggers: ['submission-in-flight'],
   },
   order: {
     isUsedBy: ({ options }) => options.orderKey !== undefined,
-    midpoints: ['submission-in-flight', 'work-ended'],
+    faultTriggers: ['submission-in-flight', 'work-ended'],
   },
-  schedules: { isUsedBy: ({ story }) => story.kind === 'schedule', midpoints: ['change-in-flight', 'work-started'] },
-  cancellation: { isUsedBy: ({ story }) => story.kind === 'cancel', midpoints: ['change-in-flight', 'effect'] },
+  schedules: {
+    isUsedBy: ({ story }) => story.kind === 'schedule',
+    faultTriggers: ['change-in-flight', 'work-started'],
+  },
+  cancellation: { isUsedBy: ({ story }) => story.kind === 'cancel', faultTriggers: ['change-in-flight', 'effect'] },
   repairs: {
     isUsedBy: ({ program, story }) => program.repairs > 0 || story.kind === 'repeat',
-    midpoints: ['change-in-flight', 'effect'],
+    faultTriggers: ['change-in-flight', 'effect'],
   },
-  workflows: { isUsedBy: (_job, { kind }) => kind === 'workflow', midpoints: ['work-ended', 'effect'] },
-  signals: { isUsedBy: (job) => has(job, 'wait'), midpoints: ['change-in-flight', 'wait-reached', 'signal-read'] },
-  children: { isUsedBy: (job) => has(job, 'call', 'submit'), midpoints: ['work-started', 'work-ended'] },
+  workflows: { isUsedBy: (_job, { kind }) => kind === 'workflow', faultTriggers: ['work-ended', 'effect'] },
+  signals: {
+    isUsedBy: (job) => hasStatement(job, 'wait'),
+    faultTriggers: ['change-in-flight', 'wait-reached', 'signal-read'],
+  },
+  children: { isUsedBy: (job) => hasStatement(job, 'call', 'submit'), faultTriggers: ['work-started', 'work-ended'] },
   replays: {
-    isUsedBy: (job) => has(job, 'values', 'race', 'try', 'loop', 'continue'),
-    midpoints: ['value-seen', 'effect'],
+    isUsedBy: (job) => hasStatement(job, 'values', 'race', 'try', 'loop', 'continue'),
+    faultTriggers: ['value-seen', 'effect'],
   },
-  patches: { isUsedBy: (job) => has(job, 'patch'), midpoints: ['effect'] },
+  patches: { isUsedBy: (job) => hasStatement(job, 'patch'), faultTriggers: ['effect'] },
   compensation: {
     isUsedBy: (job) =>
       statementsOf(job.program).some((one) => 'undo' in one) &&
       (job.story.kind === 'cancel' ||
-        has(job, 'throw') ||
+        hasStatement(job, 'throw') ||
         workOf(job.program).some(({ behaviour }) => ['rejects', 'lingers', 'broken'].includes(behaviour))),
-    midpoints: ['undo-started', 'effect'],
+    faultTriggers: ['undo-started', 'effect'],
   },
-  logs: { isUsedBy: ({ program }) => workOf(program).some(({ lines }) => lines > 0), midpoints: ['work-ended'] },
+  logs: { isUsedBy: ({ program }) => workOf(program).some(({ lines }) => lines > 0), faultTriggers: ['work-ended'] },
   'large-values': {
     isUsedBy: ({ program, signals }) =>
       [program.input, ...workOf(program).map(({ result }) => result), ...signals.map(({ payload }) => payload)].some(
         ({ size }) => size > 1_000,
       ),
-    midpoints: ['submission-in-flight', 'work-ended'],
+    faultTriggers: ['submission-in-flight', 'work-ended'],
   },
 };

@@ -7,6 +7,7 @@ import type { Log } from '../../../service/log/log.js';
 /** A process exits with this code when it wants to be started again. */
 export const RESTART_CODE = 75;
 
+/** A side effect of the work `path`, with its idempotency key and its fencing token. */
 export type Effect = { readonly path: string; readonly key: string; readonly token: number };
 
 export type ProductObservation =
@@ -25,6 +26,7 @@ export type ProductObservation =
   | { type: 'work-ended'; id: string; outcome: 'returned' | 'threw' | 'postponed' | 'aborted' }
   /** A request to a service that ignores repeated idempotency keys. With a database, only the rows in PostgreSQL count. */
   | ({ type: 'effect' } & Effect)
+  /** A durable function saw a value that must be the same in every replay. */
   | { type: 'value-seen'; path: string; value: string; isInput: boolean }
   | { type: 'wait-reached' | 'wait-elapsed'; path: string; ms: number; signal?: string }
   | { type: 'signal-read'; path: string; signal: string }
@@ -56,6 +58,7 @@ export const reportLog: Log = (level, message, fields = {}) =>
 
 /** Reports a value that is not what the manual promises. */
 export function compare(subject: string, actual: unknown, expected: unknown): void {
-  const [got, wanted] = [describe(actual), describe(expected)];
+  const got = describe(actual);
+  const wanted = describe(expected);
   if (got !== wanted) report({ type: 'mismatch', message: `${subject} is ${got}, but should be ${wanted}` });
 }

@@ -1,4 +1,9 @@
-// Names each piece of work. Only this file knows how a name is spelt.
+// A path names a piece of work. Only this file knows how paths are spelt:
+//   j3              the run of job j3
+//   j3~1            run 1 of a job that has several
+//   j3/2            statement 2 of its durable function
+//   j3/2!           the compensation of that statement
+//   j3/2/detached   the run that this statement has submitted
 
 export interface Path {
   readonly job: string;
@@ -12,12 +17,15 @@ export interface Path {
   readonly isDetached: boolean;
 }
 
-const [COPY, UNDO, DETACHED] = ['~', '!', 'detached'];
+const COPY = '~';
+const UNDO = '!';
+const DETACHED = 'detached';
 
 export function parsePath(name: string): Path {
   const compensates = name.endsWith(UNDO) ? name.slice(0, -1) : undefined;
   const [root = '', ...steps] = (compensates ?? name).split('/');
-  return { job: root.split(COPY)[0]!, root, steps, compensates, isDetached: steps.includes(DETACHED) };
+  const [job = root] = root.split(COPY);
+  return { job, root, steps, compensates, isDetached: steps.includes(DETACHED) };
 }
 
 export function rootOf(name: string): string {

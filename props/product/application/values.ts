@@ -1,3 +1,4 @@
+// The inputs, results and signal payloads of generated jobs, and how they are compared.
 import { createHash } from 'node:crypto';
 
 export const VALUE_KINDS = ['null', 'ascii', 'unicode', 'bytes', 'rows', 'typed'] as const;
@@ -10,7 +11,7 @@ export interface ValueSpec {
 }
 
 export const NO_VALUE: ValueSpec = { kind: 'null', size: 0 };
-const AWKWARD = 'я"\\\n\u2028🪐%_\'';
+const AWKWARD_CHARACTERS = 'я"\\\n\u2028🪐%_\'';
 
 export function isStorable({ kind }: ValueSpec): boolean {
   return kind !== 'function' && kind !== 'oversized';
@@ -24,7 +25,7 @@ export function valueOf({ kind, size }: ValueSpec, owner: string): unknown {
     case 'ascii':
       return ''.padEnd(size, owner);
     case 'unicode':
-      return `${owner}\0`.padEnd(size / 2, AWKWARD).toWellFormed();
+      return `${owner}\0`.padEnd(size / 2, AWKWARD_CHARACTERS).toWellFormed();
     case 'bytes':
       return Buffer.alloc(Math.floor(size / 2), owner);
     case 'rows':
@@ -55,6 +56,7 @@ export function describe(value: unknown): string {
   return `${text.slice(0, 40).toWellFormed()}…${createHash('sha1').update(text).digest('hex').slice(0, 12)}`;
 }
 
+/** The description of a result that the scheduler could not store. */
 export const NOT_KEPT = '(not kept)';
 
 function spell(value: unknown): string {

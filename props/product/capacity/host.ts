@@ -1,4 +1,4 @@
-// The member `n1`, or the remote worker.
+// A process of `product-capacity`: the member `n1` with its tiny store, or the remote worker if the plan has one.
 import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { Scheduler } from '../../../tasks/index.js';
@@ -30,7 +30,8 @@ const scheduler = new Scheduler({
     if (level === 'error') observe({ type: 'error-logged', message: `${message}: ${JSON.stringify(fields)}` });
   },
 });
-if (isMember !== isRemote) {
+const runsTasks = isRemote ? !isMember : isMember;
+if (runsTasks) {
   registerTasks(scheduler);
   registerWorkflow(scheduler);
   registerSaga(scheduler);

@@ -1,3 +1,6 @@
+// What the processes of `product-capacity` share. The scenario tries to overfill a tiny store.
+import { required } from '../../required.js';
+
 /** The ways in which an application can add its bytes to the store. */
 export const WRITERS = [
   'inputs',
@@ -21,6 +24,7 @@ export const WRITERS = [
 ] as const;
 export type Writer = (typeof WRITERS)[number];
 
+/** What a seed has drawn. With `isRemote`, a remote worker runs the tasks. */
 export type Plan = { readonly writers: readonly Writer[]; readonly slots: number; readonly isRemote: boolean };
 
 export const CAPACITY_BYTES = 600_000;
@@ -30,10 +34,10 @@ export const VALUES = 90;
 export const TOKEN = '0123456789abcdef'.repeat(4);
 export const CONNECTION = { url: 'http://n1:7200', token: TOKEN, allowPlaintext: true };
 
-export function value(): string {
+export function largeValue(): string {
   return 'x'.repeat(VALUE_BYTES);
 }
 
 export function readPlan(): Plan {
-  return JSON.parse(process.env['PLAN']!) as Plan;
+  return JSON.parse(required(process.env['PLAN'], 'PLAN')) as Plan;
 }

@@ -1,15 +1,19 @@
+// The scenario `product-capacity`. However an application tries to overfill the store, it stays bounded and all work
+// ends.
 import type { Program } from '../../../runtime/actor/actor.js';
 import type { Observation } from '../../../runtime/actor/observation.js';
 import { packageFile } from '../../../service/packaging/package-files.js';
 import { nodeProcess } from '../../../sim/process/node-process.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { NodePlan, Scenario, Setup } from '../../../sim/scenario.js';
+import { itemAt } from '../../required.js';
 import { Dice } from '../application/dice.js';
 import { CAPACITY_BYTES, VALUE_BYTES, WRITERS, type Plan } from './plan.js';
 
 /** The size of the largest run, and the most results that one attempt has in flight. */
 const RUN_BYTES = 3 * VALUE_BYTES;
-const OUTCOMES: Readonly<Record<string, RegExp>> = {
+/** The errors with which these writers' runs must end. All other runs must succeed. */
+const EXPECTED_ERRORS: Readonly<Record<string, RegExp>> = {
   oversized: /can never fit/,
   compensations: /cancelled/i,
   sagas: /steps were compensated/,
@@ -31,13 +35,17 @@ export function setupOf(plan: Plan): Setup {
   return { nodes: [...hosts, { id: 'user', role: 'client', program: 'user', params }], workload: [], storage: {} };
 }
 
+/** Checks each observation of one type. */
 function each(type: string, violation: (seen: Observation) => string | false): Monitor {
   return { watches: [type], observe: ({ observation }) => violation(observation) || undefined };
 }
 
-/** The bound is the highest level of the gate, the reserve, a newest borrower for each writer, and the results in flight. */
+/**
+ * The store may exceed its capacity only by what running work needs in order to finish: 1/16 up to the last level that
+ * admits writes, a reserve of 1/8, one run of each writer that borrows beyond the reserve, and the results in flight.
+ */
 function storeIsBounded({ nodes }: Setup): Monitor {
-  const { writers, slots } = JSON.parse(nodes[0]!.params as string) as Plan;
+  const { writers, slots } = JSON.parse(itemAt(nodes, 0).params as string) as Plan;
   const borrowedBytes = writers.reduce((sum, one) => sum + (one === 'oversized' ? CAPACITY_BYTES : RUN_BYTES), 0);
   const maxBytes = (1 + 1 / 16 + 1 / 8) * CAPACITY_BYTES + borrowedBytes + slots * RUN_BYTES;
   return each(
@@ -55,8 +63,13 @@ function resultsAreStored(): Monitor {
   return {
     watches: ['effect', 'host-started'],
     observe({ node, observation: { type, key } }) {
-      if (type === 'host-started') hasCrashed ||= hosts.size === hosts.add(node).size;
-      else if (!hasCrashed && keys.size === keys.add(key).size) return `the step ${key as string} ran twice`;
+      if (type === 'host-started') {
+        hasCrashed ||= hosts.has(node);
+        hosts.add(node);
+      } else if (!hasCrashed) {
+        if (keys.has(key)) return `the step ${key as string} ran twice`;
+        keys.add(key);
+      }
       return undefined;
     },
   };
@@ -85,7 +98,9 @@ export const productCapacityScenario: Scenario = {
       'only-oversized-runs-fail': () =>
         each('run-ended', (seen) => {
           const { writer, outcome } = seen as unknown as { writer: string; outcome: string };
-          return !(OUTCOMES[writer] ?? /^succeeded$/).test(outcome) && `a run of ${writer} ended with: ${outcome}`;
+          return (
+            !(EXPECTED_ERRORS[writer] ?? /^succeeded$/).test(outcome) && `a run of ${writer} ended with: ${outcome}`
+          );
         }),
       'nothing-crashes': () => ({
         isTripwire: true,

@@ -1,20 +1,22 @@
+// The tasks of `product-capacity`. Each is named after a writer, and puts large values into the store in its own way.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DurableContext, Scheduler, Workflow } from '../../../tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
-import { value, VALUES } from './plan.js';
+import { largeValue, VALUES } from './plan.js';
 
-const PATIENT = { retry: { maxAttempts: 50 } };
+const MANY_ATTEMPTS = { retry: { maxAttempts: 50 } };
 
+/** A step with a side effect and a large result. */
 async function produce({ idempotencyKey }: { readonly idempotencyKey: string }): Promise<string> {
   observe({ type: 'effect', key: idempotencyKey });
   await sleep(20);
-  return value();
+  return largeValue();
 }
 
-/** The user signals a run only once it has asked for that. */
+/** Asks the user for a signal and waits for it. Meanwhile the run's values stay in the store. */
 async function review(run: DurableContext): Promise<void> {
   const ask = async (): Promise<string> => (await fetch('http://user', { method: 'POST', body: run.id })).text();
-  await run.step('ask', ask, PATIENT);
+  await run.step('ask', ask, MANY_ATTEMPTS);
   await run.waitFor('review');
 }
 
@@ -24,13 +26,14 @@ function times<T>(count: number, make: (index: number) => T): Promise<Awaited<T>
 
 /** Registers a task for each writer. The user pauses `sink` until the store has had time to overflow. */
 export function registerTasks(scheduler: Scheduler): void {
-  const sink = scheduler.handle('sink', (_input: string) => null, PATIENT);
-  const results = scheduler.handle('results', value, PATIENT);
+  const sink = scheduler.handle('sink', (_input: string) => null, MANY_ATTEMPTS);
+  const results = scheduler.handle('results', largeValue, MANY_ATTEMPTS);
   scheduler.handle('checkpoints', (_input, { checkpoint, progress }) => {
     if (checkpoint !== undefined) return;
     progress('x'.repeat(4_000));
     throw new Error('interrupted');
   });
+  // These runs return nothing, so that their results take no space.
   const durable = (name: string, body: (run: DurableContext, input: unknown) => Promise<unknown>) =>
     scheduler.durable(name, async (input: unknown, run) => void (await body(run, input)));
   const steps = durable('steps', async (run) => {
@@ -46,12 +49,12 @@ export function registerTasks(scheduler: Scheduler): void {
     await run.step('translate', produce);
     await review(run);
   });
-  durable('child-inputs', (run) => times(VALUES / 2, () => run.call('page', sink, value())));
+  durable('child-inputs', (run) => times(VALUES / 2, () => run.call('page', sink, largeValue())));
   durable('child-results', (run) => times(3, () => run.call('page', results, null)).then(() => review(run)));
   const chapter = durable('chapter', (run) => times(5, () => run.call('page', steps, null)));
   durable('grandchildren', (run) => times(VALUES / 10, () => run.call('chapter', chapter, null)));
   durable('signals', (run) => run.waitFor('page').then(() => review(run)));
-  durable('continuations', async (run, input) => (input === null ? run.continueAsNew(value()) : review(run)));
+  durable('continuations', async (run, input) => (input === null ? run.continueAsNew(largeValue()) : review(run)));
   durable('compensations', async (run) => {
     const undo = (): void => observe({ type: 'compensated' });
     await run.step('read', produce, { undo });
@@ -85,9 +88,9 @@ export function registerWorkflow(
   const slow = (): Promise<null> => sleep(500, null);
   return scheduler
     .workflow<null>('workflows')
-    .step('read', [], value, PATIENT)
-    .step('left', ['read'], slow, PATIENT)
-    .step('right', ['read'], slow, PATIENT);
+    .step('read', [], largeValue, MANY_ATTEMPTS)
+    .step('left', ['read'], slow, MANY_ATTEMPTS)
+    .step('right', ['read'], slow, MANY_ATTEMPTS);
 }
 
 /** Its result is too large for the workflow's record, so the step's own run must stay until the compensation. */
@@ -96,6 +99,6 @@ export function registerSaga(scheduler: Scheduler): Workflow<null, { book: strin
   const decline = (): Promise<never> => Promise.reject(new Error('declined'));
   return scheduler
     .workflow<null>('sagas')
-    .step('book', [], () => value().repeat(2), { ...PATIENT, undo })
+    .step('book', [], () => largeValue().repeat(2), { ...MANY_ATTEMPTS, undo })
     .step('pay', [], decline, { retry: { maxAttempts: 2, initialMs: 5_000 } });
 }

@@ -5,12 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Scheduler, type Run } from '../../../tasks/index.js';
 import { observe } from '../../../sim/process/observe.js';
 import { insist } from './insist.js';
-import { CONNECTION, readPlan, TOKEN, value, VALUES, type Writer } from './plan.js';
+import { CONNECTION, readPlan, TOKEN, largeValue, VALUES, type Writer } from './plan.js';
 import { registerSaga, registerWorkflow } from './tasks.js';
 
 const PILE_UP_MS = 20_000;
 const DEADLINE_MS = 900_000;
 const SCHEDULES = 6;
+/** How many runs each writer submits. Default: `VALUES`. */
 const RUNS: Partial<Record<Writer, number>> = {
   checkpoints: 4 * VALUES,
   ticks: SCHEDULES,
@@ -32,7 +33,8 @@ const scheduler = new Scheduler({ ...CONNECTION, concurrency: 0, log() {} });
 const workflow = registerWorkflow(scheduler);
 const saga = registerSaga(scheduler);
 const sink = scheduler.task('sink');
-const open = new Set<string>();
+/** What the user is still waiting for. */
+const unfinished = new Set<string>();
 /** The runs that have asked for their signal. */
 const asked = new Set<string>();
 
@@ -47,17 +49,20 @@ async function measure(): Promise<never> {
   }
 }
 
-/** A signalled run must finish while all the others still wait, and whichever of them holds the reserve. */
+/**
+ * Signals the runs that have asked, one at a time, from both ends of the queue in turn. Each must finish while all the
+ * others still wait, whichever of them holds the store's reserve.
+ */
 async function review(): Promise<never> {
   for (let count = 0; ; count++) {
     const runId = [...asked].at(count % 2 === 0 ? 0 : -1);
     if (runId === undefined) await sleep(200);
     else {
       const run = scheduler.run(runId);
-      open.add(`the signalled run ${runId}`);
+      unfinished.add(`the signalled run ${runId}`);
       await signal(run, 'review', null);
       await insist(() => run.result());
-      open.delete(`the signalled run ${runId}`);
+      unfinished.delete(`the signalled run ${runId}`);
       asked.delete(runId);
     }
   }
@@ -68,36 +73,37 @@ function signal(run: Run<unknown>, name: string, sent: unknown): Promise<unknown
 }
 
 async function tick(id: string): Promise<void> {
-  await insist(() => sink.schedule(id, { cron: '* * * * * *', overlap: 'allow' }, value()));
-  await released;
+  await insist(() => sink.schedule(id, { cron: '* * * * * *', overlap: 'allow' }, largeValue()));
+  await sinkResumed;
   await sleep(5_000);
   await insist(() => scheduler.schedules.remove(id));
 }
 
 async function submit(writer: Writer, key: string, index: number): Promise<void> {
   const run = await insist((): Promise<Run<unknown>> => {
-    if (writer === 'inputs') return sink.submit(value(), { key });
+    if (writer === 'inputs') return sink.submit(largeValue(), { key });
     if (writer === 'workflows') return workflow.submit(null, { key });
     if (writer === 'sagas') return saga.submit(null, { key });
     const task = scheduler.task(writer, { retry: { maxAttempts: 50, initialMs: 20_000 } });
     return writer === 'order-keys' ? task.submit(index, { key, orderKey: `k${index}` }) : task.submit(null, { key });
   });
   const ended = insist(() => run.result()).then(() => 'succeeded', String);
-  if (writer === 'signals') await signal(run, 'page', value());
+  if (writer === 'signals') await signal(run, 'page', largeValue());
   if (writer === 'steps-after-signal') await sleep(3_000).then(() => signal(run, 'start', null));
   for (const name of writer === 'second-signals' ? ['first', 'second'] : [])
     await sleep(PILE_UP_MS + 500 * index).then(() => signal(run, name, null));
-  if (writer === 'compensations') await released.then(() => insist(() => run.cancel()));
+  if (writer === 'compensations') await sinkResumed.then(() => insist(() => run.cancel()));
   observe({ type: 'run-ended', writer, outcome: await ended });
 }
 
 async function write(writer: Writer, index: number): Promise<void> {
   const key = `${writer}-${index}`;
-  open.add(key);
+  unfinished.add(key);
   await (writer === 'ticks' ? tick(key) : submit(writer, key, index));
-  open.delete(key);
+  unfinished.delete(key);
 }
 
+// A run posts its id here to ask for its signal.
 createServer((request, response) => {
   text(request).then(
     (runId) => response.end(String(asked.add(runId).size)),
@@ -107,10 +113,10 @@ createServer((request, response) => {
 await insist(() => scheduler.start());
 await insist(() => sink.pause());
 void measure();
-const released = sleep(PILE_UP_MS).then(() => insist(() => sink.resume()));
-void released.then(review);
+const sinkResumed = sleep(PILE_UP_MS).then(() => insist(() => sink.resume()));
+void sinkResumed.then(review);
 const writes = readPlan().writers.flatMap((writer) =>
   Array.from({ length: RUNS[writer] ?? VALUES }, (_, index) => write(writer, index)),
 );
 const isLate = await Promise.race([Promise.all(writes).then(() => false), sleep(DEADLINE_MS, true)]);
-observe({ type: 'user-finished', unfinished: isLate ? [...open].slice(-5) : [] });
+observe({ type: 'user-finished', unfinished: isLate ? [...unfinished].slice(-5) : [] });

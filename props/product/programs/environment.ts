@@ -1,6 +1,8 @@
+// What all processes of a seed share: the generated application, and the token and ports that they use.
+import { required } from '../../required.js';
 import type { Application } from '../application/application.js';
 
-export const application = JSON.parse(process.env['APPLICATION']!) as Application;
+export const application = JSON.parse(required(process.env['APPLICATION'], 'APPLICATION')) as Application;
 export const TOKEN = '0123456789abcdef'.repeat(4);
 export const API_PORT = 7200;
 /** The port on which a host takes the user's calls. */

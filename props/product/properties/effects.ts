@@ -1,10 +1,13 @@
 // What the runs did to the outside world.
+import { taskOf } from '../application/application.js';
 import { expectedOf } from '../application/expected.js';
 import type { Effect } from '../application/observations.js';
 import { groupBy, type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
+import { itemAt } from '../../required.js';
 import { isUndo, isWithin, parsePath, undoOf } from '../application/path.js';
 
+/** The compensations of the work `path`, or of a child that contains it. */
 function compensationsOf(effects: readonly Effect[], path: string): Effect[] {
   const step = parsePath(path).compensates ?? path;
   return effects.filter((effect) => {
@@ -13,6 +16,7 @@ function compensationsOf(effects: readonly Effect[], path: string): Effect[] {
   });
 }
 
+/** Each piece of work has its effect under one idempotency key, which no other work shares. */
 export function* effectsHappenOnce(history: History, excuses: Excuses): Iterable<string> {
   for (const [path, effects] of groupBy(history.effects, (effect) => effect.path)) {
     const isWorkflow = history.taskOf(path).kind === 'workflow';
@@ -26,44 +30,47 @@ export function* effectsHappenOnce(history: History, excuses: Excuses): Iterable
     const count = excuses('effect before a restore', history.isRewound(path))
       ? new Set(effects.map(({ key }) => key.replace('%20new', ''))).size
       : effects.length;
-    if (count > 1 + (excuses('effect before a retry', isRepeated) ? history.jobOf(path).program.repairs : 0))
+    const allowedRepeats = excuses('effect before a retry', isRepeated) ? history.jobOf(path).program.repairs : 0;
+    if (count > 1 + allowedRepeats)
       yield `${path} had its effect under the keys ${effects.map(({ key }) => key).join(' and ')}`;
     if (history.jobOf(path).via === 'rollback') yield `${path} ran, although its transaction was rolled back`;
   }
-  for (const [key, attempts] of groupBy(history.attempts, (attempt) => attempt.key)) {
-    const other = attempts.find(({ path }) => path !== attempts[0]!.path);
-    if (other !== undefined) yield `${attempts[0]!.path} and ${other.path} share the idempotency key ${key}`;
+  for (const [key, [first, ...later]] of groupBy(history.attempts, (attempt) => attempt.key)) {
+    const other = later.find(({ path }) => path !== first.path);
+    if (other !== undefined) yield `${first.path} and ${other.path} share the idempotency key ${key}`;
   }
 }
 
+/** A run that succeeded has had every effect of its program, and none of them was compensated afterwards. */
 export function* successesHaveTheirEffects(history: History, excuses: Excuses): Iterable<string> {
   for (const { path: run, value } of history.succeeded('result')) {
     const job = history.jobOf(run);
     if (value.state !== 'SUCCEEDED' || job.story.kind === 'duplicates') continue;
     for (const path of expectedOf(history.application, job, run, true).effects) {
-      const token = Math.max(...history.effects.flatMap((effect) => (effect.path === path ? effect.token : [])));
-      if (token === -Infinity) yield `${run} succeeded without the effect of ${path}`;
+      const tokens = history.effects.filter((effect) => effect.path === path).map(({ token }) => token);
+      if (tokens.length === 0) yield `${run} succeeded without the effect of ${path}`;
       else if (
         !excuses('success after a restore', history.isRewound(run)) &&
-        compensationsOf(history.attempts, path).some((undo) => undo.token >= token)
+        compensationsOf(history.attempts, path).some((undo) => undo.token >= Math.max(...tokens))
       )
         yield `${run} succeeded, although ${path} was compensated`;
     }
   }
 }
 
+/** A run that failed or was cancelled compensates each effect that has a compensation, in reverse order. */
 export function* failuresAreCompensated(history: History, excuses: Excuses): Iterable<string> {
   const done = new Set(history.effects.map(({ path }) => path));
-  for (const [run, results] of groupBy(history.succeeded('result'), ({ path }) => path)) {
+  for (const [run, [firstResult]] of groupBy(history.succeeded('result'), ({ path }) => path)) {
     const { story } = history.jobOf(run);
     const isForced = story.kind === 'cancel' && story.force;
     const isStillBroken = story.kind === 'repair-undo' && history.succeeded('retry', run).length === 0;
     if (
-      !['FAILED', 'CANCELLED'].includes(results[0]!.value.state) ||
+      !['FAILED', 'CANCELLED'].includes(firstResult.value.state) ||
       excuses('forced, broken or restored', isForced || isStillBroken || history.isRewound(run))
     )
       continue;
-    const retryMs = story.kind === 'repair' ? results[0]!.atMs : Infinity;
+    const retryMs = story.kind === 'repair' ? firstResult.atMs : Infinity;
     const own = history.attempts.filter((attempt) => attempt.run === run && attempt.atMs < retryMs);
     for (const { path, hasUndo, token } of own) {
       const hasEffect = history.effects.some((effect) => effect.path === path && effect.token === token);
@@ -71,10 +78,9 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
         yield `${run} did not succeed, but ${path} was not compensated`;
     }
     // The statements of a durable function are numbered. A step that lost a race has no compensation.
-    const undone = [
-      ...new Set(own.filter(({ path }) => isUndo(path)).map(({ path }) => parseInt(parsePath(path).steps[0]!))),
-    ];
-    if (undone.some((statement, index) => statement > undone[index - 1]!))
+    const compensations = own.filter(({ path }) => isUndo(path));
+    const undone = [...new Set(compensations.map(({ path }) => parseInt(parsePath(path).steps.join('/'))))];
+    if (undone.some((statement, index) => index > 0 && statement > itemAt(undone, index - 1)))
       yield `${run} compensated its statements in the order ${undone.join(', ')}`;
   }
 }
@@ -83,23 +89,24 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
 export function* workIsNotRepeated(history: History, excuses: Excuses): Iterable<string> {
   for (const attempts of groupBy(history.attempts, ({ key }) => key).values()) {
     for (const [index, { path, run, task, attempt, token, atMs }] of attempts.entries()) {
-      const before = attempts[index - 1];
-      const { options, kind } = history.application.tasks.find(({ name }) => name === task)!;
+      const previous = attempts[index - 1];
+      const { options, kind } = taskOf(history.application, { task });
       if (
-        before === undefined ||
+        previous === undefined ||
         excuses('repeat after a retry or restore', history.isRewound(path) || history.isRetried(run))
       )
         continue;
-      if (kind !== 'durable' && token === before.token) yield `two attempts of ${path} have the fencing token ${token}`;
-      if (options.retry?.maxAttempts === 1 && before.outcome !== 'postponed')
+      if (kind !== 'durable' && token === previous.token)
+        yield `two attempts of ${path} have the fencing token ${token}`;
+      if (options.retry?.maxAttempts === 1 && previous.outcome !== 'postponed')
         yield `${path} has one attempt, but started twice`;
-      if (excuses('repeat during a fault', !history.isCalm(before.atMs, atMs))) continue;
-      if (before.outcome === 'returned') yield `${path} ran again after it had returned`;
-      if (token < before.token) yield `the fencing token of ${path} fell from ${before.token} to ${token}`;
+      if (excuses('repeat during a fault', !history.isCalm(previous.atMs, atMs))) continue;
+      if (previous.outcome === 'returned') yield `${path} ran again after it had returned`;
+      if (token < previous.token) yield `the fencing token of ${path} fell from ${previous.token} to ${token}`;
       // A prefetched attempt that is handed back has used its number.
       const maySkip = history.application.prefetch > 0 && kind !== 'durable';
-      if (before.outcome === 'threw' && (maySkip ? attempt <= before.attempt : attempt !== before.attempt + 1))
-        yield `attempt ${attempt} of ${path} followed attempt ${before.attempt}`;
+      if (previous.outcome === 'threw' && (maySkip ? attempt <= previous.attempt : attempt !== previous.attempt + 1))
+        yield `attempt ${attempt} of ${path} followed attempt ${previous.attempt}`;
     }
   }
 }

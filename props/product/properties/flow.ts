@@ -1,7 +1,8 @@
 // When work starts. A paused worker may act late, so upper bounds on time apply only in calm periods.
-import { POSTPONE_MS, type Statement } from '../application/application.js';
+import { POSTPONE_MS, taskOf, type Statement } from '../application/application.js';
 import { groupBy, type Attempt, type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
+import { itemAt } from '../../required.js';
 import { isUndo, parsePath, rootOf } from '../application/path.js';
 
 /** Times are rounded to milliseconds in several places. */
@@ -23,8 +24,9 @@ function namespaceOf(history: History, path: string): string {
   return parsePath(path).isDetached ? '' : (history.jobOf(path).options.namespace ?? '');
 }
 
+/** No task exceeds its concurrency limit, no node its slots, and no burst its rate limit. */
 export function* limitsHold(history: History, excuses: Excuses): Iterable<string> {
-  const { tasks, concurrency } = history.application;
+  const { concurrency } = history.application;
   const holders = slotHolders(history, excuses);
   for (const { path, task, node, atMs } of holders) {
     const running = holders.filter((other) => other.atMs <= atMs && other.endMs > atMs);
@@ -32,7 +34,7 @@ export function* limitsHold(history: History, excuses: Excuses): Iterable<string
       (other) => other.task === task && namespaceOf(history, other.path) === namespaceOf(history, path),
     );
     const countRuns = (attempts: Attempt[]): number => new Set(attempts.map(({ run }) => run)).size;
-    const limit = tasks.find(({ name }) => name === task)!.options.limit?.concurrency ?? Infinity;
+    const limit = taskOf(history.application, { task }).options.limit?.concurrency ?? Infinity;
     if (countRuns(sharing) > limit)
       yield `${sharing.map((one) => one.path).join(', ')} ran concurrently, and the limit of ${task} is ${limit}`;
     if (countRuns(running.filter((other) => other.node === node)) > concurrency)
@@ -41,27 +43,22 @@ export function* limitsHold(history: History, excuses: Excuses): Iterable<string
   for (const { id } of history.jobs.filter(({ story }) => story.kind === 'burst')) {
     const { starts, perMs = 0 } = history.taskOf(id).options.limit ?? {};
     const own = history.attempts.filter(({ path }) => parsePath(path).job === id);
-    if (
-      starts !== undefined &&
-      own.some(({ atMs }, index) => atMs + ROUNDING_MS < history.submittedMs(id) + Math.floor(index / starts) * perMs)
-    )
+    if (starts === undefined) continue;
+    const earliestMs = (index: number): number => history.submittedMs(id) + Math.floor(index / starts) * perMs;
+    if (own.some(({ atMs }, index) => atMs + ROUNDING_MS < earliestMs(index)))
       yield `the runs of ${id} started faster than ${starts} in ${perMs} ms`;
   }
 }
 
+/** An ordered run starts after the previous one has ended. So does a tick, if its schedule forbids overlaps. */
 export function* orderHolds(history: History, excuses: Excuses): Iterable<string> {
   const holders = new Set(slotHolders(history, excuses));
   function* inOrder(first: string, second: string): Iterable<string> {
     const start = history.attempts.find(({ run }) => run === second);
-    const isRetried = history.isRetried(first);
-    if (
-      start === undefined ||
-      excuses(
-        'retried, restored or cancelled',
-        isRetried || history.isRewound(second) || history.jobOf(first).story.kind === 'cancel',
-      )
-    )
-      return;
+    if (start === undefined) return;
+    const mayOverlap =
+      history.isRetried(first) || history.isRewound(second) || history.jobOf(first).story.kind === 'cancel';
+    if (excuses('retried, restored or cancelled', mayOverlap)) return;
     if (history.attempts.some((attempt) => attempt.run === first && holders.has(attempt) && attempt.endMs > start.atMs))
       yield `${second} started before ${first} had ended`;
   }
@@ -81,11 +78,11 @@ export function* orderHolds(history: History, excuses: Excuses): Iterable<string
     for (const [index, statement] of program.statements.entries())
       for (let child = 1; child < countOrderedChildren(statement); child++)
         yield* inOrder(`${id}/${index}.${child - 1}`, `${id}/${index}.${child}`);
-    if (story.kind !== 'schedule' || ['allow', 'replace'].includes(story.options.overlap!)) continue;
+    if (story.kind !== 'schedule' || story.options.overlap === 'allow' || story.options.overlap === 'replace') continue;
     const ticks = [
       ...new Set(history.attempts.map(({ run }) => rootOf(run)).filter((run) => parsePath(run).job === id)),
     ].sort();
-    for (const [index, tick] of ticks.slice(1).entries()) yield* inOrder(ticks[index]!, tick);
+    for (const [index, tick] of ticks.slice(1).entries()) yield* inOrder(itemAt(ticks, index), tick);
   }
 }
 
@@ -95,6 +92,7 @@ function countOrderedChildren(statement: Statement): number {
     : 0;
 }
 
+/** No delay, sleep, timeout or backoff ends early. */
 export function* delaysHold(history: History, excuses: Excuses): Iterable<string> {
   for (const { path, atMs } of history.attempts) {
     const delayMs = history.jobOf(path).options.delayMs ?? history.taskOf(path).options.debounceMs ?? 0;
@@ -103,47 +101,48 @@ export function* delaysHold(history: History, excuses: Excuses): Iterable<string
       yield `${path} has a delay of ${delayMs} ms, but started after ${waitedMs} ms`;
   }
   for (const { path, atMs, ms } of history.all('wait-elapsed')) {
-    const waitedMs = Math.round(atMs - history.all('wait-reached').find((reached) => reached.path === path)!.atMs);
+    const waitedMs = Math.round(atMs - history.waitAt(path).atMs);
     if (waitedMs + ROUNDING_MS < ms) yield `${path} should wait for ${ms} ms, but continued after ${waitedMs} ms`;
   }
   for (const attempts of groupBy(history.attempts, ({ key }) => key).values()) {
     for (const [index, { path, task, atMs }] of attempts.slice(1).entries()) {
-      const { outcome, attempt, atMs: startMs, endMs } = attempts[index]!;
-      const { initialMs = 0, maxMs = 0 } =
-        history.application.tasks.find(({ name }) => name === task)!.options.retry ?? {};
-      const delayMs =
-        outcome === 'postponed'
-          ? POSTPONE_MS
-          : outcome === 'threw'
-            ? Math.min(maxMs, initialMs * 2 ** (attempt - 1))
-            : 0;
-      if (
-        !excuses('backoff during a fault', !history.isCalm(startMs, atMs) || history.isRetried(path)) &&
-        atMs - endMs + ROUNDING_MS < delayMs
-      )
-        yield `${path} was retried after ${Math.round(atMs - endMs)} ms instead of ${delayMs} ms`;
+      const previous = itemAt(attempts, index);
+      if (excuses('backoff during a fault', !history.isCalm(previous.atMs, atMs) || history.isRetried(path))) continue;
+      const waitedMs = atMs - previous.endMs;
+      const backoffMs = backoffMsAfter(history, previous, task);
+      if (waitedMs + ROUNDING_MS < backoffMs)
+        yield `${path} was retried after ${Math.round(waitedMs)} ms instead of ${backoffMs} ms`;
     }
   }
 }
 
+function backoffMsAfter(history: History, { outcome, attempt }: Attempt, task: string): number {
+  if (outcome === 'postponed') return POSTPONE_MS;
+  const { initialMs = 0, maxMs = 0 } = taskOf(history.application, { task }).options.retry ?? {};
+  return outcome === 'threw' ? Math.min(maxMs, initialMs * 2 ** (attempt - 1)) : 0;
+}
+
+/** A schedule runs at most its ticks. Without faults, it runs at least one, and all of them if they may overlap. */
 export function* ticksRun(history: History, excuses: Excuses): Iterable<string> {
   for (const { path, atMs, startMs } of history.succeeded('schedule')) {
     const { story } = history.jobOf(path);
     const [read] = history.succeeded('ticks', path);
     if (story.kind !== 'schedule' || read === undefined) continue;
     const isOwed = atMs - startMs < 400 && history.isCalm(history.submittedMs(path), read.atMs);
-    const least = excuses('ticks during a fault', !isOwed) ? 0 : story.options.overlap === 'allow' ? story.ticks : 1;
+    const owed = story.options.overlap === 'allow' ? story.ticks : 1;
+    const least = excuses('ticks during a fault', !isOwed) ? 0 : owed;
     if (read.value.length < least || read.value.length > story.ticks)
       yield `${read.value.length} of the ${story.ticks} ticks of ${path} ran`;
   }
 }
 
+/** A cancelled run ends as cancelled, and starts nothing more except compensations and what was already assigned. */
 export function* cancellationStopsStarts(history: History, excuses: Excuses): Iterable<string> {
   for (const { path, atMs, value: isCancelled } of history.succeeded('cancel')) {
     if (!history.isOfJob(path)) continue;
     const { story, options } = history.jobOf(path);
     const { kind } = history.taskOf(path);
-    const state = history.succeeded('result', path)[0]!.value.state;
+    const state = itemAt(history.succeeded('result', path), 0).value.state;
     if (isCancelled && kind !== 'durable' && !['CANCELLED', 'MISSING'].includes(state))
       yield `${path} was cancelled, but is ${state}`;
     const sparesChildren = story.kind === 'cancel' && story.force;
@@ -159,6 +158,7 @@ export function* cancellationStopsStarts(history: History, excuses: Excuses): It
     const isBeforeDue = atMs < history.submittedMs(path) + (options.delayMs ?? 0);
     // One attempt may already have been assigned.
     if (late.filter((one) => one.path === path).length > 1) yield `${path} was retried after its cancellation`;
+    // This only counts the exemption. The loop below applies it to each attempt.
     excuses(
       'cancellation during a fault',
       !isBeforeDue && !history.isCalm(atMs, late.at(-1)?.atMs ?? atMs + REACTION_MS),
@@ -169,17 +169,14 @@ export function* cancellationStopsStarts(history: History, excuses: Excuses): It
   }
 }
 
+/** A run that is submitted during its task's pause does not start before the resume. */
 export function* pausesHold(history: History): Iterable<string> {
   for (const { path: name, atMs: pausedMs } of history.succeeded('pause')) {
-    const resumedMs = history.calls('resume', name)[0]!.startMs;
+    const resumedMs = itemAt(history.calls('resume', name), 0).startMs;
     for (const { task, path, atMs } of history.attempts) {
+      if (task !== name || atMs > resumedMs) continue;
       // The name of a workflow does not cover its schedules.
-      if (
-        task !== name ||
-        atMs > resumedMs ||
-        (history.taskOf(path).kind === 'workflow' && history.jobOf(path).story.kind === 'schedule')
-      )
-        continue;
+      if (history.taskOf(path).kind === 'workflow' && history.jobOf(path).story.kind === 'schedule') continue;
       if (history.submittedMs(path) > pausedMs) yield `${path} started while ${name} was paused`;
     }
   }

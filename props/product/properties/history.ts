@@ -1,3 +1,4 @@
+// Collects what the processes reported in one simulated run, and answers the questions that the checks ask about it.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { EndOfRun, Monitor, Shared } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
@@ -14,10 +15,12 @@ import {
 import type { Effect, ProductObservation } from '../application/observations.js';
 import type { CallName, ValueOf } from '../programs/user/hosts.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
+import { itemAt, lastOf, required } from '../../required.js';
 import { isWithin, parsePath, rootOf } from '../application/path.js';
 
 type Seen = ProductObservation | { type: 'node-started' } | { type: 'process-exited'; code: number };
 type Stamped<Type> = Seen & { type: Type; node: string; atMs: number };
+/** A call of the user to a host. It started at `startMs`, and ended at `atMs`. */
 export type Call<Value = unknown> = Stamped<'called'> & { readonly startMs: number; readonly value: Value };
 /** One call of a handler, step or compensation. It has no outcome if its process died. */
 export type Attempt = Stamped<'work-started'> & {
@@ -33,7 +36,7 @@ export class History {
   readonly application: Application;
   readonly jobs: readonly Job[];
   readonly attempts: readonly Attempt[];
-  /** The effects that got past their guard. */
+  /** The effects that were no duplicates: the rows in PostgreSQL, or else the first of each idempotency key. */
   readonly effects: readonly Effect[];
   readonly #calls: readonly Call[];
 
@@ -42,7 +45,7 @@ export class History {
     private readonly end: EndOfRun,
   ) {
     const { nodes, workload } = end.setup;
-    this.application = JSON.parse(nodes[0]!.params as string) as Application;
+    this.application = JSON.parse(itemAt(nodes, 0).params as string) as Application;
     this.jobs = workload
       .map(({ message }) => JSON.parse(message['value'] as string) as Job | Operation)
       .filter((item) => item.kind === 'job');
@@ -53,9 +56,8 @@ export class History {
       outcome: ends.get(started.id)?.outcome,
     }));
     this.#calls = this.all('called').map((call) => ({ ...call, startMs: call.atMs - call.tookMs }));
-    this.effects =
-      this.succeeded('effects')[0]?.value ??
-      [...groupBy(this.all('effect'), ({ key }) => key).values()].map(([first]) => first!);
+    const firstOfEachKey = [...groupBy(this.all('effect'), ({ key }) => key).values()].map(([first]) => first);
+    this.effects = this.succeeded('effects')[0]?.value ?? firstOfEachKey;
   }
 
   all<Type extends Seen['type']>(type: Type): readonly Stamped<Type>[] {
@@ -73,7 +75,10 @@ export class History {
 
   jobOf(path: string): Job {
     const id = parsePath(path).job;
-    return this.jobs.find((job) => job.id === id)!;
+    return required(
+      this.jobs.find((job) => job.id === id),
+      `the job of ${path}`,
+    );
   }
 
   /** False for the calls of the operator and the auditor. */
@@ -100,13 +105,26 @@ export class History {
     return Math.min(...this.#calls.filter((call) => parsePath(call.path).job === id).map(({ startMs }) => startMs));
   }
 
+  hasPhase(phase: Stamped<'phase'>['phase']): boolean {
+    return this.phaseMs(phase) < Infinity;
+  }
+
+  /** When a phase started. A phase that never started is later than everything. */
   phaseMs(phase: Stamped<'phase'>['phase']): number {
     return this.all('phase').find((one) => one.phase === phase)?.atMs ?? Infinity;
   }
 
+  /** When a durable function first reached the sleep or wait `path`, and how long that is. */
+  waitAt(path: string): Stamped<'wait-reached'> {
+    return required(
+      this.all('wait-reached').find((reached) => reached.path === path),
+      `the wait ${path}`,
+    );
+  }
+
   /** Converts a time that the scheduler has recorded to the time of the simulation. */
   fromWallMs(wallMs: number): number {
-    const clock = this.all('clock-read')[0]!;
+    const clock = itemAt(this.all('clock-read'), 0);
     return wallMs - clock.wallMs + clock.atMs;
   }
 
@@ -116,10 +134,12 @@ export class History {
 
   /** Whether a restore may have taken the run back to an earlier state. */
   isRewound(path: string): boolean {
-    const backupMs = this.phaseMs('backup');
-    if (backupMs === Infinity || this.submittedMs(path) > this.phaseMs('restored')) return false;
-    const last = this.succeeded('result', rootOf(path)).findLast(({ startMs }) => startMs < this.phaseMs('audit'));
-    return last === undefined || last.atMs > backupMs || parsePath(path).isDetached;
+    if (!this.hasPhase('backup') || this.submittedMs(path) > this.phaseMs('restored')) return false;
+    // A run is safe only if the user saw its result before the backup.
+    const lastResult = this.succeeded('result', rootOf(path)).findLast(
+      ({ startMs }) => startMs < this.phaseMs('audit'),
+    );
+    return lastResult === undefined || lastResult.atMs > this.phaseMs('backup') || parsePath(path).isDetached;
   }
 
   /** Whether one of the nodes may have crashed in this period. */
@@ -136,15 +156,19 @@ export class History {
   /** Whether a fault can have delayed or interrupted work in this period. */
   hasFault(fromMs: number, toMs: number): boolean {
     const { cluster } = this.application;
-    const kinds = Object.keys(this.end.faults);
-    const pointsEndMs = this.calls('setFaultPoints').at(-1)!.atMs + recoveryMsOf(this.application);
-    if (Object.keys(this.application.faultPoints).length > 0 && fromMs < pointsEndMs) return true;
+    const faultKinds = Object.keys(this.end.faults);
+    const recoveryMs = recoveryMsOf(this.application);
+    const faultPointsEndMs = lastOf(this.calls('setFaultPoints')).atMs + recoveryMs;
+    if (Object.keys(this.application.faultPoints).length > 0 && fromMs < faultPointsEndMs) return true;
+    // In a cluster, any fault counts until all hosts have recovered.
     if (cluster !== undefined) {
-      const [downMs, recoveryMs] = [this.phaseMs('proxy-down'), recoveryMsOf(this.application)];
-      if (downMs <= toMs && downMs < Infinity && fromMs < downMs + PROXY_DOWN_MS + recoveryMs) return true;
-      return (kinds.length > 0 || cluster.proxy.failurePercent > 0) && fromMs < this.phaseMs('hosts-up') + recoveryMs;
+      const downMs = this.phaseMs('proxy-down');
+      if (this.hasPhase('proxy-down') && downMs <= toMs && fromMs < downMs + PROXY_DOWN_MS + recoveryMs) return true;
+      const hasFaults = faultKinds.length > 0 || cluster.proxy.failurePercent > 0;
+      return hasFaults && fromMs < this.phaseMs('hosts-up') + recoveryMs;
     }
-    const hasDelays = kinds.some((kind) => ['pause', 'slow-disk', 'stalled-disk'].includes(kind));
+    // In an embedded application, a delay counts for the whole fault phase, and a crash only around its time.
+    const hasDelays = faultKinds.some((kind) => ['pause', 'slow-disk', 'stalled-disk'].includes(kind));
     return (hasDelays && fromMs < FAULT_MS + 1_000) || this.hasCrash(fromMs - 500, toMs);
   }
 
@@ -176,16 +200,17 @@ export class History {
   }
 }
 
-export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
+export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, [T, ...T[]]> {
+  const groups = new Map<string, [T, ...T[]]>();
   for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(item);
+    const group = groups.get(keyOf(item));
+    if (group === undefined) groups.set(keyOf(item), [item]);
+    else group.push(item);
   }
   return groups;
 }
 
+/** Records the observations up to the end of the audit. All properties share one. */
 export class Recorder {
   readonly #seen = new Map<string, object[]>();
   #history: History | undefined;
@@ -195,8 +220,9 @@ export class Recorder {
     // What the operator does after the audit must not excuse anything.
     this.#isAudited ||= observation['phase'] === 'audited';
     if (this.#isAudited && observation.type !== 'user-finished') return;
-    if (!this.#seen.has(observation.type)) this.#seen.set(observation.type, []);
-    this.#seen.get(observation.type)!.push({ ...observation, node, atMs: atUs / 1000 });
+    const ofType = this.#seen.get(observation.type) ?? [];
+    ofType.push({ ...observation, node, atMs: atUs / 1000 });
+    this.#seen.set(observation.type, ofType);
   }
 
   /** Undefined unless the user has finished the audit, because most checks need the whole history. */

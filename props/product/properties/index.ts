@@ -1,3 +1,5 @@
+// The properties of the product scenarios. `never` fails on a single observation, and `checking` examines the whole
+// history.
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
 import { RESTART_CODE, type ProductObservation } from '../application/observations.js';
 import * as effects from './effects.js';
@@ -21,6 +23,7 @@ function succeeds(call: string): () => Lookout {
   return sometimes((seen) => seen.type === 'called' && seen.call === call && seen.failure === '');
 }
 
+/** Describes an uncaught error, a logged error, an undocumented error or an unplanned exit. False for anything else. */
 function crashOf(seen: Seen): string | false {
   if (seen.type === 'uncaught') return seen.message;
   if (seen.type === 'logged') return seen.level === 'error' && `${seen.message}: ${seen.fields}`;

@@ -5,10 +5,12 @@ import { NOT_KEPT } from '../application/values.js';
 import type { ValueOf } from '../programs/user/hosts.js';
 import { groupBy, type Call, type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
+import { itemAt } from '../../required.js';
 import { copyOf, parsePath, rootOf } from '../application/path.js';
 
 type Result = Call<ValueOf<'result'>>;
 
+/** Each run ends as the model of its program says. */
 export function* resultsAreRight(history: History, excuses: Excuses): Iterable<string> {
   for (const result of history.succeeded('result')) {
     const { runId, state, detail } = result.value;
@@ -27,13 +29,14 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
   }
 }
 
+/** Whether a cancellation, a reported gap in the history or a lost attempt can explain a different result. */
 function isExplained(history: History, { path, atMs, value: { state, detail } }: Result): boolean {
   const { story } = history.jobOf(path);
   if (state === 'MISSING' || detail === NOT_KEPT) return history.hasGap;
   if (state === 'CANCELLED')
     return (
       story.kind === 'cancel' ||
-      (story.kind === 'schedule' && ['replace', 'cancel-running'].includes(story.options.overlap!))
+      (story.kind === 'schedule' && (story.options.overlap === 'replace' || story.options.overlap === 'cancel-running'))
     );
   if (state !== 'FAILED' || !hasFewAttempts(history.taskOf(path))) return false;
   const fromMs = history.submittedMs(path);
@@ -46,18 +49,20 @@ function isExplained(history: History, { path, atMs, value: { state, detail } }:
   );
 }
 
+/** Every read of a run's result gives the same response. */
 export function* resultsNeverChange(history: History, excuses: Excuses): Iterable<string> {
   const known = history
     .succeeded('result')
     .filter(({ value }) => value.state !== 'MISSING' && value.detail !== NOT_KEPT);
   for (const [runId, [first, ...later]] of groupBy(known, ({ value }) => value.runId)) {
-    const { state, detail } = first!.value;
+    const { state, detail } = first.value;
     for (const { value } of later)
       if (value.state !== state || (!excuses('second result after a gap', history.hasGap) && value.detail !== detail))
         yield `${runId} was ${state} with ${detail}, and later ${value.state} with ${value.detail}`;
   }
 }
 
+/** Submissions with one key share one run, which handles one input. If they are debounced, the last input runs. */
 export function* keysDeduplicate(history: History, excuses: Excuses): Iterable<string> {
   for (const { id } of history.jobs.filter(({ story }) => story.kind === 'duplicates')) {
     const isOwn = ({ path }: { path: string }): boolean => parsePath(path).job === id;
@@ -70,36 +75,27 @@ export function* keysDeduplicate(history: History, excuses: Excuses): Iterable<s
       history.calls('submit').some((call) => isOwn(call) && call.failure === 'unknown'),
     );
     const started = new Set(history.attempts.filter(isOwn).map(({ path }) => rootOf(path)));
-    const runs = new Set(accepted.map(({ runId }) => runId)).size;
+    const runCount = new Set(accepted.map(({ runId }) => runId)).size;
     const task = history.taskOf(id);
-    if (isCertain && started.size > runs) yield `${started.size} inputs of ${id} were handled in ${runs} runs`;
-    if (
-      !reusesKeys(task) &&
-      (runs > 1 || accepted.slice(1).some(({ path, isDuplicate }) => !isDuplicate || started.has(path)))
-    )
-      yield `a duplicate of ${id} was not recognised`;
+    if (isCertain && started.size > runCount) yield `${started.size} inputs of ${id} were handled in ${runCount} runs`;
+    const hasMissedDuplicate = accepted.slice(1).some(({ path, isDuplicate }) => !isDuplicate || started.has(path));
+    if (!reusesKeys(task) && (runCount > 1 || hasMissedDuplicate)) yield `a duplicate of ${id} was not recognised`;
     const lastPath = accepted.at(-1)?.path ?? '';
-    if (
-      task.options.debounceMs !== undefined &&
-      isCertain &&
-      started.size > 0 &&
-      !hasFewAttempts(task) &&
-      !started.has(lastPath)
-    )
-      yield `${lastPath} was the last debounced input, but never ran`;
+    const mustRunLast = task.options.debounceMs !== undefined && isCertain && started.size > 0 && !hasFewAttempts(task);
+    if (mustRunLast && !started.has(lastPath)) yield `${lastPath} was the last debounced input, but never ran`;
   }
 }
 
+/** Every replay of a durable function sees the same values, and no plain handler takes over a run that has started. */
 export function* replaysSeeTheSameValues(history: History, excuses: Excuses): Iterable<string> {
   for (const [path, all] of groupBy(history.all('value-seen'), (seen) => seen.path)) {
-    // A retry may decide a race or a timeout again.
-    const retryMs =
-      all[0]!.isInput && parsePath(path).steps.length === 1
-        ? Infinity
-        : (history.calls('retry', rootOf(path))[0]?.startMs ?? Infinity);
+    // A retry may decide a race or a timeout again, but it keeps the input of the submitted run.
+    const isRootInput = all[0].isInput && parsePath(path).steps.length === 1;
+    const retry = isRootInput ? undefined : history.calls('retry', rootOf(path))[0];
+    const isAfterRetry = (atMs: number): boolean => retry !== undefined && atMs >= retry.startMs;
     const values = new Set(
       all
-        .filter(({ atMs }) => !excuses('retry or restore', atMs >= retryMs || history.isRewound(path)))
+        .filter(({ atMs }) => !excuses('retry or restore', isAfterRetry(atMs) || history.isRewound(path)))
         .map(({ value }) => value),
     );
     if (values.size > 1) yield `${path} saw ${[...values].join(', and then ')}`;
@@ -112,22 +108,19 @@ export function* replaysSeeTheSameValues(history: History, excuses: Excuses): It
       yield `a plain handler took the half-finished durable run ${path}`;
 }
 
+/** An accepted signal is read by exactly one wait, or a warning says that it stayed unread. */
 export function* signalsAreReadOrReported(history: History, excuses: Excuses): Iterable<string> {
   const reads = groupBy(history.all('signal-read'), ({ signal }) => signal);
   const warnings = history.all('logged').filter(({ message }) => message === 'signals-unread');
   for (const [signal, all] of reads) {
     const places = new Set(all.map(({ path }) => path));
-    if (!excuses('read before a restore', history.phaseMs('backup') < Infinity) && places.size > 1)
+    if (!excuses('read before a restore', history.hasPhase('backup')) && places.size > 1)
       yield `the signal "${signal}" was read at ${[...places].join(' and ')}`;
   }
-  for (const {
-    value: { id: item },
-  } of history.succeeded('addToCart'))
-    if (!reads.has(item)) yield `submitWithSignal accepted "${item}", but no run read it`;
-  for (const {
-    value: { id: signal },
-    path,
-  } of history.succeeded('signal')) {
+  for (const { value: item } of history.succeeded('addToCart'))
+    if (!reads.has(item.id)) yield `submitWithSignal accepted "${item.id}", but no run read it`;
+  for (const { value: sent, path } of history.succeeded('signal')) {
+    const signal = sent.id;
     const results = history.succeeded('result', path).map(({ value }) => value);
     const isReported = warnings.some(({ runId }) => results.some((result) => result.runId === runId));
     // A cancelled function is not resumed, even for a signal that is already in its journal.
@@ -140,9 +133,9 @@ export function* signalsAreReadOrReported(history: History, excuses: Excuses): I
 export function* lateSignalsAreNotRead(history: History, excuses: Excuses): Iterable<string> {
   const sent = [...history.succeeded('signal'), ...history.succeeded('addToCart')];
   for (const { path, signal } of history.all('signal-read')) {
-    const { atMs, ms } = history.all('wait-reached').find((reached) => reached.path === path)!;
+    const { atMs, ms } = history.waitAt(path);
     const call = sent.find(({ value }) => value.id === signal);
-    const isRepeated = history.phaseMs('backup') < Infinity || history.isRetried(path);
+    const isRepeated = history.hasPhase('backup') || history.isRetried(path);
     if (call === undefined || excuses('deadline during a fault', isRepeated || !history.isCalm(atMs, call.atMs)))
       continue;
     if (call.startMs > atMs + ms + 100) yield `${path} read "${signal}", which was sent after its deadline`;
@@ -158,23 +151,19 @@ export function* timelySignalsAreRead(history: History, excuses: Excuses): Itera
       excuses('timeout before a retry or restore', history.isRewound(path) || history.isRetried(run))
     )
       continue;
-    const deadlineMs = history.all('wait-reached').find((reached) => reached.path === path)!.atMs + ms;
-    for (const {
-      value: { id: signal, name: sent },
-      atMs,
-    } of history.succeeded('signal', run)) {
-      const isRead = history.all('signal-read').some((read) => read.signal === signal && read.path < path);
-      if (sent === name && atMs < deadlineMs && !isRead)
-        yield `${path} timed out, although "${signal}" had been accepted`;
+    const deadlineMs = history.waitAt(path).atMs + ms;
+    for (const { value: sent, atMs } of history.succeeded('signal', run)) {
+      const isRead = history.all('signal-read').some((read) => read.signal === sent.id && read.path < path);
+      if (sent.name === name && atMs < deadlineMs && !isRead)
+        yield `${path} timed out, although "${sent.id}" had been accepted`;
     }
   }
 }
 
+/** A failed run of a task with `onFailure` has exactly one notification, and any other run has none. */
 export function* failuresAreNotified(history: History, excuses: Excuses): Iterable<string> {
-  for (const {
-    path,
-    value: { runId, state },
-  } of history.succeeded('result')) {
+  for (const { path, value } of history.succeeded('result')) {
+    const { runId, state } = value;
     const count = new Set(history.all('alerted').flatMap((alert) => (alert.runId === runId ? alert.key : []))).size;
     const expected = state === 'FAILED' && history.taskOf(path).options.onFailure !== undefined ? 1 : 0;
     if (!excuses('notification of a lost run', state === 'MISSING' || history.isRewound(path)) && count !== expected)
@@ -182,13 +171,11 @@ export function* failuresAreNotified(history: History, excuses: Excuses): Iterab
   }
 }
 
+/** A run emits one `completed` or `failed` event, which matches its result. Only a fault may lose it. */
 export function* eventsAreTrue(history: History, excuses: Excuses): Iterable<string> {
   for (const [runId, [first]] of groupBy(history.succeeded('result'), ({ value }) => value.runId)) {
-    const {
-      path,
-      atMs,
-      value: { state, detail },
-    } = first!;
+    const { path, atMs } = first;
+    const { state, detail } = first.value;
     const hasSteps = history.taskOf(path).kind === 'workflow' || history.jobOf(path).story.kind === 'shards';
     if (hasSteps || excuses('event of a lost run', state === 'MISSING' || history.isRewound(path))) continue;
     const events = history
@@ -199,7 +186,7 @@ export function* eventsAreTrue(history: History, excuses: Excuses): Iterable<str
     const mayBeMissed = excuses('event during a fault', !history.isCalm(history.submittedMs(path), atMs + 500));
     if (emitted !== expected && (emitted !== '' || !mayBeMissed))
       yield `${runId} is ${state}, but its events are [${emitted}]`;
-    if (emitted === 'completed' && ![events[0]!.result, NOT_KEPT].includes(detail))
-      yield `the event of ${runId} has the result ${events[0]!.result}, not ${detail}`;
+    if (emitted === 'completed' && ![itemAt(events, 0).result, NOT_KEPT].includes(detail))
+      yield `the event of ${runId} has the result ${itemAt(events, 0).result}, not ${detail}`;
   }
 }

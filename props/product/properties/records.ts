@@ -6,7 +6,9 @@ import type { ValueOf } from '../programs/user/hosts.js';
 import { groupBy, type Attempt, type History } from './history.js';
 import type { Execution } from '../../../scheduler/model/index.js';
 import type { Excuses } from '../../exemptions.js';
+import { itemAt, lastOf, required } from '../../required.js';
 
+type Status = { capacity: { used: number; limit: number }; archiveStall?: { reason: string } };
 type Listed = ValueOf<'list'>['runs'][number];
 
 /** An attempt keeps a log of this many characters in full. */
@@ -20,14 +22,16 @@ function auditedLists(history: History): ValueOf<'list'>[] {
   return history.succeeded('list').flatMap(({ atMs, value }) => (atMs > history.phaseMs('audit') ? value : []));
 }
 
-/** Returns undefined if the user cannot know. */
+/** Whether a search should find a run. Undefined if the user cannot know. */
 function matches(history: History, search: Search, run: Listed): boolean | undefined {
   const { namespace, task } = search;
   const filters = namespace && task?.includes(':') === false ? { ...search, task: `${namespace}:${task}` } : search;
   const verdicts = Object.entries(filters).map(([name, value]) => matchesFilter(history, { [name]: value }, run));
-  return verdicts.includes(false) ? false : verdicts.includes(undefined) ? undefined : true;
+  if (verdicts.includes(false)) return false;
+  return verdicts.includes(undefined) ? undefined : true;
 }
 
+/** Like `matches`, for a search with one filter. */
 function matchesFilter(
   history: History,
   search: Search,
@@ -44,26 +48,25 @@ function matchesFilter(
   if (search.error !== undefined)
     return reason.includes(search.error.toLowerCase()) || (state === 'SUCCEEDED' ? false : undefined);
   const submission = history.succeeded('submit').find(({ value }) => value.some((run) => run.runId === runId));
-  const options = submission && history.jobOf(submission.path).options;
-  return (
-    options &&
-    (search.key === undefined
-      ? options.attributes?.['plan'] === search.attributes!['plan']
-      : options.key === search.key)
-  );
+  if (submission === undefined) return undefined;
+  const { key, attributes } = history.jobOf(submission.path).options;
+  return search.key === undefined ? attributes?.['plan'] === search.attributes?.['plan'] : key === search.key;
 }
 
+/** The full list has every run once, or reports a gap. Each search is sorted, and finds exactly the runs that match. */
 export function* listsAreTrue(history: History, excuses: Excuses): Iterable<string> {
-  const [all, ...searches] = auditedLists(history);
-  const listed = groupBy(all!.runs, ({ runId }) => runId);
+  const [first, ...searches] = auditedLists(history);
+  const all = required(first, "the audit's list of all runs");
+
+  const listed = groupBy(all.runs, ({ runId }) => runId);
   for (const [runId, rows] of listed) if (rows.length > 1) yield `${runId} is listed ${rows.length} times`;
   for (const { value } of history.succeeded('result'))
-    if (!excuses('list with a gap', all!.hasGap || history.hasLogged('archive-not-loaded')) && !listed.has(value.runId))
+    if (!excuses('list with a gap', all.hasGap || history.hasLogged('archive-not-loaded')) && !listed.has(value.runId))
       yield `${value.runId} is not listed, and no gap is reported`;
   for (const { search, runs, hasGap } of searches) {
     if (runs.some(({ endedMs }, index) => endedMs > (runs[index - 1]?.endedMs || Infinity)))
       yield `the search ${JSON.stringify(search)} is not sorted`;
-    for (const run of all!.runs.filter(({ endedMs }) => endedMs > 0)) {
+    for (const run of all.runs.filter(({ endedMs }) => endedMs > 0)) {
       const isFound = runs.some(({ runId, endedMs }) => runId === run.runId && endedMs === run.endedMs);
       const isMatch = matches(history, search, run);
       if (!excuses('unknown match', isMatch === undefined || (hasGap && !isFound)) && isMatch !== isFound)
@@ -75,18 +78,20 @@ export function* listsAreTrue(history: History, excuses: Excuses): Iterable<stri
   const mayLoseRuns =
     history.application.capacityBytes !== undefined ||
     history.application.outlivesHistory ||
-    history.phaseMs('archive-deleted') < Infinity ||
-    history.phaseMs('backup') < Infinity ||
+    history.hasPhase('archive-deleted') ||
+    history.hasPhase('backup') ||
     history.hasArchiveOutage ||
     history.hasLogged('archive-not-loaded');
-  if (!excuses('gap after a fault', isDisturbed && mayLoseRuns) && all!.hasGap)
+  if (!excuses('gap after a fault', isDisturbed && mayLoseRuns) && all.hasGap)
     yield 'the history has a gap, although no run can have been lost';
 }
 
+/** The bodies of the successful responses of the HTTP API. */
 function bodiesOf<Body>(history: History, path: string, call: 'http' | 'record' | 'steps' = 'http'): Body[] {
   return history.succeeded(call, path).flatMap(({ value }) => (value.status === 200 ? [value.body as Body] : []));
 }
 
+/** The statistics count as many runs in each state as the list has. */
 export function* statisticsAreTrue(history: History, excuses: Excuses): Iterable<string> {
   const rows = [
     ...bodiesOf<TaskStatsList>(history, 'history/tasks').map(({ tasks }) => tasks),
@@ -106,17 +111,18 @@ export function* creationsAreTrue(history: History): Iterable<string> {
     const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
     for (const { executionId, createdMs, task } of bodiesOf<Execution>(history, id, 'record')) {
       // A receipt has no creation time.
-      if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < calls[0]!.startMs)
+      if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < itemAt(calls, 0).startMs)
         yield `${id} was created by a call that promised to have had no effect`;
       const reads = history.all('rows-read').filter(({ runIds }) => runIds.includes(executionId));
-      if (reads.length === 0 || task.schedule.kind !== 'delay') continue;
-      const waitedMs = Math.min(...reads.map(({ atMs, tookMs }) => atMs - tookMs)) - calls.at(-1)!.atMs;
-      if (task.schedule.delayMs > Math.ceil(options.delayMs! - waitedMs))
+      if (reads.length === 0 || task.schedule.kind !== 'delay' || options.delayMs === undefined) continue;
+      const waitedMs = Math.min(...reads.map(({ atMs, tookMs }) => atMs - tookMs)) - lastOf(calls).atMs;
+      if (task.schedule.delayMs > Math.ceil(options.delayMs - waitedMs))
         yield `${id} waited ${Math.round(waitedMs)} ms in the outbox, and then ${task.schedule.delayMs} ms of its ${options.delayMs} ms`;
     }
   }
 }
 
+/** A durable run that succeeded lists its steps, children and sleeps since its last `continueAsNew` as succeeded. */
 export function* stepsAreListed(history: History, excuses: Excuses): Iterable<string> {
   for (const { id, program, story } of history.jobs) {
     if (
@@ -124,34 +130,38 @@ export function* stepsAreListed(history: History, excuses: Excuses): Iterable<st
       excuses('steps with a gap or retry', history.hasGap || story.kind === 'repair')
     )
       continue;
-    const first = program.statements.findIndex(({ kind }) => kind === 'continue');
+    const continueIndex = program.statements.findIndex(({ kind }) => kind === 'continue');
     for (const { steps } of bodiesOf<StepList>(history, id, 'steps')) {
       for (const [index, { kind }] of program.statements.entries()) {
         const state = steps.find((step) => step.name === `${id}/${index}` && step.kind === kind)?.state;
-        if (index > first && ['step', 'call', 'sleep'].includes(kind) && state !== 'SUCCEEDED')
+        if (index > continueIndex && ['step', 'call', 'sleep'].includes(kind) && state !== 'SUCCEEDED')
           yield `the ${kind} ${id}/${index} succeeded, but is listed as ${state}`;
       }
     }
   }
 }
 
-/** Lines wait in the worker's memory for a moment, and in a member's memory while it has no working archive. */
+/**
+ * Whether an attempt's log may be incomplete. Lines wait in the worker's memory for a moment, and in a member's memory
+ * while it has no working archive. So a crash or a lost archive can lose them.
+ */
 function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean {
   const { archive, cluster, members } = history.application;
   if (
     history.hasGap ||
     history.hasLogged('run-logs-lost') ||
-    (atMs < history.phaseMs('restored') && history.phaseMs('backup') < Infinity)
+    (atMs < history.phaseMs('restored') && history.hasPhase('backup'))
   )
     return true;
-  if (cluster === undefined && history.phaseMs('archive-deleted') < Infinity) return true;
+  if (cluster === undefined && history.hasPhase('archive-deleted')) return true;
   // The SQLite archive of a sole member has no copy.
   if (members.length === 1 && archive === 'sqlite') {
     const emptied = history.succeeded('configure').find((call) => call.atMs > history.phaseMs('archive-deleted'));
     if (atMs < (emptied?.atMs ?? 0)) return true;
   }
 
-  // Only the members that sent an attempt or stored its snooze can vouch for its late lines. The worker reports their loss.
+  // Only the members that sent an attempt or stored its snooze can vouch for its late lines. The worker reports their
+  // loss.
   if (
     history.hasLogged('logs-refused') &&
     (history.hasCrash(atMs, Infinity, members) || history.calls('configure').some(({ path }) => members.includes(path)))
@@ -162,9 +172,12 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
   return history.hasFault(atMs, endMs + 3_000) && (hasExited || history.hasCrash(atMs, Infinity, [node, ...members]));
 }
 
-/** A run's record names the worker of each attempt, unless the attempt has snoozed or belongs to a durable function. */
+/**
+ * A member accepts the log of every attempt that the run's record names. It names all except those that snoozed or
+ * belong to a durable function.
+ */
 export function* recordedAttemptsMayLog(history: History, excuses: Excuses): Iterable<string> {
-  if (excuses('refusal after a restore', history.phaseMs('backup') < Infinity)) return;
+  if (excuses('refusal after a restore', history.hasPhase('backup'))) return;
   const refusals = history.all('logged').filter(({ message }) => message === 'logs-refused');
   // The idempotency key of a plain handler is the id of its run.
   for (const [runId, attempts] of groupBy(history.attempts, ({ key }) => key))
@@ -172,14 +185,13 @@ export function* recordedAttemptsMayLog(history: History, excuses: Excuses): Ite
       attempts.every(({ outcome }) => outcome !== 'postponed') &&
       refusals.some(({ fields }) => fields.includes(runId))
     )
-      yield `a member refused the log of ${attempts[0]!.path}`;
+      yield `a member refused the log of ${attempts[0].path}`;
 }
 
+/** A run's log has only its own lines, once and in order. An unfiltered log has them all, or reports a loss. */
 export function* logsAreTrue(history: History, excuses: Excuses): Iterable<string> {
-  for (const {
-    path,
-    value: { options, ranges, omitted, hasGap },
-  } of history.succeeded('logs')) {
+  for (const { path, value } of history.succeeded('logs')) {
+    const { options, ranges, omitted, hasGap } = value;
     if (!history.isOfJob(path) || history.jobOf(path).story.kind === 'duplicates') continue;
     const own = history.attempts.filter(({ run }) => run === path);
     const read = groupBy(ranges, ({ id }) => id);
@@ -200,7 +212,7 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
     )
       continue;
     for (const attempt of own) {
-      const parts = read.get(attempt.id) ?? [];
+      const parts: typeof ranges = read.get(attempt.id) ?? [];
       const count = parts.reduce((sum, part) => sum + part.count, 0);
       const isWhole =
         count === attempt.lines && parts.reduce((sum, part) => sum + part.length, 0) >= count * attempt.lineLength;
@@ -214,11 +226,9 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
   }
 }
 
+/** When no run is open, the store has room again and the archive has caught up. */
 export function* storeShrinks(history: History, excuses: Excuses): Iterable<string> {
-  for (const { capacity, archiveStall } of bodiesOf<{
-    capacity: { used: number; limit: number };
-    archiveStall?: { reason: string };
-  }>(history, 'status')) {
+  for (const { capacity, archiveStall } of bodiesOf<Status>(history, 'status')) {
     const maxBytes = history.application.outlivesHistory ? IDLE_STORE_BYTES : 0.7 * capacity.limit;
     if (capacity.used > maxBytes)
       yield `no run is open, but the store uses ${capacity.used} of ${capacity.limit} bytes`;

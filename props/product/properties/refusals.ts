@@ -2,18 +2,19 @@
 import type { History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
 
-/** A node checks the size of its store every second. */
+/** A node warns of a full store within this time, because it checks the size every second. */
 const WARNING_MS = 2_000;
 
+/** A valid call is rejected only if the store is full, or its run has left the history. */
 export function* rejectionsAreJustified(history: History, excuses: Excuses): Iterable<string> {
-  const fullMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
+  const warnedMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
   for (const { call, path, failure, value, atMs } of history.all('called')) {
     if (call === 'signal') continue;
     const mayBeFull =
       history.application.capacityBytes !== undefined &&
       ['submit', 'schedule', 'retry', 'repeat', 'addToCart', 'probe'].includes(call) &&
-      fullMs !== undefined &&
-      (fullMs < atMs + WARNING_MS || !history.isCalm(atMs, atMs + WARNING_MS));
+      warnedMs !== undefined &&
+      (warnedMs < atMs + WARNING_MS || !history.isCalm(atMs, atMs + WARNING_MS));
     const mayBeGone = ['logs', 'retry', 'repeat'].includes(call) && history.hasGap;
     if (!excuses('full store or gap', mayBeFull || mayBeGone) && failure === 'rejected')
       yield `${call} of ${path} was refused: ${String(value)}`;
@@ -26,7 +27,7 @@ function mayBeCompensating(history: History, path: string): boolean {
   return isSaga && history.succeeded('result', path).every(({ value }) => value.state !== 'SUCCEEDED');
 }
 
-/** The user reads a run's state after each refusal of a signal or a cancellation. */
+/** Only a run that has ended refuses a signal or a cancellation. The user reads the run's state after each refusal. */
 export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterable<string> {
   for (const { call, path, failure, value, atMs } of [...history.calls('signal'), ...history.succeeded('cancel')]) {
     if (!history.isOfJob(path) || excuses('refusal before a restore', history.isRewound(path))) continue;
@@ -41,6 +42,7 @@ export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterab
   }
 }
 
+/** Without faults, no call fails as unavailable or with an unknown outcome. */
 export function* calmSchedulersRespond(history: History, excuses: Excuses): Iterable<string> {
   for (const { call, path, failure, value, atMs, tookMs } of history.all('called')) {
     if (!history.isOfJob(path)) continue;

@@ -1,5 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import { formatDuration } from '../../../terminal/output.js';
+import { itemAt } from '../../required.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { MachineFaults } from '../cluster/in-node/messages.js';
 import type { FaultKind } from './options.js';
@@ -8,6 +9,7 @@ interface Target {
   readonly cluster: Cluster;
   readonly node: string;
   readonly others: readonly string[];
+  /** Selects the form and severity of the fault, from 0 to 999. */
   readonly variant: number;
 }
 
@@ -34,6 +36,7 @@ export const FAULTS: Readonly<Record<FaultKind, (target: Target) => InjectedFaul
     },
     async partition({ cluster, node, others, variant }) {
       assert(cluster.network !== undefined, 'a partition requires network namespaces');
+      // Two partitions in three isolate the node. The others cut a single link.
       const far = variant < 667 ? others : [pick(others, variant)];
       return { what: `is cut off from ${far.join(', ')}`, undo: await cluster.network.partition(node, far) };
     },
@@ -61,5 +64,5 @@ function impair({ cluster, node }: Target, faults: MachineFaults, what: string):
 }
 
 function pick<T>(choices: readonly T[], variant: number): T {
-  return choices[variant % choices.length]!;
+  return itemAt(choices, variant % choices.length);
 }

@@ -1,5 +1,6 @@
 import type { Random } from '../../../runtime/ports.js';
 import { randomStream } from '../../../runtime/random.js';
+import { itemAt } from '../../required.js';
 import type { FaultKind } from './options.js';
 
 export interface DrawnFault {
@@ -44,6 +45,6 @@ export function* drawEpisodes(seed: number, kinds: readonly FaultKind[], nodeCou
 }
 
 function deal(random: Random, deck: FaultKind[], rank: number): DrawnFault {
-  const [kind] = deck.splice(random.between(0, deck.length - 1), 1);
-  return { kind: kind!, rank, variant: random.between(0, 999) };
+  const kind = itemAt(deck.splice(random.between(0, deck.length - 1), 1), 0);
+  return { kind, rank, variant: random.between(0, 999) };
 }

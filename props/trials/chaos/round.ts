@@ -1,5 +1,6 @@
 import { DUE_BEFORE_END_MS } from '../../scheduler/progress.js';
 import { formatCount, formatDuration, type Output } from '../../../terminal/output.js';
+import { itemAt } from '../../required.js';
 import type { Cluster } from '../cluster/cluster.js';
 import { memberNames, nodesOf, startCheckedCluster } from '../cluster/checked-cluster.js';
 import { trialTask } from '../cluster/tasks.js';
@@ -74,7 +75,7 @@ async function injectFaults(trial: Trial, cluster: Cluster, flags: ChaosFlags, o
     const atMs = Math.round(nowMs() - startMs);
     const repairs = [];
     for (const { kind, rank, variant } of faults) {
-      const node = targets[(targets.indexOf(leader) + rank) % targets.length]!;
+      const node = itemAt(targets, (targets.indexOf(leader) + rank) % targets.length);
       const { what, undo } = await FAULTS[kind]({ cluster, node, variant, others: nodes.filter((id) => id !== node) });
       repairs.push(undo);
       done.push({ kind, node, atMs, forMs });

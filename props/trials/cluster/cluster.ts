@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { SINK_NODE } from '../../scheduler/workloads/tasks/simulated-work.js';
 import type { NodeStatus } from '../../../service/status/node-status.js';
+import { itemAt, required } from '../../required.js';
 import type { FromNode, ToNode } from './in-node/messages.js';
 import type { Ledger, Submission } from './ledger.js';
 import type { CommandLine, Namespaces } from './namespaces.js';
@@ -75,12 +76,12 @@ export class Cluster extends ProcessGroup {
   }
 
   tell(node: string, message: ToNode): void {
-    this.processOf(node)!.child.send(message, () => undefined);
+    required(this.processOf(node), node).child.send(message, () => undefined);
   }
 
   /** Allows the node's current process to exit without failing the test. */
   expectEnd(node: string): void {
-    this.#mayEnd.add(this.processOf(node)!);
+    this.#mayEnd.add(required(this.processOf(node), node));
   }
 
   override end(node: string, signal?: NodeJS.Signals): Promise<number> {
@@ -95,7 +96,7 @@ export class Cluster extends ProcessGroup {
   }
 
   nextMember(): string {
-    return this.members[this.#turn++ % this.members.length]!;
+    return itemAt(this.members, this.#turn++ % this.members.length);
   }
 
   /** Submits to the next member in round-robin order. Rejects if the member does not accept the task. */

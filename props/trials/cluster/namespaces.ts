@@ -1,6 +1,7 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { promisify } from 'node:util';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { required } from '../../required.js';
 
 /** A program and its arguments. */
 export type CommandLine = readonly [string, ...string[]];
@@ -41,7 +42,7 @@ export class Namespaces {
    * Wraps a command so that it runs in a node's namespace. The wrapper execs the command, so signals reach it directly.
    */
   within(node: string, command: CommandLine): CommandLine {
-    return entering(this.#pids.get(node)!, command);
+    return entering(required(this.#pids.get(node), `the namespace of ${node}`), command);
   }
 
   /**
@@ -99,7 +100,7 @@ export class Namespaces {
       let stderr = '';
       holder.stderr.on('data', (text: Buffer) => (stderr += text.toString()));
       holder.once('error', reject).once('close', () => reject(new Error(stderr)));
-      holder.stdout.once('data', () => resolve(holder.pid!));
+      holder.stdout.once('data', () => resolve(required(holder.pid, 'the pid')));
       holder.stdin.on('error', () => undefined).write('\n');
     });
   }

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
+import { itemAt } from '../../required.js';
 import type { Ledger, Submission } from './ledger.js';
 import type { TrialTask } from './tasks.js';
 import { nowMs, WAIT_TIMEOUT_MS, until } from './waiting.js';
@@ -101,7 +102,7 @@ export class OpenLoop {
     const { tasks, perSecond } = this.offer;
     const dueMs = (count: number): number => this.#startMs + (count * 1000) / perSecond;
     while (this.unsentCount > 0 && this.#inFlight < IN_FLIGHT_MAX) {
-      const task = tasks[this.#sentCount++ % tasks.length]!;
+      const task = itemAt(tasks, this.#sentCount++ % tasks.length);
       void this.send(this.ledger.add(task, dueMs(this.#sentCount)));
     }
     clearTimeout(this.#timer);

@@ -2,6 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 
 /** A child process. It is only signalled while it is running, so a signal never reaches a reused process id. */
 export class OwnProcess {
+  /** Resolves with the exit code, or with 128 if a signal ended the process. */
   readonly exited: Promise<number>;
   isRunning = true;
 

@@ -1,3 +1,4 @@
+import { required } from '../../required.js';
 import { nodesOf, startCheckedCluster } from '../cluster/checked-cluster.js';
 import type { Trial } from '../cluster/trial.js';
 import { nowMs, WAIT_TIMEOUT_MS, sleep, until } from '../cluster/waiting.js';
@@ -20,7 +21,7 @@ export async function realRun(trial: Trial, coordinator: ComparedCoordinator, se
   await sleep(leadInMs(seed), trial.signal);
   const leader = await until('a leader is elected', WAIT_TIMEOUT_MS, () => measured.leader);
   const others = nodesOf({ coordinator, members }).filter((node) => node !== leader);
-  const heal = await cluster.network!.partition(leader, others);
+  const heal = await required(cluster.network, 'the network').partition(leader, others);
   measured.cut = { node: leader, atMs: nowMs() };
   await sleep(partitionMs, trial.signal);
   await heal();

@@ -1,5 +1,6 @@
 import { percentile } from '../../../web/report/comparison.js';
 import { formatDuration, formatNumber } from '../../../terminal/output.js';
+import { required } from '../../required.js';
 import type { Figures } from './experiment.js';
 
 /** The simulated and real values of one measurement. Each experiment contributes at most one value. */
@@ -33,14 +34,15 @@ export function rowOf(pair: Pair): readonly string[] {
   const format = pair.figure.endsWith('Ms') ? formatDuration : formatNumber;
   const cell = (values: readonly number[]): string => {
     if (values.length === 0) return 'never occurred';
-    const [least, median, most] = [0, 50, 100].map((percent) => format(percentile(values, percent)!));
-    return least === most ? median! : `${median} (${least} to ${most})`;
+    const at = (percent: number): string => format(required(percentile(values, percent), 'a percentile'));
+    return at(0) === at(100) ? at(50) : `${at(50)} (${at(0)} to ${at(100)})`;
   };
-  return [NAMES[pair.figure]!, cell(pair.simulated), cell(pair.real), distanceOf(pair)];
+  return [required(NAMES[pair.figure], pair.figure), cell(pair.simulated), cell(pair.real), distanceOf(pair)];
 }
 
 function distanceOf({ simulated, real }: Pair): string {
-  const [expected, found] = [percentile(simulated, 50), percentile(real, 50)];
+  const expected = percentile(simulated, 50);
+  const found = percentile(real, 50);
   if (expected === undefined || found === undefined) return '-';
   if (expected === found) return 'equal';
   const factor = Math.max(expected / found, found / expected);

@@ -8,6 +8,7 @@ import { assert } from '../../../runtime/assert.js';
 import { createCalendar } from '../../../runtime/node/index.js';
 import { randomStream } from '../../../runtime/random.js';
 import { runInline, type PlannedFault, type RunResult, type RunSpec, type Scenario } from '../../../sim/index.js';
+import { required } from '../../required.js';
 import { nodesOf } from '../cluster/checked-cluster.js';
 import type { ComparedCoordinator } from '../cluster/coordinators.js';
 import { EXPERIMENT, leadInMs, PartitionGauge } from './experiment.js';
@@ -29,7 +30,10 @@ export function simulatedRun(coordinator: ComparedCoordinator, seed: number): Ru
   const atMs = START_MS + leadInMs(seed);
   const faultMs = atMs + partitionMs + afterwardsMs;
   const { nodes } = scenario.setup(randomStream(String(seed)), { tasks: [task.definition] });
-  const client = nodes.find(({ role }) => role === 'client')!;
+  const client = required(
+    nodes.find(({ role }) => role === 'client'),
+    'the client',
+  );
   const workload = Array.from({ length: Math.floor(((faultMs - START_MS) * perSecond) / 1000) }, (_, index) => ({
     atMs: START_MS + ((index + 1) * 1000) / perSecond,
     to: `${client.id}/client`,

@@ -13,10 +13,14 @@ export interface SequentialResult {
   readonly explanation?: string;
 }
 
+/** A point in the backtracking search. */
 interface Frame {
+  /** For each process, how many of its completed operations are in the order. */
   readonly positions: readonly number[];
   readonly states: ReadonlyMap<string | null, unknown>;
+  /** The operations with an unknown outcome that are in the order. */
   readonly openTaken: ReadonlySet<Operation>;
+  /** The operations that can come next. `next` is the index of the first that has not been tried. */
   readonly candidates: readonly Operation[];
   next: number;
   /** The operation that led to this frame. */

@@ -54,11 +54,11 @@ class WatchChecker {
   private readonly found = new Map<WatchGuarantee, WatchViolation>();
   private readonly wanted: readonly StoreEvent[];
   private readonly delivered = new Set<string>();
-  private latest = 0;
+  private latestRevision = 0;
   private bookmark = 0;
   /** The index in `wanted` of the next expected event. Undefined until the first event is delivered. */
   private due: number | undefined;
-  private goesOn = false;
+  private isInFragment = false;
 
   constructor(
     private readonly asked: WatchAsked,
@@ -73,18 +73,18 @@ class WatchChecker {
 
   take({ events, isFragment = false, progressRevision }: WatchResponse, response: number): void {
     const [first] = events;
-    if (first !== undefined && first.revision === this.latest && !this.goesOn) {
+    if (first !== undefined && first.revision === this.latestRevision && !this.isInFragment) {
       this.note('atomic', response, `revision ${first.revision} was split across several responses`);
     }
     for (const event of events) this.takeEvent(event, response);
-    if (first !== undefined) this.goesOn = isFragment;
+    if (first !== undefined) this.isInFragment = isFragment;
     if (progressRevision !== undefined) this.takeProgress(progressRevision, response);
   }
 
   private takeEvent(event: StoreEvent, response: number): void {
     const name = nameOf(event);
-    if (event.revision < this.latest)
-      this.note('ordered', response, `${name} was delivered after revision ${this.latest}`);
+    if (event.revision < this.latestRevision)
+      this.note('ordered', response, `${name} was delivered after revision ${this.latestRevision}`);
     if (event.revision <= this.bookmark) {
       this.note(
         'bookmarkable',
@@ -92,7 +92,7 @@ class WatchChecker {
         `${name} was delivered after a progress notification for revision ${this.bookmark}`,
       );
     }
-    this.latest = Math.max(this.latest, event.revision);
+    this.latestRevision = Math.max(this.latestRevision, event.revision);
     if (this.delivered.has(name)) return this.note('unique', response, `${name} was delivered twice`);
     this.delivered.add(name);
     this.follow(event, name, response);

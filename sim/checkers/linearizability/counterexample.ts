@@ -49,17 +49,25 @@ export function counterexampleOf<State>(
   { culprit, prefix, state, states }: DeadEnd,
 ): Counterexample {
   const { model } = history;
-  const words = (number: number): string => describeState(model, history.stateOf(number));
+  const stateText = (number: number): string => describeState(model, history.stateOf(number));
   const blamed = history.operationOf(culprit);
   const path = [history.initialState];
-  for (const operation of prefix) path.push(history.next(path.at(-1)!, operation));
+  let reached = history.initialState;
+  for (const operation of prefix) {
+    reached = history.next(reached, operation);
+    path.push(reached);
+  }
   const prefixStates = path
     .slice(1)
-    .map((at, index) => (index < prefix.length - STATES_DESCRIBED_MAX ? '…' : words(at)));
+    .map((at, index) => (index < prefix.length - STATES_DESCRIBED_MAX ? '…' : stateText(at)));
   const index = conflictIndexOf(history, culprit, path);
+  const conflicting = prefix[index];
+  const stateAfter = path[index + 1];
   const conflict =
-    index < 0 ? undefined : { operation: history.operationOf(prefix[index]!), state: words(path[index + 1]!) };
-  const initialState = words(history.initialState);
+    conflicting === undefined || stateAfter === undefined
+      ? undefined
+      : { operation: history.operationOf(conflicting), state: stateText(stateAfter) };
+  const initialState = stateText(history.initialState);
   return {
     key,
     operations: [...history.operations].sort((left, right) => left.calledAt - right.calledAt),
@@ -72,7 +80,7 @@ export function counterexampleOf<State>(
       { operation: blamed, reason: describeConflict({ culprit: blamed, conflict, initialState }, describeWithLine) },
       ...otherRefusalsOf(history, culprit, prefix, state),
     ],
-    states: [...new Set(states.map(words))],
+    states: [...new Set(states.map(stateText))],
   };
 }
 
@@ -146,7 +154,7 @@ function otherRefusalsOf<State>(
 ): readonly Refusal[] {
   const done = new Set(prefix);
   const returned = history.operationOf(culprit).returnedAt;
-  const words = (number: number): string => describeState(history.model, history.stateOf(number));
+  const stateText = (number: number): string => describeState(history.model, history.stateOf(number));
   const culpritWords = describeOperation(history.operationOf(culprit));
   return history.operations.flatMap((operation, number) => {
     if (number === culprit || done.has(number) || operation.calledAt > returned) return [];
@@ -155,8 +163,8 @@ function otherRefusalsOf<State>(
     if (after === state && history.isOpen(number)) return [];
     const why =
       after === IMPOSSIBLE
-        ? `cannot go first either, because the state is ${words(state)}`
-        : `could go first and leave the state at ${words(after)}, but ${culpritWords} is still impossible`;
+        ? `cannot go first either, because the state is ${stateText(state)}`
+        : `could go first and leave the state at ${stateText(after)}, but ${culpritWords} is still impossible`;
     return [{ operation, reason: `${describeWithLine(operation)} ${why}` }];
   });
 }

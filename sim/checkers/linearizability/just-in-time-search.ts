@@ -77,12 +77,12 @@ export class JustInTimeSearch<State> implements Search {
     const seen = new Set<string>();
     const waiting: Candidate[] = [];
     for (const candidate of this.candidates)
-      this.sort(this.withReads(candidate, inFlight), returning, kept, seen, waiting);
+      this.keepOrQueue(this.withReads(candidate, inFlight), returning, kept, seen, waiting);
     for (let candidate = waiting.pop(); candidate !== undefined; candidate = waiting.pop()) {
       for (const operation of inFlight) {
         if (++this.steps >= this.stepsUntil) yield;
         const further = this.extend(candidate, operation);
-        if (further !== undefined) this.sort(this.withReads(further, inFlight), returning, kept, seen, waiting);
+        if (further !== undefined) this.keepOrQueue(this.withReads(further, inFlight), returning, kept, seen, waiting);
       }
       if (seen.size + kept.size > CONFIGURATIONS_MAX || this.history.stateCount > STATES_MAX) {
         this.status = 'exhausted';
@@ -109,7 +109,8 @@ export class JustInTimeSearch<State> implements Search {
     return candidate;
   }
 
-  private sort(
+  /** Keeps a candidate that includes the operation `returning`, and queues any other for further extension. */
+  private keepOrQueue(
     candidate: Candidate,
     returning: number,
     kept: Map<string, Candidate>,

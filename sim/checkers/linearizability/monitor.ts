@@ -1,3 +1,4 @@
+import { assert } from '../../../runtime/assert.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Monitor } from '../../properties/property.js';
@@ -49,11 +50,15 @@ export function linearizableHistory<State>(
         return `Linearizability is undecided after ${steps} search steps. Give the run fewer concurrent operations.`;
       }
       // An operation's times are the 1-based positions of its events.
-      const stepAt = (time: number): StepAddress => `${places[time - 1]!.node}:${places[time - 1]!.step}`;
+      const placeAt = (time: number): Place => {
+        const place = places[time - 1];
+        assert(place !== undefined, `there is no event ${time}`);
+        return place;
+      };
+      const stepAt = (time: number): StepAddress => `${placeAt(time).node}:${placeAt(time).step}`;
+      const failing = counterexample.culprit;
       culprit = {
-        ...places[
-          (isOpen(counterexample.culprit) ? counterexample.culprit.calledAt : counterexample.culprit.returnedAt) - 1
-        ]!,
+        ...placeAt(isOpen(failing) ? failing.calledAt : failing.returnedAt),
         operations: relatedOperations(model, counterexample).map(([operation, role]) => ({
           role,
           description: describeOperation(

@@ -1,3 +1,4 @@
+import { assert } from '../../../runtime/assert.js';
 import type { RelatedOperation } from '../../properties/related-operations.js';
 import type { Operation } from '../histories/index.js';
 import type { Counterexample } from './counterexample.js';
@@ -21,6 +22,11 @@ export function relatedOperations<State>(model: Model<State>, counterexample: Co
   return [[culprit, 'failing'], ...others];
 }
 
+/**
+ * Picks the writes and the read that show a conflict. Take `write(1)`, `write(2)` and a stale `read → 1`. The result is
+ * `write(2)`, which overwrote the value, and `write(1)`. If `write(2)` was still in flight, it also has the earlier
+ * read that proves its effect.
+ */
 function aroundConflict({ culprit, conflict, prefix, prefixStates, initialState }: Counterexample): readonly Related[] {
   if (conflict === undefined) return [];
   const index = prefix.indexOf(conflict.operation);
@@ -29,7 +35,8 @@ function aroundConflict({ culprit, conflict, prefix, prefixStates, initialState 
   const hasCompleted = ({ returnedAt }: Operation): boolean => returnedAt < culprit.calledAt;
   // A concurrent write may have an arbitrary place in the order. It is binding only once a completed operation saw it.
   const binding = prefix.findIndex((one, at) => at >= index && hasCompleted(one));
-  const write = prefix.findLast((_, at) => at <= Math.max(binding, index) && changesState(at))!;
+  const write = prefix.findLast((_, at) => at <= Math.max(binding, index) && changesState(at));
+  assert(write !== undefined, 'the conflicting operation is in the prefix');
   // The write whose value the culprit saw. If it saw the initial state, the latest acknowledged write was lost too.
   const other =
     prefix.findLast((_, at) => at < index && changesState(at)) ??

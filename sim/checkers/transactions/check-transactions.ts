@@ -132,9 +132,9 @@ function graphOf(
   const { transactions } = history;
   const graph = new GraphBuilder(transactions.length);
   evidence.addTo(graph, budget);
-  const there = [...isCommitted.keys()].filter((transaction) => isCommitted[transaction]);
-  addProcessOrder(graph, transactions, there);
-  addRealTimeOrder(graph, transactions, there);
+  const committed = [...isCommitted.keys()].filter((transaction) => isCommitted[transaction]);
+  addProcessOrder(graph, transactions, committed);
+  addRealTimeOrder(graph, transactions, committed);
   return graph.build();
 }
 

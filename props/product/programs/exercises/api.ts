@@ -1,18 +1,24 @@
+// Requests to a member's HTTP API, for exercises.
 import { request, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { CLUSTER_TOKEN_PREFIX, generateToken, hashOf } from '../../../../service/http/access/token-list.js';
 import { Scheduler, type SchedulerSettings } from '../../../../tasks/index.js';
+import { itemAt, required } from '../../../required.js';
 import { reportLog } from '../../application/observations.js';
 import { API_PORT, application, TOKEN } from '../environment.js';
 
-export const MEMBER = application.members[0]!;
+export const MEMBER = itemAt(application.members, 0);
 
-/** `line` is a method and a route under `/api/v1/`, as in `GET status`. */
+/** Sends a request, and resolves when the response starts. `line` is a method and a route, as in `GET status`. */
 export function open(line: string, body?: object, token = TOKEN): Promise<IncomingMessage> {
   const [method, route] = line.split(' ');
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
   return new Promise((resolve, reject) =>
-    request(new URL(route!, `http://${MEMBER}:${API_PORT}/api/v1/`), { method, headers }, resolve)
+    request(
+      new URL(required(route, `the route of ${line}`), `http://${MEMBER}:${API_PORT}/api/v1/`),
+      { method, headers },
+      resolve,
+    )
       .on('error', reject)
       .end(JSON.stringify(body)),
   );
@@ -27,7 +33,8 @@ export async function api<Body>(line: string, body?: object, token?: string): Pr
   const response = await open(line, body, token);
   const content = await text(response);
   if (response.statusCode !== 200) throw new Error(`${line} got ${response.statusCode}: ${content}`);
-  return (response.headers['content-type']!.includes('json') ? JSON.parse(content) : content) as Body;
+  const type = required(response.headers['content-type'], 'the content type');
+  return (type.includes('json') ? JSON.parse(content) : content) as Body;
 }
 
 /** Submits a task file, and returns the ids of its runs. */

@@ -1,4 +1,4 @@
-// When attempts start and stop, and what they leave behind.
+// Exercises of plain handlers: when attempts start and stop, and what they leave behind.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -10,6 +10,7 @@ import {
   type LogOptions,
   type Scheduler,
 } from '../../../../tasks/index.js';
+import { itemAt } from '../../../required.js';
 import { collect } from '../host/probes.js';
 import {
   expect,
@@ -23,14 +24,17 @@ import {
   upTo,
 } from './expect.js';
 
+/** A delayed run fails four times. Its backoff grows up to the cap, and each attempt gets the last checkpoint. */
 export async function backoff(scheduler: Scheduler): Promise<void> {
   // `maxMs` shortens the last backoff by more than `REACTION_MS`, so the exercise notices a missing cap.
   const retry = { maxAttempts: 4, initialMs: 500, multiplier: randomInt(2, 4), maxMs: 1_520, jitterPercent: 0 };
-  const [startsMs, events]: [number[], unknown[]] = [[], []];
+  const startsMs: number[] = [];
+  const events: unknown[] = [];
   const task = scheduler.handle(
     'backoff',
     (_input: Date, { attempt, checkpoint, progress }) => {
-      expect('the number of an attempt', attempt, startsMs.push(performance.now()));
+      startsMs.push(performance.now());
+      expect('the number of an attempt', attempt, startsMs.length);
       expect('the checkpoint', checkpoint ?? 0, attempt - 1);
       progress(attempt);
       throw new Error('outer', { cause: new Error('inner') });
@@ -57,6 +61,7 @@ export async function backoff(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/** The class of an error decides whether and when its run is retried. Each case lists the gaps between its attempts. */
 export async function failureClasses(scheduler: Scheduler): Promise<void> {
   class Subclass extends RangeError {}
   const cases: [error: Error, gapsMs: number[]][] = [
@@ -73,7 +78,10 @@ export async function failureClasses(scheduler: Scheduler): Promise<void> {
   const task = scheduler.handle(
     'classes',
     (index: number, { attempt }) => {
-      if (startsMs[index]!.push(performance.now()) < 4) throw cases[index]![0];
+      const [error] = itemAt(cases, index);
+      const ownStartsMs = itemAt(startsMs, index);
+      ownStartsMs.push(performance.now());
+      if (ownStartsMs.length < 4) throw error;
       return attempt;
     },
     { retry: { maxAttempts: 2, initialMs: 700, maxMs: 700, jitterPercent: 0, ...classes } },
@@ -84,9 +92,10 @@ export async function failureClasses(scheduler: Scheduler): Promise<void> {
     results,
     cases.map(([error]) => (error instanceof Snooze ? 1 : 'FAILED')),
   );
-  cases.forEach(([, gapsMs], index) => expectGaps(`attempts of class ${index}`, startsMs[index]!, gapsMs));
+  cases.forEach(([, gapsMs], index) => expectGaps(`attempts of class ${index}`, itemAt(startsMs, index), gapsMs));
 }
 
+/** Three attempts are aborted in turn: by a cancellation, for a missing heartbeat, and by the timeout. */
 export async function timeouts(scheduler: Scheduler): Promise<void> {
   const spans: { startMs: number; abortMs: number }[] = [];
   const task = scheduler.handle(
@@ -104,17 +113,20 @@ export async function timeouts(scheduler: Scheduler): Promise<void> {
   );
   const cancelled = await task.submit(true);
   await expectSoon('the progress', async () => (await cancelled.progress())?.value, 'started');
-  const runs = [cancelled, await task.submit(false), await task.submit(true)];
+  const silent = await task.submit(false);
+  const runs = [cancelled, silent, await task.submit(true)];
   const cancelledMs = performance.now();
   expect('the cancellation of a running attempt', await cancelled.cancel(), true);
   expect('the ends of stopped attempts', await resultsOf(runs), ['CANCELLED', 'FAILED', 'FAILED']);
-  expect('the cancellation of a failed run', await runs[1]!.cancel(), false);
+  expect('the cancellation of a failed run', await silent.cancel(), false);
   const timesMs = spans.flatMap(({ startMs, abortMs }) => [startMs, abortMs]).slice(1);
   expectGaps('aborts and starts under a limit', [cancelledMs, ...timesMs], [0, 500, 1_000, 500, 2_200]);
 }
 
+/** A full batch starts immediately, and an incomplete one after `maxWaitMs`. One input can fail alone. */
 export async function batches(scheduler: Scheduler): Promise<void> {
-  const [sizes, startsMs]: [number[], number[]] = [[], [performance.now()]];
+  const sizes: number[] = [];
+  const startsMs: number[] = [performance.now()];
   const double = (inputs: number[]): (number | Error)[] => {
     sizes.push(inputs.length);
     startsMs.push(performance.now());
@@ -126,6 +138,7 @@ export async function batches(scheduler: Scheduler): Promise<void> {
   expectGaps('batches', startsMs, [0, 0, 900]);
 }
 
+/** A workflow's log can be followed, and filtered by step, attempt and length. */
 export async function logs(scheduler: Scheduler): Promise<void> {
   const linesOf = (step: string, attempt: number): string[] => upTo(3).map((line) => `${step}${attempt}.${line}`);
   const write = async (step: string, { log, attempt }: HandlerContext): Promise<void> => {
@@ -157,6 +170,7 @@ export async function logs(scheduler: Scheduler): Promise<void> {
   }
 }
 
+/** A version gets the runs that match it, is rolled back when they fail, and can be resumed. */
 export async function rollouts(scheduler: Scheduler): Promise<void> {
   const failures = randomInt(2, 4);
   const run = scheduler.handle('rollout-next', (isGood: boolean) => (isGood ? 'next' : fail()));

@@ -1,6 +1,9 @@
+// What all exercises share. An exercise is a script that uses one feature of a scheduler. An expectation that fails
+// does not throw: it reports `exercise-failed`, which violates the property `exercises-pass`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { TaskFailed, type Run, type Scheduler, type Task, type TaskOptions } from '../../../../tasks/index.js';
+import { itemAt } from '../../../required.js';
 import { report } from '../../application/observations.js';
 import { describe } from '../../application/values.js';
 
@@ -11,24 +14,30 @@ const EARLY_MS = 100;
 const POLL_MS = 100;
 const POLLS_MAX = 40;
 
+/** Options for a task that is not retried. */
 export const ONCE = { retry: { maxAttempts: 1 } };
+/** A schedule that is too rare to tick during an exercise. */
 export const LEAP_DAY = { cron: '0 0 29 2 *' };
 
+/** Compares by content and type. `subject` names the value in the report. */
 export function expect(subject: string, actual: unknown, expected: unknown): void {
   if (describe(actual) === describe(expected)) return;
   const [got, wanted] = [actual, expected].map((value) => inspect(value, { breakLength: Infinity, compact: true }));
   report({ type: 'exercise-failed', message: `${subject}: got ${got}, expected ${wanted}` });
 }
 
+/** The duration may be up to `lateMs` longer than expected, and `EARLY_MS` shorter. */
 export function expectMs(subject: string, actualMs: number, expectedMs: number, lateMs = REACTION_MS): void {
   const isClose = actualMs >= expectedMs - EARLY_MS && actualMs <= expectedMs + lateMs;
   if (!isClose) expect(`${subject}, in ms`, Math.round(actualMs), expectedMs);
 }
 
+/** Checks the gaps between consecutive times. For example, the times 0, 500 and 1,500 have the gaps 500 and 1,000. */
 export function expectGaps(subject: string, timesMs: readonly number[], gapsMs: readonly number[]): void {
-  expect(`the number of ${subject}`, timesMs.length, gapsMs.length + 1);
+  if (timesMs.length !== gapsMs.length + 1)
+    return expect(`the number of ${subject}`, timesMs.length, gapsMs.length + 1);
   gapsMs.forEach((gapMs, index) =>
-    expectMs(`gap ${index + 1} between ${subject}`, timesMs[index + 1]! - timesMs[index]!, gapMs),
+    expectMs(`gap ${index + 1} between ${subject}`, itemAt(timesMs, index + 1) - itemAt(timesMs, index), gapMs),
   );
 }
 
@@ -36,6 +45,7 @@ export function expectMention(subject: string, text: string | undefined, name: s
   if (!text?.includes(name)) expect(subject, text, `… ${name} …`);
 }
 
+/** Polls for up to four seconds, until `read` returns the expected value. */
 export async function expectSoon(subject: string, read: () => unknown, expected: unknown): Promise<void> {
   for (let polls = 0; polls < POLLS_MAX; polls++) {
     if (describe(await read()) === describe(expected)) return;
@@ -58,6 +68,7 @@ export async function allSucceed(runs: readonly Run<unknown>[]): Promise<void> {
   await Promise.all(runs.map((run) => run.result()));
 }
 
+/** The numbers from 0 to `count - 1`. */
 export function upTo(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index);
 }
@@ -70,13 +81,20 @@ export function fail(message = 'unlucky'): never {
   throw new Error(message);
 }
 
+/** Throws in the first try, and returns true in any later one. */
+export function failFirst(tryNumber: number): true {
+  return tryNumber > 1 ? true : fail();
+}
+
+/** Lets one part of an exercise wait until another has called `open`. */
 export class Gate {
-  open!: () => void;
+  open: () => void = () => undefined;
   readonly opened = new Promise<void>((resolve) => (this.open = resolve));
 }
 
 interface RecordingTask {
   readonly task: Task<string | number, string | number>;
+  /** `peak` is the highest number of attempts that were running at one time. */
   readonly seen: { inputs: unknown[]; startsMs: number[]; running: number; peak: number };
   readonly gate: Gate;
   /** Waits until exactly this many attempts have started. */
@@ -97,7 +115,8 @@ export function recordingTask(
     async (input: string | number, { signal }) => {
       seen.inputs.push(input);
       seen.startsMs.push(performance.now());
-      seen.peak = Math.max(seen.peak, ++seen.running);
+      seen.running++;
+      seen.peak = Math.max(seen.peak, seen.running);
       await Promise.race([input === 'hold' ? gate.opened : sleep(workMs), untilAborted(signal)]).finally(
         () => seen.running--,
       );

@@ -1,3 +1,4 @@
+// All exercises by name. `application/themes.ts` and `application/operating-exercises.ts` say which seeds can run each.
 import type { Scheduler } from '../../../../tasks/index.js';
 import { report } from '../../application/observations.js';
 import type { Exercise } from '../../application/themes.js';

@@ -1,6 +1,7 @@
 // Interrupts a scheduler at a moment that an exercise chooses.
 import { cpSync, lstatSync } from 'node:fs';
 import { Scheduler, type SchedulerSettings } from '../../../../tasks/index.js';
+import { required } from '../../../required.js';
 import { reportLog } from '../../application/observations.js';
 import { aimedFaults, type AimedFault } from '../host/fault-points.js';
 
@@ -10,20 +11,29 @@ const nextFolder = (): string => `/tmp/own${++folderCount}`;
 
 /** An embedded scheduler with a folder of its own, and by default no archive. `register` runs before each start. */
 export class OwnScheduler<Tasks> {
-  scheduler!: Scheduler;
-  tasks!: Tasks;
   folder = nextFolder();
+  #started: { readonly scheduler: Scheduler; readonly tasks: Tasks } | undefined;
 
   constructor(
     private readonly register: (scheduler: Scheduler) => Tasks,
     private readonly settings: Partial<SchedulerSettings> = {},
   ) {}
 
+  /** The scheduler of the latest start. */
+  get scheduler(): Scheduler {
+    return required(this.#started, 'a started scheduler').scheduler;
+  }
+
+  /** What `register` returned for the latest start. */
+  get tasks(): Tasks {
+    return required(this.#started, 'a started scheduler').tasks;
+  }
+
   async start(changes: Partial<SchedulerSettings> = {}): Promise<this> {
     const settings = { folder: this.folder, archive: { enabled: false }, log: reportLog, ...this.settings, ...changes };
-    this.scheduler = new Scheduler(settings as SchedulerSettings);
-    this.tasks = this.register(this.scheduler);
-    await this.scheduler.start();
+    const scheduler = new Scheduler(settings as SchedulerSettings);
+    this.#started = { scheduler, tasks: this.register(scheduler) };
+    await scheduler.start();
     return this;
   }
 

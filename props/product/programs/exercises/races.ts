@@ -2,34 +2,46 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../tasks/index.js';
+import { itemAt } from '../../../required.js';
 import { collect } from '../host/probes.js';
-import { expect, fail, LEAP_DAY, ONCE, outcomeOf, REACTION_MS, recordingTask, resultsOf, upTo } from './expect.js';
+import {
+  expect,
+  fail,
+  failFirst,
+  LEAP_DAY,
+  ONCE,
+  outcomeOf,
+  REACTION_MS,
+  recordingTask,
+  resultsOf,
+  upTo,
+} from './expect.js';
 
+/** Makes `count` calls concurrently. About half of them start after a short random delay. */
 function race<T>(count: number, call: (index: number) => Promise<T>): Promise<T[]> {
   return Promise.all(upTo(count).map((index) => sleep(randomInt(2) * randomInt(120)).then(() => call(index))));
 }
 
+/** Concurrent submissions with one key create one run, under every kind of deduplication. */
 export async function racingKeys(scheduler: Scheduler): Promise<void> {
-  for (const [kind, options] of [
-    {},
-    { dedupeWhileOpen: true },
-    { dedupeForMs: 60_000 },
-    { debounceMs: 60_000 },
-    { orderKey: 'raced' },
-  ].entries()) {
+  const kinds = [{}, { dedupeWhileOpen: true }, { dedupeForMs: 60_000 }, { debounceMs: 60_000 }, { orderKey: 'raced' }];
+  for (const [kind, options] of kinds.entries()) {
     const { task } = recordingTask(scheduler, `raced-key${kind}`, options);
     // The second round competes for a key that has just been released.
-    for (let round = options.dedupeWhileOpen || options.debounceMs ? 2 : 1; round > 0; round--) {
+    const rounds = options.dedupeWhileOpen || options.debounceMs ? 2 : 1;
+    for (let round = 0; round < rounds; round++) {
       const runs = await race(4, () => task.submit('hold', { key: 'one' }));
       const counts = [new Set(runs.map(({ id }) => id)).size, runs.filter(({ isDuplicate }) => !isDuplicate).length];
       expect(`the runs and first submissions with ${JSON.stringify(options)}`, counts, [1, 1]);
-      await runs[0]!.cancel();
+      await itemAt(runs, 0).cancel();
     }
   }
 }
 
+/** A quota admits exactly its number of open runs. */
 export async function racingQuota(scheduler: Scheduler): Promise<void> {
-  const [namespace, open] = ['raced', randomInt(2, 5)];
+  const namespace = 'raced';
+  const open = randomInt(2, 5);
   const { task, seen } = recordingTask(scheduler, 'raced-quota');
   const submit = (index: number) => outcomeOf(task.submit(index, { namespace, key: `k${index}` }));
   await scheduler.setQuota(namespace, { open, atOnce: 0 });
@@ -40,17 +52,18 @@ export async function racingQuota(scheduler: Scheduler): Promise<void> {
     outcomes.filter((one) => typeof one === 'string'),
     Array(3).fill('TaskRejected'),
   );
-  expect('a duplicate under a full quota', typeof (await submit(outcomes.indexOf(runs[0]!))), 'object');
+  expect('a duplicate under a full quota', typeof (await submit(outcomes.indexOf(itemAt(runs, 0)))), 'object');
   expect('openNow', (await collect(scheduler.quotas())).find((one) => one.namespace === namespace)?.openNow, open);
-  await runs[0]!.cancel();
+  await itemAt(runs, 0).cancel();
   const more = (await race(3, (index) => submit(10 + index))).filter((one) => typeof one !== 'string');
   expect('the runs that fit after a cancellation', more.length, 1);
-  expect('a retry under a full quota', await outcomeOf(runs[0]!.retry()), 'TaskRejected');
+  expect('a retry under a full quota', await outcomeOf(itemAt(runs, 0).retry()), 'TaskRejected');
   expect('the starts with atOnce: 0', seen.inputs, []);
   await scheduler.setQuota(namespace, {});
   await resultsOf([...runs, ...more]);
 }
 
+/** A run ends as cancelled exactly if one of its cancellations returns true. */
 export async function racingCancels(scheduler: Scheduler): Promise<void> {
   const task = scheduler.handle(
     'raced-cancel',
@@ -69,32 +82,37 @@ export async function racingCancels(scheduler: Scheduler): Promise<void> {
   });
 }
 
+/** Each signal is read once, and concurrent retries from the failed step create one run. */
 export async function racingSignals(scheduler: Scheduler): Promise<void> {
+  const END = -1;
   let tries = 0;
   const task = scheduler.durable('raced-signals', async (_input: null, run) => {
     const read: number[] = [];
-    while (read.at(-1) !== -1) read.push(await run.waitFor<number>('item'));
-    await run.step('save', () => ++tries > 1 || fail(), ONCE);
+    while (read.at(-1) !== END) read.push(await run.waitFor<number>('item'));
+    await run.step('save', () => failFirst(++tries), ONCE);
     return read;
   });
-  const [run] = await race(3, (index) => task.submitWithSignal(null, { name: 'item', payload: index }, { key: 'one' }));
+  const runs = await race(3, (index) => task.submitWithSignal(null, { name: 'item', payload: index }, { key: 'one' }));
+  const run = itemAt(runs, 0);
   await race(6, (index) => task.signal('one', 'item', 3 + (index % 3), { key: `k${index % 3}` }));
-  for (const item of [6, 7, -1]) await run!.signal('item', item);
-  await resultsOf([run!]);
-  expect('a signal for a failed run', await outcomeOf(run!.signal('item', 8)), 'TaskRejected');
-  const retries = await race(3, () => run!.retry({ fromFailedStep: true }));
-  const read = await retries[0]!.result();
+  for (const item of [6, 7, END]) await run.signal('item', item);
+  await resultsOf([run]);
+  expect('a signal for a failed run', await outcomeOf(run.signal('item', 8)), 'TaskRejected');
+  const retries = await race(3, () => run.retry({ fromFailedStep: true }));
+  const read = await itemAt(retries, 0).result();
   expect('the retries and the calls of their step', [new Set(retries.map(({ id }) => id)).size, tries], [1, 2]);
   const sorted = (from: number): number[] => read.slice(from, from + 3).sort((left, right) => left - right);
-  expect('the signals', [...sorted(0), ...sorted(3), ...read.slice(6)], [...upTo(8), -1]);
+  expect('the signals', [...sorted(0), ...sorted(3), ...read.slice(6)], [...upTo(8), END]);
 }
 
+/** Of two concurrent changes to a schedule, neither is lost. */
 export async function racingSchedules(scheduler: Scheduler): Promise<void> {
   const { schedules } = scheduler;
   const { task } = recordingTask(scheduler, 'raced-schedule');
   await race(3, () => task.schedule('raced', LEAP_DAY, 0));
   for (const round of [1, 2, 3, 4]) {
-    const [cron, isPaused] = [`${round} 0 29 2 *`, round % 2 === 1];
+    const cron = `${round} 0 29 2 *`;
+    const isPaused = round % 2 === 1;
     await race(2, async (index) =>
       index === 0 ? task.schedule('raced', { cron }, round) : schedules[isPaused ? 'pause' : 'resume']('raced'),
     );

@@ -1,4 +1,4 @@
-// What users can ask the application to do. Each method is a thin wrapper around the library.
+// What the user's process can ask a host to do. Each method is a thin wrapper around the library, and returns JSON.
 import { request, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import {
@@ -22,12 +22,14 @@ import { collect, probes } from './probes.js';
 import { optionsOf, type Tasks } from './tasks.js';
 import { inputOf, type Input } from './work.js';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { itemAt, required } from '../../../required.js';
 import type { Exercise } from '../../application/themes.js';
 
 type Accepted = { path: string; runId: string; isDuplicate: boolean };
 type Listed = { runId: string; task: string; attempts: number; reason: string; endedMs: number };
 /** Consecutive lines that one call of a handler wrote. */
 type LineRange = { id: string; from: number; count: number; length: number };
+/** A `RunFilter` that can be sent as JSON. */
 export type Search = Omit<RunFilter, 'since' | 'until' | 'onGap'> & {
   readonly sinceMs?: number;
   readonly untilMs?: number;
@@ -36,24 +38,27 @@ export type Search = Omit<RunFilter, 'since' | 'until' | 'onGap'> & {
 export class Calls {
   constructor(
     private readonly scheduler: Scheduler,
-    private readonly tasks: Tasks,
+    /** Undefined on a member of a cluster, which has no handlers. */
+    private readonly registered: Tasks | undefined,
     private readonly client: Pick<Client, 'task' | 'run'>,
   ) {}
+
+  private get tasks(): Tasks {
+    return required(this.registered, "this host's tasks");
+  }
 
   async submit(job: Job, paths: readonly string[]): Promise<Accepted[]> {
     const { delayMs, ...undelayed } = job.options;
     const task = job.story.kind === 'shards' ? this.#taskOf(job).sharded(job.story.count) : this.#taskOf(job);
     const inputs = paths.map((path) => inputOf(job.program, path));
     const submit = async (options: SubmitOptions): Promise<readonly Run<unknown>[]> =>
-      inputs.length > 1 ? task.submitMany(inputs, options) : [await task.submit(inputs[0]!, options)];
+      inputs.length > 1 ? task.submitMany(inputs, options) : [await task.submit(itemAt(inputs, 0), options)];
+    const usesDate = job.via === 'date' && delayMs !== undefined;
+    const options = usesDate ? { ...undelayed, at: new Date(Date.now() + delayMs) } : job.options;
     const runs = await (job.via === 'commit' || job.via === 'rollback'
-      ? inTransaction((client) => submit({ ...job.options, transaction: throughDriver(client) }), job.via)
-      : submit(
-          job.via === 'date' && delayMs !== undefined
-            ? { ...undelayed, at: new Date(Date.now() + delayMs) }
-            : job.options,
-        ));
-    return runs.map(({ id, isDuplicate }, index) => ({ path: paths[index]!, runId: id, isDuplicate }));
+      ? inTransaction((client) => submit({ ...options, transaction: throughDriver(client) }), job.via)
+      : submit(options));
+    return runs.map(({ id, isDuplicate }, index) => ({ path: itemAt(paths, index), runId: id, isDuplicate }));
   }
 
   async result(runId: string): Promise<{ runId: string; state: string; detail: string }> {
@@ -91,12 +96,13 @@ export class Calls {
     return (await this.client.run(runId).retry({ fromFailedStep })).id;
   }
 
+  /** Retries a run with the input of another path. */
   async repeat(runId: string, { program }: Job, path: string): Promise<string> {
     return (await this.client.run(runId).retry({ input: inputOf(program, path) })).id;
   }
 
   async signal(runId: string, job: Job, index: number): Promise<{ id: string; name: string }> {
-    const { name, payload: spec } = job.signals[index]!;
+    const { name, payload: spec } = itemAt(job.signals, index);
     const { key, namespace } = job.options;
     const id = `${job.id} ${name} ${index}`;
     const payload = { id, spec, value: valueOf(spec, id) };
@@ -125,7 +131,7 @@ export class Calls {
   async ticks(id: string): Promise<{ dueMs: number; runId: string }[]> {
     const ticks = await this.scheduler.schedules.ticks(id);
     return ticks.flatMap(({ dueAt, outcome, runId }) =>
-      outcome === 'ran' ? { dueMs: dueAt.getTime(), runId: runId! } : [],
+      outcome === 'ran' ? { dueMs: dueAt.getTime(), runId: required(runId, 'the run of a tick') } : [],
     );
   }
 
@@ -167,6 +173,7 @@ export class Calls {
     return { search, runs, hasGap };
   }
 
+  /** Reads a run's log. `perform` writes lines as `ID NUMBER я`, so consecutive ones can be returned as a range. */
   async logs(
     runId: string,
     options: LogOptions,
@@ -186,7 +193,8 @@ export class Calls {
         if (last?.id === id && last.from + last.count === Number(number)) last.count++;
         else ranges.push({ id, from: Number(number), count: 1, length: 0 });
       }
-      if (ranges.length > 0) ranges.at(-1)!.length += text.length;
+      const current = ranges.at(-1);
+      if (current !== undefined) current.length += text.length;
     }
     return { options, ranges, omitted, hasGap };
   }

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import type * as Pg from 'pg';
 import { SqlGuard } from '../../../../tasks/guards/index.js';
 import type { Queryable } from '../../../../tasks/index.js';
+import { required } from '../../../required.js';
 import type { Effect } from '../../application/observations.js';
 import { application } from '../environment.js';
 
@@ -13,12 +14,12 @@ const POOL_SIZE = 4;
 /** The transaction may have committed. */
 export class DatabaseFailure extends Error {}
 
-let shared: Pg.Pool | undefined;
+let sharedPool: Pg.Pool | undefined;
 
 export function pool(): Pg.Pool {
-  if (shared !== undefined) return shared;
+  if (sharedPool !== undefined) return sharedPool;
   const { Pool } = createRequire(import.meta.url)('pg') as typeof Pg;
-  shared = new Pool({
+  sharedPool = new Pool({
     connectionString: DATABASE_URL,
     max: POOL_SIZE,
     idleTimeoutMillis: 0,
@@ -27,7 +28,7 @@ export function pool(): Pg.Pool {
     idle_in_transaction_session_timeout: TIMEOUT_MS,
   });
   // The next query reports a broken connection.
-  return shared.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
+  return sharedPool.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
 }
 
 /** Starts a transaction. After a power loss of the database, it skips the idle connections that have been reset. */
@@ -43,6 +44,7 @@ async function begin(triesLeft = POOL_SIZE): Promise<Pg.PoolClient> {
   }
 }
 
+/** Rejects with `DatabaseFailure`, unless the library has refused a call. */
 export async function inTransaction<T>(work: (client: Pg.PoolClient) => Promise<T>, end = 'COMMIT'): Promise<T> {
   let client: Pg.PoolClient | undefined;
   try {
@@ -57,6 +59,7 @@ export async function inTransaction<T>(work: (client: Pg.PoolClient) => Promise<
   }
 }
 
+/** Inserts a row for the effect, unless its idempotency key has one already. */
 export function writeEffect({ path, key, token }: Effect): Promise<void> {
   return inTransaction(async (client) => {
     const guard = new SqlGuard('postgresql', async (text, values) => (await client.query(text, values)).rows);
@@ -67,7 +70,7 @@ export function writeEffect({ path, key, token }: Effect): Promise<void> {
 
 /** Wraps a client in the way that the application's database library would. */
 export function throughDriver(client: Pg.Pool | Pg.PoolClient): Queryable {
-  const { driver } = application.cluster!;
+  const { driver } = required(application.cluster, 'the cluster');
   if (driver === 'pool') return client;
   return async (text, values) => {
     const { rows } = await client.query<object>(text, values);

@@ -14,19 +14,21 @@ import { misuseDurableContext } from './invalid-calls.js';
 import { inputOf, perform, readInput, type Input, type Owner } from './work.js';
 import { detachedFrom, undoOf } from '../../application/path.js';
 
+/** The payload of a signal. `value` is built from `spec`, so the receiver can check it. */
 export interface Payload {
   readonly id: string;
   readonly spec: ValueSpec;
   readonly value: unknown;
 }
 
-type Of<Kind> = Statement & { readonly kind: Kind };
+type StatementOf<Kind> = Statement & { readonly kind: Kind };
 
 const ONE_SHORT_ATTEMPT = {
   retry: { maxAttempts: 1 },
   timeoutMs: 500,
   undoOptions: { retry: { maxAttempts: MANY_ATTEMPTS }, timeoutMs: 2_500 },
 };
+/** Each step must see the async context of the code that called it. */
 const tenant = new AsyncLocalStorage<string>();
 
 /** Collects signals until none has come for a while. */
@@ -41,6 +43,7 @@ export async function cart(_input: null, run: DurableContext): Promise<void> {
   }
 }
 
+/** Runs the statements of one durable run. `application/expected.ts` computes the result that it must have. */
 export class Interpreter {
   readonly #owner: Owner;
 
@@ -57,7 +60,7 @@ export class Interpreter {
     const { generated, earlier = [], ...input } = this.input;
     const { path, program } = this.#owner;
     const results = [...earlier];
-    if (generated !== undefined) this.#see(`${path}/input${earlier.length}`, generated, true);
+    if (generated !== undefined) this.#reportValue(`${path}/input${earlier.length}`, generated, true);
     for (const statement of program.statements.slice(earlier.length)) {
       if (statement.kind === 'continue')
         return this.run.continueAsNew({ ...input, earlier: [...results, describe(undefined)] });
@@ -71,8 +74,10 @@ export class Interpreter {
     switch (statement.kind) {
       case 'step':
         return this.#step(path, path, statement.work, statement.undo);
-      case 'patch':
-        return this.#step(this.release === 'patched' && run.patched(path) ? `${path} new` : path, path, statement.work);
+      case 'patch': {
+        const isPatched = this.release === 'patched' && run.patched(path);
+        return this.#step(isPatched ? `${path} new` : path, path, statement.work);
+      }
       case 'call': {
         const { child, undo, isOrdered } = statement;
         const options = { ...this.#undo(path, undo), ...(isOrdered && { orderKey: this.#owner.path, priority: 3 }) };
@@ -83,7 +88,7 @@ export class Interpreter {
         const submitted = await run.step(path, ({ idempotencyKey: key }) =>
           this.taskNamed(child.task).submit(inputOf(child, detachedFrom(path)), { key }),
         );
-        return this.#see(path, submitted.id);
+        return this.#reportValue(path, submitted.id);
       }
       case 'sleep':
         return this.#sleep(statement, path);
@@ -91,13 +96,12 @@ export class Interpreter {
         return this.#wait(statement, path);
       case 'all':
         return Promise.all(statement.branches.map((branch, index) => this.#execute(branch, `${path}.${index}`)));
-      case 'race':
-        return this.#see(
-          path,
-          await Promise.race(
-            statement.branches.map((branch, index) => this.#execute(branch, `${path}.${index}`).then(() => index)),
-          ),
+      case 'race': {
+        const branches = statement.branches.map((branch, index) =>
+          this.#execute(branch, `${path}.${index}`).then(() => index),
         );
+        return this.#reportValue(path, await Promise.race(branches));
+      }
       case 'try':
         return this.#try(statement, path);
       case 'loop':
@@ -117,7 +121,10 @@ export class Interpreter {
         return compare(
           `the values of ${path} in a replay`,
           values,
-          await run.step(path, () => (this.#see(path, values), values)),
+          await run.step(path, () => {
+            this.#reportValue(path, values);
+            return values;
+          }),
         );
       }
       case 'overdue':
@@ -136,7 +143,8 @@ export class Interpreter {
     return this.#owner.program.repairs > 0;
   }
 
-  #see(path: string, value: unknown, isInput = false): void {
+  /** Reports a value that must be the same in every replay. */
+  #reportValue(path: string, value: unknown, isInput = false): void {
     report({ type: 'value-seen', path, value: describe(value), isInput });
   }
 
@@ -164,7 +172,7 @@ export class Interpreter {
     };
   }
 
-  async #sleep({ ms, isAbsolute }: Of<'sleep'>, path: string): Promise<void> {
+  async #sleep({ ms, isAbsolute }: StatementOf<'sleep'>, path: string): Promise<void> {
     const until = new Date(this.run.now().getTime() + ms);
     report({ type: 'wait-reached', path, ms });
     await this.run.sleep(path, isAbsolute ? { until } : { ms });
@@ -173,17 +181,18 @@ export class Interpreter {
       compare(`whether ${path} slept until its date`, Date.now() + 5 >= until.getTime(), true);
   }
 
-  async #wait({ signal, timeoutMs }: Of<'wait'>, path: string): Promise<void> {
+  async #wait({ signal, timeoutMs }: StatementOf<'wait'>, path: string): Promise<void> {
     const ms = timeoutMs ?? Number.MAX_SAFE_INTEGER;
     report({ type: 'wait-reached', path, ms });
     const payload = await this.run.waitFor<Payload>(signal, timeoutMs === undefined ? {} : { timeoutMs });
-    this.#see(path, payload?.id);
+    this.#reportValue(path, payload?.id);
     if (payload === undefined) return report({ type: 'wait-elapsed', path, ms, signal });
     compare(`the payload of ${payload.id}`, payload.value, valueOf(payload.spec, payload.id));
     report({ type: 'signal-read', path, signal: payload.id });
   }
 
-  async #try({ body, isLate }: Of<'try'>, path: string): Promise<unknown> {
+  /** Returns the body's result, or a description of its failure. */
+  async #try({ body, isLate }: StatementOf<'try'>, path: string): Promise<unknown> {
     const running = this.#execute(body, path);
     if (isLate) await this.run.sleep(`${path} first`, { ms: 400 });
     try {

@@ -1,3 +1,5 @@
+// Decides when a fault point in the scheduler's actors fires: at the rate that the seed has drawn, or on the visits
+// that an exercise has chosen.
 import { hostname } from 'node:os';
 import type { FaultPoints } from '../../application/application.js';
 import { application } from '../environment.js';

@@ -4,9 +4,11 @@ import { compare } from '../../application/observations.js';
 
 type Mistakes = readonly (() => unknown)[];
 
+/** Gets a value past the type checker. */
 const wrong = (value: unknown): never => value as never;
 const nothing = (): null => null;
 
+/** Reports the mistakes that do not throw an error with this name. */
 export async function expectErrors(name: string, mistakes: Mistakes): Promise<void> {
   const others: string[] = [];
   for (const [index, mistake] of mistakes.entries()) {

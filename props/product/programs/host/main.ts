@@ -19,15 +19,19 @@ export type HostCalls = Calls & typeof administration;
 
 const ARCHIVE_FOLDER = `${DATA_FOLDER}/archive`;
 
-const booted = readState();
+const stateAtBoot = readState();
 let scheduler: Scheduler | undefined;
 let calls: Calls | undefined;
 
+/** The operator's calls. They work even while the scheduler is stopped. */
 const administration = {
-  /** Changes the machine's state. With `graceMs` it restarts the process, and only the new process reports success. */
+  /**
+   * Changes the machine's state, and restarts the process with this grace period. The operator repeats the call, and
+   * only the new process reports success. If `graceMs` is null, the scheduler reloads its configuration instead.
+   */
   async configure(changes: Partial<HostState> & Pick<HostState, 'change'>, graceMs: number | null): Promise<void> {
     if (changes.change > readState().change) changeState(changes);
-    if (changes.change <= booted.change) return;
+    if (changes.change <= stateAtBoot.change) return;
     if (graceMs === null) {
       prepareSettings();
       return void scheduler?.reload();
@@ -48,7 +52,8 @@ const administration = {
 
 function failureOf(error: unknown): Failure {
   if (error instanceof SchedulerUnavailable) return error.mayHaveHappened ? 'unknown' : 'unavailable';
-  return error instanceof TaskRejected ? 'rejected' : error instanceof DatabaseFailure ? 'unknown' : 'unexpected';
+  if (error instanceof TaskRejected) return 'rejected';
+  return error instanceof DatabaseFailure ? 'unknown' : 'unexpected';
 }
 
 async function respond(line: string): Promise<object> {
@@ -56,7 +61,8 @@ async function respond(line: string): Promise<object> {
   const target = call in administration ? administration : calls;
   if (target === undefined) return { id, failure: 'unavailable', value: 'not started' };
   try {
-    return { id, failure: '', value: (await Reflect.apply(Reflect.get(target, call), target, args)) ?? null };
+    const value: unknown = await Reflect.apply(Reflect.get(target, call), target, args);
+    return { id, failure: '', value: value ?? null };
   } catch (error) {
     return { id, failure: failureOf(error), value: String(error) };
   }
@@ -77,7 +83,7 @@ async function start(): Promise<void> {
   const isApp = application.apps.includes(hostname());
   scheduler = new Scheduler({ ...prepareSettings(), log: reportLog });
   // A member of a cluster has no handlers, and only gets calls for its HTTP API.
-  const tasks = isApp ? new Tasks(scheduler, booted.release) : undefined;
+  const tasks = isApp ? new Tasks(scheduler, stateAtBoot.release) : undefined;
   for (;;) {
     try {
       await scheduler.start();
@@ -88,18 +94,19 @@ async function start(): Promise<void> {
     }
   }
   const cluster = isApp ? application.cluster : undefined;
-  const light = cluster?.usesLightClient
+  const lightClient = cluster?.usesLightClient
     ? new (await import('../../../../tasks/remote/exports.js')).Client(CONNECTION)
     : undefined;
-  if (isApp && application.hasDatabase && readState().change === booted.change) startRelay(light ?? scheduler);
-  calls = new Calls(scheduler, tasks!, light ?? scheduler);
+  if (isApp && application.hasDatabase && readState().change === stateAtBoot.change)
+    startRelay(lightClient ?? scheduler);
+  calls = new Calls(scheduler, tasks, lightClient ?? scheduler);
 }
 
 process.on('uncaughtExceptionMonitor', (error) => report({ type: 'uncaught', message: error.stack ?? String(error) }));
-if (booted.backup !== '') await restore(booted.backup);
-if (booted.archive !== 'kept') {
+if (stateAtBoot.backup !== '') await restore(stateAtBoot.backup);
+if (stateAtBoot.archive !== 'kept') {
   rmSync(ARCHIVE_FOLDER, { recursive: true, force: true });
-  if (booted.archive === 'damaged') {
+  if (stateAtBoot.archive === 'damaged') {
     mkdirSync(ARCHIVE_FOLDER, { recursive: true });
     writeFileSync(`${ARCHIVE_FOLDER}/runs.sqlite`, Buffer.alloc(8_192, 'damaged'));
   }
@@ -109,13 +116,12 @@ createServer((socket) => {
   socket.on('error', () => undefined);
   createInterface({ input: socket })
     .on('error', () => undefined)
-    .on(
-      'line',
-      (line) =>
-        line === '' ||
-        void respond(decodeURIComponent(line)).then((response) =>
-          socket.write(`${encodeURIComponent(JSON.stringify(response))}\n`),
-        ),
-    );
+    .on('line', (line) => {
+      // An empty line only tests the connection.
+      if (line === '') return;
+      void respond(decodeURIComponent(line)).then((response) =>
+        socket.write(`${encodeURIComponent(JSON.stringify(response))}\n`),
+      );
+    });
 }).listen(CALL_PORT);
-if (!booted.isStopped) await start();
+if (!stateAtBoot.isStopped) await start();

@@ -1,4 +1,5 @@
-// Short conversations with the parts of the library that jobs do not use. `id` is new in each try.
+// A probe is a short script that uses a part of the library that jobs do not use. It runs during the faults, and the
+// user repeats it until it gets through, with a new `id` each time. The task `days` returns its input as a number.
 
 import { SchedulerUnavailable, TaskFailed, type Scheduler } from '../../../../tasks/index.js';
 import type { Probe } from '../../application/application.js';

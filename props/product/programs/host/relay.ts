@@ -1,4 +1,5 @@
-// The application's outbox relay, with a log of its queries.
+// The application's outbox relay. It reports the rows that it reads. In some seeds it holds back the first rows until
+// the user asks for them, which is after the store has forgotten their runs.
 import type { Queryable, Scheduler } from '../../../../tasks/index.js';
 import { hostname } from 'node:os';
 import { report } from '../../application/observations.js';
@@ -11,7 +12,7 @@ let delaysRows = application.cluster?.delaysRows === true && hostname() === 'app
 let deliver: (() => void) | undefined;
 
 export function startRelay(client: Pick<Scheduler, 'relay'>): void {
-  client.relay(logged(throughDriver(pool())), delaysRows ? { pollMs: 300 } : {});
+  client.relay(withReports(throughDriver(pool())), delaysRows ? { pollMs: 300 } : {});
 }
 
 export function hasLateRows(): boolean {
@@ -23,15 +24,16 @@ export function deliverLateRows(): void {
   deliver?.();
 }
 
-function logged(driver: Queryable): Queryable {
+function withReports(driver: Queryable): Queryable {
   if (typeof driver !== 'function') return driver;
   return async (text, values) => {
     const startMs = performance.now();
     const rows = await driver(text, values);
     const runIds = [...(JSON.stringify(rows).match(RUN_ID) ?? [])];
     if (runIds.length > 0) report({ type: 'rows-read', runIds, tookMs: performance.now() - startMs });
-    // The store remembers a run with a key for days.
-    if (delaysRows && runIds.some((id) => !id.includes('~'))) await new Promise<void>((resolve) => (deliver = resolve));
+    // The store remembers a run with a key (a `~` in its id) for days, so only a run without one is worth holding back.
+    const hasRunWithoutKey = runIds.some((id) => !id.includes('~'));
+    if (delaysRows && hasRunWithoutKey) await new Promise<void>((resolve) => (deliver = resolve));
     return rows;
   };
 }

@@ -1,3 +1,4 @@
+// The settings of this host's scheduler, which follow from the application and from the operator's changes.
 import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { SchedulerSettings } from '../../../../tasks/index.js';

@@ -6,10 +6,11 @@ import { application } from '../environment.js';
 /** What the operator has set up on this machine. It survives crashes. */
 export interface HostState {
   readonly release: Release;
+  /** How often each job has been repaired. */
   readonly repairs: Readonly<Record<string, number>>;
   readonly peers: readonly string[];
   readonly isStopped: boolean;
-  /** A backup, in base64, to restore before the next start. */
+  /** A backup, in base64, to restore before the next start. Empty if there is none. */
   readonly backup: string;
   readonly archive: ArchiveFate;
   /** If set, the archive keeps runs for only an hour, or keeps only a megabyte of them. */
@@ -28,6 +29,7 @@ export function readState(): HostState {
   return { release: 'original', repairs: {}, peers: members, isStopped, backup: '', archive: 'kept', change: 0 };
 }
 
+/** Writes the changes atomically and durably. */
 export function changeState(changes: Partial<HostState>): void {
   writeFileSync(`${FILE}.new`, JSON.stringify({ ...readState(), ...changes }), { flush: true });
   renameSync(`${FILE}.new`, FILE);

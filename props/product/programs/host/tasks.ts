@@ -12,6 +12,7 @@ import {
   type Task,
   type TaskOptions,
 } from '../../../../tasks/index.js';
+import { itemAt, required } from '../../../required.js';
 import { MANY_ATTEMPTS, type Release, type TaskSpec } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { describe } from '../../application/values.js';
@@ -24,6 +25,7 @@ class Money {
   readonly cents = 5;
 }
 
+/** Makes a Standard Schema that rejects an input if `parse` returns undefined. */
 export function schemaOf<T>(parse: (value: unknown) => T | undefined): StandardSchemaV1<unknown, T> {
   const validate = async (given: unknown): Promise<StandardSchemaV1.Result<T>> => {
     // A schema may be asynchronous, so two calls can end in either order.
@@ -34,6 +36,7 @@ export function schemaOf<T>(parse: (value: unknown) => T | undefined): StandardS
   return { '~standard': { version: 1, vendor: 'product', validate } };
 }
 
+/** A task's options, with the schema that its specification names. */
 export function optionsOf({ options, schema }: TaskSpec): TaskOptions {
   const generated = (): unknown[] => [randomUUID(), ...(schema === 'instance' ? [new Money(), { pattern: /a/ }] : [])];
   const parse = (input: unknown): unknown =>
@@ -41,6 +44,7 @@ export function optionsOf({ options, schema }: TaskSpec): TaskOptions {
   return { ...options, ...(schema !== undefined && { schema: schemaOf(parse) }) };
 }
 
+/** The seed's generated tasks, and a few fixed ones for probes and operations. */
 export class Tasks {
   readonly cart: Task<null, unknown>;
   /** Returns its input, which defaults to 30. */
@@ -69,7 +73,7 @@ export class Tasks {
       );
   }
 
-  readonly named = (name: string): Task<Input, unknown> => this.#generated.get(name)!;
+  readonly named = (name: string): Task<Input, unknown> => required(this.#generated.get(name), `the task ${name}`);
 
   #register(task: TaskSpec): Task<Input, unknown> {
     const { scheduler, release } = this;
@@ -104,7 +108,7 @@ function handleBatch(inputs: Input[], { runs, signal }: BatchContext): Promise<u
   signal.addEventListener('abort', () =>
     compare('the number of live runs in an aborted batch', runs.filter((run) => !run.signal.aborted).length, 0),
   );
-  return inputs.map((input, index) => handle(input, runs[index]!).catch((error: unknown) => error));
+  return inputs.map((input, index) => handle(input, itemAt(runs, index)).catch((error: unknown) => error));
 }
 
 function waitForNextRelease({ path }: Input): never {

@@ -8,6 +8,7 @@ import {
   type HandlerContext,
   type RunningStepContext,
 } from '../../../../tasks/index.js';
+import { itemAt } from '../../../required.js';
 import { LONG_WORK_MS, POSTPONE_MS, taskOf, type Program, type Work } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { valueOf } from '../../application/values.js';
@@ -49,6 +50,7 @@ export function inputOf(program: Program, path: string): Input {
   return { path, program: JSON.stringify(program), value: valueOf(program.input, path) };
 }
 
+/** Checks that an input has arrived intact, and returns its run. */
 export function readInput(input: Input, dueAt: Date | undefined): Owner {
   const program = JSON.parse(input.program) as Program;
   compare(`the input of ${input.path}`, input.value, valueOf(program.input, input.path));
@@ -61,9 +63,10 @@ export function handle(input: Input, context: HandlerContext): Promise<unknown> 
   const owner = readInput(input, context.dueAt);
   const path = context.shard === undefined ? owner.path : `${owner.path}/${context.shard.index}`;
   if (context.checkpoint !== undefined) compare(`the checkpoint of ${path}`, context.checkpoint, new Set([path]));
-  return perform(owner, path, owner.program.work[0]!, context as Context);
+  return perform(owner, path, itemAt(owner.program.work, 0), context as Context);
 }
 
+/** Does and reports one piece of work: it logs, sleeps, misbehaves as drawn, has its effect and sleeps again. */
 export async function perform(
   owner: Owner,
   path: string,
@@ -94,8 +97,7 @@ export async function perform(
   try {
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
     if (ms === LONG_WORK_MS) context.progress(new Set([path]));
-    const repairs = work.behaviour === 'broken' ? (readState().repairs[rootOf(path)] ?? 0) : Infinity;
-    if (repairs < owner.program.repairs) throw new PermanentFailure('broken');
+    if (work.behaviour === 'broken' && !isRepaired(owner, path)) throw new PermanentFailure('broken');
     // An attempt that never reached a worker has a number, but does not count against `maxAttempts`.
     const isFirst = attempt === 1 || taskOf(application, owner.program).options.retry?.maxAttempts === 1;
     await misbehave(path, work, isFirst, context);
@@ -107,10 +109,14 @@ export async function perform(
     report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : 'returned' });
     return valueOf(work.result, path);
   } catch (error) {
-    const isPostponed = error instanceof RetryLater || error instanceof Snooze;
-    report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : isPostponed ? 'postponed' : 'threw' });
+    const outcome = error instanceof RetryLater || error instanceof Snooze ? 'postponed' : 'threw';
+    report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : outcome });
     throw error;
   }
+}
+
+function isRepaired({ program }: Owner, path: string): boolean {
+  return (readState().repairs[rootOf(path)] ?? 0) >= program.repairs;
 }
 
 async function misbehave(

@@ -1,3 +1,5 @@
+// Builds a generated workflow. Its first step returns `LIST`, and each later step uses one kind of step that the
+// library has.
 import type {
   HandlerContext,
   RunningStepContext,
@@ -5,6 +7,7 @@ import type {
   Workflow,
   WorkflowOptions,
 } from '../../../../tasks/index.js';
+import { itemAt, required } from '../../../required.js';
 import { MANY_ATTEMPTS, type TaskSpec, type Work, type WorkflowStep } from '../../application/application.js';
 import { LIST } from '../../application/expected.js';
 import { describe, NO_VALUE } from '../../application/values.js';
@@ -58,37 +61,38 @@ function addStep(
     return perform(
       owner,
       `${owner.path}/${id}${suffix}`,
-      owner.program.work[index]!,
+      itemAt(owner.program.work, index),
       context as RunningStepContext,
       hasUndo,
     );
   };
-  const plain = async (input: Input, before: Record<string, unknown>, context: HandlerContext): Promise<unknown> => [
-    await work(input, context),
-    describe(before[after]),
-  ];
+  const plainStep = async (
+    input: Input,
+    before: Record<string, unknown>,
+    context: HandlerContext,
+  ): Promise<unknown> => [await work(input, context), describe(before[after])];
   const echo = <T>() => scheduler.workflow<T>(`echo-${id}`).step('echo', [], (element) => element, OPTIONS);
   switch (kind) {
     case 'step':
-      return workflow.step(id, [after], plain, {
+      return workflow.step(id, [after], plainStep, {
         ...OPTIONS,
         ...(hasUndo && { undo: (input, _result, context) => undoStep(id, input, context) }),
       });
     case 'taken':
-      return workflow.stepIf(id, [after], TRUE_CONDITION as never, plain, OPTIONS);
+      return workflow.stepIf(id, [after], TRUE_CONDITION as never, plainStep, OPTIONS);
     case 'skipped':
-      return workflow.stepIf(id, [after], FALSE_CONDITION as never, plain, OPTIONS);
+      return workflow.stepIf(id, [after], FALSE_CONDITION as never, plainStep, OPTIONS);
     case 'join':
-      return workflow.join(id, [after], plain, OPTIONS);
+      return workflow.join(id, [after], plainStep, OPTIONS);
     case 'always':
       return workflow.always(
         id,
         [after],
-        async (input, ends, context) => [await work(input, context), ends[after]!.state],
+        async (input, ends, context) => [await work(input, context), required(ends[after], after).state],
         OPTIONS,
       );
     case 'on-failure':
-      return workflow.onFailure(id, [after], plain, OPTIONS);
+      return workflow.onFailure(id, [after], plainStep, OPTIONS);
     case 'each':
       return workflow.each(id, after, (element, input, context) => work(input, context, `.${element.id}`), {
         ...OPTIONS,
@@ -99,7 +103,7 @@ function addStep(
         id,
         [after],
         LIST.length,
-        (input, _before, context) => work(input, context, `.${LIST[context.shard.index]!.id}`),
+        (input, _before, context) => work(input, context, `.${itemAt(LIST, context.shard.index).id}`),
         OPTIONS,
       );
     case 'nested':

@@ -1,4 +1,5 @@
-// Replaces runtime/node/requests/tunable.ts.
+// Replaces runtime/node/requests/tunable.ts. It shrinks the product's batches and timeouts, so that a short seed
+// exceeds them.
 import { application } from '../environment.js';
 
 export function tunableCount(count: number): number {

@@ -1,6 +1,7 @@
 // Reads the history after all jobs have ended. The properties compare the responses with what happened.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { itemAt } from '../../../required.js';
 import type { Job } from '../../application/application.js';
 import { report } from '../../application/observations.js';
 import { application } from '../environment.js';
@@ -15,16 +16,18 @@ const auditor = new Caller('audit');
 export async function drain(): Promise<void> {
   await waitForOutbox();
   let emptyPolls = 0;
+  // A run that moves between states can be missing from one poll, so two in a row must be empty.
   await waitUntil(async () => {
     const lists = await Promise.all(
       (['PENDING', 'RUNNING'] as const).map((state) => auditor.insist('list', { state })),
     );
     const [open] = lists.flatMap(({ runs }) => runs);
     emptyPolls = open === undefined ? emptyPolls + 1 : 0;
-    return emptyPolls > 1 ? '' : `the end of ${open?.runId}`;
+    return emptyPolls > 1 ? undefined : `the end of ${open?.runId}`;
   });
   const { capacityBytes = 0 } = application;
-  for (let count = capacityBytes > 0 ? 7 : 1; count > 0; count--) await auditor.insist('fill', capacityBytes / 5);
+  const fillCount = capacityBytes > 0 ? 7 : 1;
+  for (let count = 0; count < fillCount; count++) await auditor.insist('fill', capacityBytes / 5);
 }
 
 export async function audit(jobs: readonly Job[]): Promise<void> {
@@ -33,7 +36,7 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
   report({ type: 'phase', phase: 'audit' });
   report({ type: 'clock-read', wallMs: Date.now() });
   const { runs } = await auditor.insist('list', {});
-  const middle = runs[randomInt(runs.length || 1)];
+  const sample = runs[randomInt(runs.length || 1)];
   const searches: Search[] = [
     ...(['SUCCEEDED', 'FAILED', 'CANCELLED'] as const).map((state) => ({ state })),
     { namespace: 'acme' },
@@ -41,26 +44,18 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
     { error: '100% REFUSED' },
     { attributes: { plan: 'beta' } },
     { key: jobs.find(({ options }) => options.key)?.options.key ?? 'none' },
-    ...(middle ? [{ task: middle.task }, { sinceMs: middle.endedMs }, { untilMs: middle.endedMs }] : []),
+    ...(sample ? [{ task: sample.task }, { sinceMs: sample.endedMs }, { untilMs: sample.endedMs }] : []),
   ];
-  const anySearch = (): Search => searches[randomInt(searches.length)]!;
+  const anySearch = (): Search => itemAt(searches, randomInt(searches.length));
   const combined = Array.from({ length: application.cluster ? 2 : 5 }, () => ({ ...anySearch(), ...anySearch() }));
   const chosen = searches.filter(({ state }) => !application.cluster || state !== undefined || randomInt(3) === 0);
+  const notifications = runs.filter(({ task }) => task.endsWith('.on-failure'));
+  const withoutEmptyRange = combined.filter(({ sinceMs, untilMs }) => !sinceMs || !untilMs);
+  const jobAt = (path: string): Job | undefined => jobs.find(({ id }) => id === path);
   await Promise.all([
-    ...runs
-      .filter(({ task }) => task.endsWith('.on-failure'))
-      .slice(0, 1)
-      .map(({ runId }) => auditor.retrying(TRANSIENT, 'logs', runId, {})),
-    ...[...chosen, ...combined.filter(({ sinceMs, untilMs }) => !sinceMs || !untilMs)].map((search) =>
-      auditor.insist('list', search),
-    ),
-    ...[...endedRuns].map(([runId, path]) =>
-      auditRun(
-        runId,
-        path,
-        jobs.find(({ id }) => id === path),
-      ),
-    ),
+    ...notifications.slice(0, 1).map(({ runId }) => auditor.retrying(TRANSIENT, 'logs', runId, {})),
+    ...[...chosen, ...withoutEmptyRange].map((search) => auditor.insist('list', search)),
+    ...[...endedRuns].map(([runId, path]) => auditRun(runId, path, jobAt(path))),
   ]);
   if (application.hasDatabase) await auditor.insist('effects');
   for (const route of ['history/tasks', 'history/series', 'status']) await anyMember(route)?.once('http', 'GET', route);

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { itemAt, required } from '../../../required.js';
 import { report, type Failure } from '../../application/observations.js';
 import { application, CALL_PORT } from '../environment.js';
 import type { HostCalls } from '../host/main.js';
@@ -10,6 +11,7 @@ import { FAULT_MS } from '../../application/application.js';
 
 export type CallName = keyof HostCalls;
 export type ValueOf<Name extends CallName> = Awaited<ReturnType<HostCalls[Name]>>;
+/** `failure` is empty if the call succeeded. */
 type Reply<Value = unknown> = { failure: ''; value: Value } | { failure: Failure; value: string };
 
 const RETRY_MS = 400;
@@ -32,6 +34,7 @@ const connections = new Map<string, Connection>();
 /** The calls that the user is waiting for, to explain a run that does not finish. */
 export const unfinished = new Set<{ text: string }>();
 
+/** Carries calls as lines of JSON. If it breaks, they fail as `unknown`, or as `unavailable` if it never opened. */
 class Connection {
   readonly #socket: Socket;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
@@ -51,7 +54,7 @@ class Connection {
       .on('line', (line) => {
         if (this.#socket.readableEnded) return;
         const { id, ...reply } = JSON.parse(decodeURIComponent(line)) as Reply & { id: number };
-        this.#waiting.get(id)!(reply);
+        required(this.#waiting.get(id), `call ${id}`)(reply);
         this.#waiting.delete(id);
       });
   }
@@ -100,27 +103,37 @@ export class Caller {
 
   /** Repeats an idempotent call until it succeeds. */
   async insist<Name extends CallName>(call: Name, ...args: Parameters<HostCalls[Name]>): Promise<ValueOf<Name>> {
-    return (await this.retrying(['unavailable', 'unknown', 'rejected', 'unexpected'], call, ...args))!;
+    const value = await this.retrying(['unavailable', 'unknown', 'rejected', 'unexpected'], call, ...args);
+    return required(value, `the result of ${call}`);
+  }
+
+  /** Waits until the scheduler responds to a read. */
+  untilServing(): Promise<unknown> {
+    return this.insist('inspect', 'days=unknown');
   }
 
   protected send(call: CallName, args: unknown): Promise<Reply> {
-    const { host = application.apps[randomInt(application.apps.length)]! } = this;
-    if (!connections.has(host)) connections.set(host, new Connection(host));
-    return connections.get(host)!.send(call, args);
+    const { host = itemAt(application.apps, randomInt(application.apps.length)) } = this;
+    const connection = connections.get(host) ?? new Connection(host);
+    connections.set(host, connection);
+    return connection.send(call, args);
   }
 }
 
+/** The customers' calls in flight that may change something. */
 const writes = new Set<Promise<unknown>>();
+/** The latest backup and restore. */
 let maintenance: Promise<void> | undefined;
 
 /** A caller that stays away between a backup and its restore, so that the restore loses nothing that it was told. */
 export class Customer extends Caller {
   protected override async send(call: CallName, args: unknown): Promise<Reply> {
-    const known = maintenance;
-    if (known !== undefined) await known;
+    const maintenanceBefore = maintenance;
+    if (maintenanceBefore !== undefined) await maintenanceBefore;
     const sent = super.send(call, args);
+    // A read may wait for a long time, so it does not hold up a backup. It is repeated if one has started since.
     if (call === 'result' || call === 'logs')
-      return sent.then((reply) => (known === maintenance ? reply : this.send(call, args)));
+      return sent.then((reply) => (maintenanceBefore === maintenance ? reply : this.send(call, args)));
     writes.add(sent);
     return sent.finally(() => writes.delete(sent));
   }
@@ -130,10 +143,13 @@ export function withoutCustomers(work: () => Promise<void>): Promise<void> {
   return (maintenance = Promise.all(writes).then(work));
 }
 
-/** Polls until `read` returns an empty string. Any other string says what is missing. */
-export async function waitUntil(read: () => Promise<string>): Promise<void> {
+/** Polls until `findMissing` returns undefined. A string says what is still missing. */
+export async function waitUntil(findMissing: () => Promise<string | undefined>): Promise<void> {
   const entry = { text: '' };
   unfinished.add(entry);
-  while ((entry.text = await read()) !== '') await sleep(2 * RETRY_MS);
+  for (let missing = await findMissing(); missing !== undefined; missing = await findMissing()) {
+    entry.text = missing;
+    await sleep(2 * RETRY_MS);
+  }
   unfinished.delete(entry);
 }

@@ -29,12 +29,13 @@ export async function runJob(job: Job): Promise<void> {
     await Promise.all(accepted.map(({ path, runId }) => follow(job, new Customer(path), runId)));
 }
 
+/** Repeats a failed submission only if that is safe: with a lasting key, or after a failure that had no effect. */
 async function submit(job: Job, path: string, paths: readonly string[]): Promise<ValueOf<'submit'>> {
   const user = new Customer(path);
   if (job.options.key !== undefined && !reusesKeys(taskOf(application, job.program)))
     return user.insist('submit', job, paths);
-  // A `submitMany` that fails may have submitted some of its inputs.
-  if (paths.length > 1) await user.insist('inspect', 'days=unknown');
+  // A `submitMany` that fails may have submitted some of its inputs. So it waits for the scheduler, and is sent once.
+  if (paths.length > 1) await user.untilServing();
   return (await user.retrying(paths.length > 1 ? [] : WITHOUT_EFFECT, 'submit', job, paths)) ?? [];
 }
 
@@ -44,20 +45,19 @@ export async function awaitResult(user: Customer, runId: string): Promise<string
   return state;
 }
 
+/** Plays the job's story for one of its runs. */
 async function follow(job: Job, user: Customer, runId: string): Promise<void> {
   const { story } = job;
   if (job.via === 'commit')
     await waitUntil(async () =>
-      (await user.insist('inspect', runId)).state === 'MISSING' ? `the relay of ${runId}` : '',
+      (await user.insist('inspect', runId)).state === 'MISSING' ? `the relay of ${runId}` : undefined,
     );
   const [state] = await Promise.all([
     awaitResult(user, runId),
     sendSignals(job, user, runId),
     job.followsLog && story.kind !== 'burst' && user.retrying(TRANSIENT, 'logs', runId, { follow: true }),
     story.kind === 'cancel' &&
-      (story.afterMs === undefined ? user.once('result', runId) : sleep(story.afterMs)).then(() =>
-        cancel(user, runId, story.force),
-      ),
+      untilCancellation(user, runId, story.afterMs).then(() => cancel(user, runId, story.force)),
   ]);
   if (story.kind === 'repeat') {
     const again = new Customer(copyOf(job.id, 1));
@@ -66,10 +66,16 @@ async function follow(job: Job, user: Customer, runId: string): Promise<void> {
   } else if (state === 'FAILED') await repair(job, user, runId, 1);
 }
 
+function untilCancellation(user: Customer, runId: string, afterMs: number | undefined): Promise<unknown> {
+  return afterMs === undefined ? user.once('result', runId) : sleep(afterMs);
+}
+
+/** After a refusal it reads the state, which `onlyEndedRunsRefuse` checks. */
 async function cancel(user: Customer, runId: string, force: boolean): Promise<void> {
   if (!(await user.insist('cancel', runId, force))) await user.insist('state', runId);
 }
 
+/** Repairs the job and retries its run, until the program has had all the repairs that it needs. */
 async function repair(job: Job, user: Customer, runId: string, count: number): Promise<void> {
   const { id, story, program } = job;
   if (count > program.repairs) return;
@@ -85,15 +91,17 @@ async function sendSignals(job: Job, user: Customer, runId: string): Promise<voi
     await sleep(afterMs);
     await user.insist('inspect', runId);
     // A webhook may be delivered twice. A run that has ended rejects the signal.
-    for (let copies = afterMs % 2; copies >= 0; copies--)
-      if ((await user.retrying(TRANSIENT, 'signal', runId, job, index)) === undefined)
-        await user.insist('state', runId);
+    const deliveries = 1 + (afterMs % 2);
+    for (let count = 0; count < deliveries; count++) {
+      const accepted = await user.retrying(TRANSIENT, 'signal', runId, job, index);
+      if (accepted === undefined) await user.insist('state', runId);
+    }
   }
 }
 
 async function schedule(job: Job, ticks: number): Promise<void> {
   const user = new Customer(job.id);
-  await user.insist('inspect', 'days=unknown');
+  await user.untilServing();
   const startMs = 1_000 * Math.ceil(Date.now() / 1_000 + 0.5);
   if ((await user.retrying(TRANSIENT, 'schedule', job, startMs)) === undefined) return;
   await sleep(1_000 * ticks + 1_000);

@@ -34,15 +34,19 @@ const exercises: Exercise[] = [];
 const runningJobs: Promise<unknown>[] = [];
 const operations: Promise<unknown>[] = [];
 
+// The simulator sends the workload as messages.
 process.on('message', (text: string) => {
   const item = JSON.parse(text) as Job | Operation;
-  if (item.kind === 'exercise') return void exercises.push(item.exercise);
-  // The deadlines of signals can only be checked without faults, so the user fills the cart a second time.
-  if (item.kind === 'cart') calmWork.push(() => operate(item));
-  if (item.kind !== 'job') return void operations.push(operate(item));
-  jobs.push(item);
-  if (item.awaitsCalm) calmWork.push(() => runJob(item));
-  else runningJobs.push(runJob(item));
+  if (item.kind === 'exercise') exercises.push(item.exercise);
+  else if (item.kind === 'job') {
+    jobs.push(item);
+    if (item.awaitsCalm) calmWork.push(() => runJob(item));
+    else runningJobs.push(runJob(item));
+  } else {
+    // The deadlines of signals can only be checked without faults, so the user fills the cart a second time.
+    if (item.kind === 'cart') calmWork.push(() => operate(item));
+    operations.push(operate(item));
+  }
 });
 
 // The receiver of failure notifications.
@@ -64,6 +68,7 @@ createServer((request, response) => {
     );
 }).listen(80);
 
+/** Runs `work`. If no run ends for `stallMs`, it ends the simulation with a list of what is unfinished. */
 async function withinDeadline(work: () => Promise<void>, stallMs = STALL_MS): Promise<void> {
   let progress = { count: endedRuns.size, atMs: performance.now() };
   const timer = setInterval(() => {
@@ -75,6 +80,7 @@ async function withinDeadline(work: () => Promise<void>, stallMs = STALL_MS): Pr
   clearInterval(timer);
 }
 
+/** Lets the relay of `app1` see the rows that it has held back, once the store has forgotten their runs. */
 async function deliverLateRows(): Promise<void> {
   const host = new Caller('operator', 'app1');
   if (!(await host.insist('hasLateRows'))) return;
@@ -91,6 +97,7 @@ async function exercise(name: Exercise): Promise<void> {
   await new Caller(name, application.apps[0]).insist('exercise', name);
 }
 
+// The phases of a seed: faults, calm, audit and exercises.
 await sleep(FAULT_MS);
 await withinDeadline(async () => {
   await Promise.all([...operations, finishOperations()]);

@@ -13,6 +13,7 @@ let cartItemCount = 0;
 let lastProcedure: Promise<unknown> = Promise.resolve();
 const releases: Release[] = [];
 const pausedTasks = new Set<string>();
+/** The current members. Replacing a member changes them. */
 export let { members } = application;
 
 export async function operate(operation: Exclude<Operation, { kind: 'exercise' }>): Promise<unknown> {
@@ -38,7 +39,7 @@ export async function operate(operation: Exclude<Operation, { kind: 'exercise' }
       let tries = 0;
       const user = new Customer(operation.probe);
       const probe = (): Promise<void> =>
-        waitUntil(async () => (await user.once('probe', operation.probe, `probe${tries++}`)).value ?? '');
+        waitUntil(async () => (await user.once('probe', operation.probe, `probe${tries++}`)).value ?? undefined);
       // A backup waits for an empty outbox, so it must not start between two tries of this probe.
       return operation.probe === 'rejected-rows' ? inTurn(probe) : probe();
     }
@@ -87,13 +88,15 @@ export async function resumeTasks(): Promise<void> {
 
 export async function waitForOutbox(): Promise<void> {
   if (application.hasDatabase)
-    await waitUntil(async () => ((await operator.insist('outboxSize')) > 0 ? 'rows in the outbox' : ''));
+    await waitUntil(async () => ((await operator.insist('outboxSize')) > 0 ? 'rows in the outbox' : undefined));
 }
 
+/** Runs procedures one after another. */
 function inTurn(procedure: () => Promise<void>): Promise<unknown> {
   return (lastProcedure = lastProcedure.then(procedure));
 }
 
+/** Changes the state of hosts and restarts them. If `graceMs` is null, they reload their configuration instead. */
 export async function configure(
   hosts: readonly string[],
   changes: Partial<HostState>,
@@ -119,16 +122,16 @@ function handOver(to: string): Promise<void> {
   return waitUntil(async () => {
     for (const member of members) await new Caller('members', member).once('http', 'POST', `members/${to}/hand-over`);
     const { body } = await new Caller('members', to).insist('http', 'GET', 'status');
-    return (body as { role?: string }).role === 'leader' ? '' : `the hand-over to ${to}`;
+    return (body as { role?: string }).role === 'leader' ? undefined : `the hand-over to ${to}`;
   });
 }
 
-/** Without `stopsFirst`, the old member keeps running, and clients can still reach it. */
+/** Replaces n3 with n4. Without `stopsFirst`, the old member keeps running, and clients can still reach it. */
 async function replaceMember({ stopsFirst, viaLearner }: Operation & { kind: 'replace' }): Promise<void> {
   const admin = new Caller('members', 'n1');
   const peers = [...members, 'n4'];
   // A new cluster needs all of its members once.
-  await operator.insist('inspect', 'days=unknown');
+  await operator.untilServing();
   if (stopsFirst) await configure(['n3'], { isStopped: true }, 5_000);
   await configure(stopsFirst ? ['n1', 'n2'] : members, { peers }, null);
   await configure(['n4'], { peers, isStopped: false }, 0);
@@ -137,7 +140,9 @@ async function replaceMember({ stopsFirst, viaLearner }: Operation & { kind: 're
     waitUntil(async () => {
       const { body: refusal } = await admin.insist('http', 'POST', `members/${route}`);
       const { body } = await admin.insist('http', 'GET', 'members');
-      return describe(body) === describe({ members: all, learners }) ? '' : `${route}: ${JSON.stringify(refusal)}`;
+      return describe(body) === describe({ members: all, learners })
+        ? undefined
+        : `${route}: ${JSON.stringify(refusal)}`;
     });
   if (!viaLearner) return change('n3/replace?by=n4', members);
   await change('n4/add?as=learner', peers, ['n4']);
@@ -153,7 +158,7 @@ async function backUpAndRestore(cancelsFirst: boolean): Promise<void> {
   await waitUntil(async () => {
     const { status, body, lacksHistory } = await admin.insist('http', 'POST', 'backup');
     backup = body as string;
-    return status === 200 && !lacksHistory ? '' : 'a complete backup';
+    return status === 200 && !lacksHistory ? undefined : 'a complete backup';
   });
   // This is the mistake that the restore reverts. It is forced, because a restore cannot revert a compensation.
   const { runs } = await operator.insist('list', { state: 'PENDING' });

@@ -15,6 +15,7 @@ const SCHEDULE_ID = /^(j|probe)\d+$/;
 const operator = new Caller('pruning');
 
 export async function pruneArchive(): Promise<void> {
+  // Pruning must spare the last runs of schedules.
   const ticks = ticksAmong(await operator.insist('list', {}));
   await configure(application.members, { archiveLimit: 'size' }, 0);
   const sinceMs = Date.now();
@@ -33,6 +34,7 @@ export async function pruneArchive(): Promise<void> {
   compare('the number of expired runs', old.runs.filter(({ task }) => !SCHEDULE_ID.test(task)).length, 0);
 }
 
+/** The id of a scheduled run has an `@` before the time of its tick. */
 function ticksAmong({ runs }: ValueOf<'list'>): string[] {
   return runs.map(({ runId }) => runId).filter((runId) => runId.includes('@'));
 }

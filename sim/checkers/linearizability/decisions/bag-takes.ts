@@ -29,12 +29,12 @@ export function decideBag(operations: readonly Operation[], initial: readonly Pl
     return entry;
   };
   for (const value of initial) entryOf(value).enqueued.push(INITIAL_ENQUEUE);
-  let isHard = false;
+  let needsSearch = false;
   for (const operation of operations) {
     if (operation.f === 'enqueue') entryOf(operation.argument).enqueued.push(operation);
     else if (!isOpen(operation)) {
       for (const value of takenBy(operation)) entryOf(value).taken.push(operation);
-      isHard ||= operation.f === 'dequeue' && (operation.result === undefined || operation.result === null);
+      needsSearch ||= operation.f === 'dequeue' && (operation.result === undefined || operation.result === null);
     }
   }
   for (const entry of entries.values()) {
@@ -42,7 +42,7 @@ export function decideBag(operations: readonly Operation[], initial: readonly Pl
     if (refutation !== undefined) return refutation;
   }
   const lost = findLost([...entries.values()], operations);
-  return lost ?? (isHard ? undefined : 'legal');
+  return lost ?? (needsSearch ? undefined : 'legal');
 }
 
 /** Returns the values that a dequeue or drain returned. */

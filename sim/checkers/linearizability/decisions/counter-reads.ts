@@ -1,9 +1,9 @@
 import { wholeNumberOf, type Operation } from '../../histories/index.js';
 import type { Decision, Refutation } from './decision.js';
-import { Amounts } from './amounts.js';
-import { findUnplaced } from './counted.js';
+import { UnequalAdds } from './unequal-adds.js';
+import { findUnplaced } from './add-tracker.js';
 import { eventsOf } from './events.js';
-import { Ticks } from './ticks.js';
+import { EqualAdds } from './equal-adds.js';
 
 type AmountOf = (add: Operation) => bigint;
 
@@ -90,10 +90,10 @@ function placeReads(
     sums.set(read, Number(sum));
   }
   if (areAlike) {
-    const ticks = new Ticks(adds);
-    const read = findUnplaced(ticks, adds, sums);
+    const tracker = new EqualAdds(adds);
+    const read = findUnplaced(tracker, adds, sums);
     if (read === undefined) return 'legal';
-    const certain = initial + BigInt(ticks.certain) * unit;
+    const certain = initial + BigInt(tracker.certain) * unit;
     return refuted(
       read,
       certain,
@@ -101,7 +101,7 @@ function placeReads(
     );
   }
   const amounts = new Map(adds.map((add) => [add, Number(amountOf(add) / divisor)]));
-  return findUnplaced(new Amounts(amounts), adds, sums) === undefined ? 'legal' : undefined;
+  return findUnplaced(new UnequalAdds(amounts), adds, sums) === undefined ? 'legal' : undefined;
 }
 
 function refuted(culprit: Operation, state: bigint, reason: string): Refutation {

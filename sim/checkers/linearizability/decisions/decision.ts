@@ -32,12 +32,15 @@ export function decideFirst(decide: Decide, operations: readonly Operation[], go
     operations.filter((operation) => !isOpen(operation)).map(({ returnedAt }) => returnedAt),
   );
   ends.sort();
-  let [legal, illegal] = [-1, ends.length - 1];
+  let legal = -1;
+  let illegal = ends.length - 1;
   while (illegal - legal > 1 && goesOn()) {
     const middle = (legal + illegal) >> 1;
     const sooner = decide(until(operations, ends[middle] ?? 0));
-    if (typeof sooner === 'object') [found, illegal] = [sooner, middle];
-    else legal = middle;
+    if (typeof sooner === 'object') {
+      found = sooner;
+      illegal = middle;
+    } else legal = middle;
   }
   return illegal - legal === 1 ? endingWith(found, operations, ends[illegal] ?? 0) : found;
 }

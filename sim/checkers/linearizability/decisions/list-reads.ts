@@ -23,8 +23,8 @@ export function decideList(operations: readonly Operation[], initial: readonly P
     .filter(({ f, result }) => f !== 'append' && result !== undefined)
     .sort((left, right) => listOf(left).length - listOf(right).length);
   const keys = keysOf(reads.at(-1), initial);
-  const odd = findInvalidRead(reads, keys, appends, initial);
-  return odd ?? placeInTime(reads, keys, appends, initial.length) ?? 'legal';
+  const invalid = findInvalidRead(reads, keys, appends, initial);
+  return invalid ?? placeInTime(reads, keys, appends, initial.length) ?? 'legal';
 }
 
 /** Returns the result of a read. nil means the empty list. */
@@ -72,16 +72,20 @@ function findInvalidRead(
   return initial.length > list.length ? refuted(longest, [], 'the initial elements are missing') : undefined;
 }
 
+/**
+ * Walks through the reads and appends in the order that the reads imply. None may have completed before an earlier one
+ * was invoked.
+ */
 function placeInTime(
   reads: readonly Operation[],
   keys: readonly (string | number)[],
   appends: ReadonlyMap<string | number, Operation>,
   initialLength: number,
 ): Refutation | undefined {
-  let since: Operation | undefined;
+  let lastInvoked: Operation | undefined;
   const take = (operation: Operation): Refutation | undefined => {
-    if (since === undefined || operation.calledAt > since.calledAt) since = operation;
-    return since.calledAt > operation.returnedAt ? contradiction(operation, since) : undefined;
+    if (lastInvoked === undefined || operation.calledAt > lastInvoked.calledAt) lastInvoked = operation;
+    return lastInvoked.calledAt > operation.returnedAt ? contradiction(operation, lastInvoked) : undefined;
   };
   let next = 0;
   for (let length = initialLength; length <= keys.length; length++) {
@@ -96,8 +100,8 @@ function placeInTime(
   }
   const seen = new Set(keys);
   for (const [key, append] of appends) {
-    if (!seen.has(key) && since !== undefined && since.calledAt > append.returnedAt)
-      return contradiction(append, since);
+    if (!seen.has(key) && lastInvoked !== undefined && lastInvoked.calledAt > append.returnedAt)
+      return contradiction(append, lastInvoked);
   }
   return undefined;
 }

@@ -124,13 +124,14 @@ class SetReads {
    */
   private placeInTime(firstSeen: Int32Array): Refutation | undefined {
     const { latestCall, nextReturn } = this.bounds(firstSeen);
-    let before: Operation | undefined;
-    let behind: Operation | undefined;
+    // Each of these is the last invocation that a read must follow: for reads of this size, and for larger ones.
+    let boundOfSize: Operation | undefined;
+    let boundOfLarger: Operation | undefined;
     for (const [place, { read, seen }] of this.reads.entries()) {
       const isNewSize = place === 0 || seen.length > (this.reads[place - 1]?.seen.length ?? 0);
-      if (isNewSize) before = later(behind, latestCall[place]);
-      const since = later(before, read) ?? read;
-      behind = later(behind, since);
+      if (isNewSize) boundOfSize = later(boundOfLarger, latestCall[place]);
+      const since = later(boundOfSize, read) ?? read;
+      boundOfLarger = later(boundOfLarger, since);
       if (since.calledAt > read.returnedAt) return this.tooLate(read, since, seen);
       const missed = nextReturn[place];
       if (missed !== undefined && missed.returnedAt < since.calledAt) return this.missing(read, since, missed);

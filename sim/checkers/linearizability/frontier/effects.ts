@@ -5,9 +5,11 @@ export type Effect = 'read' | 'overwrite' | 'update';
 
 /**
  * Learns the effect of each operation by watching the model, so that custom models need no hints. It starts with the
- * strongest assumption for each operation name, and weakens it when a transition contradicts it. A search must start
- * again when `revision` changes, and must `apply` each available operation to each state that it reaches before it
- * concludes that no order exists.
+ * strongest assumption for each operation name, and weakens it when a transition contradicts it. For example, `add(1)`
+ * counts as an overwrite until it has led to two different states, and then as an update.
+ *
+ * A search must start again when `revision` changes. Before it concludes that no order exists, it must `apply` each
+ * available operation to each state that it has reached.
  */
 export class Effects<State> {
   revision = 0;
@@ -15,17 +17,19 @@ export class Effects<State> {
   steps = 0;
   /** Indexed by operation. Operations with the same name share an entry. */
   private readonly assumed: readonly { effect: Effect }[];
+  /** Indexed by operation: the state that it led to when it was first applied as an overwrite. */
   private readonly overwritten: number[] = [];
 
   constructor(private readonly history: CompiledHistory<State>) {
     const byName = new Map<string, { effect: Effect }>();
-    const first: Effect = history.model.isRead === undefined ? 'read' : 'overwrite';
+    const strongest: Effect = history.model.isRead === undefined ? 'read' : 'overwrite';
     this.assumed = history.operations.map(({ f, result }, operation) => {
       const isRead = history.isRead[operation] === 1;
       // A refused operation usually changes nothing, unlike the other operations with its name.
       const name = `${isRead} ${result === false} ${f}`;
-      if (!byName.has(name)) byName.set(name, { effect: isRead ? 'read' : first });
-      return byName.get(name)!;
+      const assumption = byName.get(name) ?? { effect: isRead ? 'read' : strongest };
+      byName.set(name, assumption);
+      return assumption;
     });
   }
 

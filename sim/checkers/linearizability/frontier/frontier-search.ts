@@ -14,13 +14,17 @@ const EXPLAINING_STEPS = 200_000;
 /**
  * The search for histories with many slow or pending operations. A `GuidedSearch` looks for an order. Whenever it
  * makes no progress, a `RelaxedSearch` takes a turn at proving that there is none.
+ *
+ * Both pass through the history one completion at a time, and each completion is a *level* (timeline.ts). They extend
+ * partial orders, called *positions* (position.ts), by the *moves* of moves.ts. Those rely on guesses about what each
+ * operation does (effects.ts), so both searches start again when a guess turns out to be wrong.
  */
 export class FrontierSearch<State> implements Search {
   status: SearchStatus = 'searching';
   private readonly timeline: Timeline<State>;
   private readonly pending: Pending<State>;
   private readonly effects: Effects<State>;
-  private revision = 0;
+  private effectsRevision = 0;
   private guided: GuidedSearch<State>;
   private relaxed: RelaxedSearch<State>;
   /** The value of `steps` when the guided search last reached a new level, and when a violation was proved. */
@@ -73,7 +77,7 @@ export class FrontierSearch<State> implements Search {
     if (relaxed.status === 'stuck') this.provedAt = Math.min(this.provedAt, this.steps);
     const status = this.statusOfSearches();
     if (status === 'legal' || status === 'illegal') guided.replay();
-    if (effects.revision === this.revision) this.status = status;
+    if (effects.revision === this.effectsRevision) this.status = status;
     else [this.guided, this.relaxed] = this.newSearches();
   }
 
@@ -95,7 +99,7 @@ export class FrontierSearch<State> implements Search {
   }
 
   private newSearches(): [GuidedSearch<State>, RelaxedSearch<State>] {
-    this.revision = this.effects.revision;
+    this.effectsRevision = this.effects.revision;
     this.progressedAt = this.steps;
     this.provedAt = Infinity;
     const moves = new Moves(this.history, this.timeline, this.pending, this.effects);

@@ -3,13 +3,16 @@ import { STATES_SHOWN_MAX, type DeadEnd, type SearchStatus } from '../search.js'
 import type { Moves } from './moves.js';
 import { dominates, keyOf, orderOf, type Position } from './position.js';
 
+/** A position, and how far the search has got with its moves. */
 interface Visit {
   readonly position: Position;
   /** How unlikely the order is. It grows with each unusual choice, and while the visit works through its own choices. */
   cost: number;
   /** The next index into the pending choices. NONE until the completed operations have been tried. */
   choice: number;
+  /** How many pending choices to try next time. It doubles each time. */
   batch: number;
+  /** Whether a better position has made this one pointless. */
   isDominated: boolean;
 }
 
@@ -21,6 +24,7 @@ interface LevelVisits {
   readonly known: Map<string, readonly Visit[]>;
 }
 
+/** What each choice adds to the cost of a visit. */
 const COST = Object.freeze({ detour: 1, pending: 2, batch: 1, similar: 6, checking: 8 });
 /** How far a visit's cost may be below that of its level's first visit and still be told apart. */
 const CHEAPER_MAX = 32;
@@ -112,12 +116,12 @@ export class GuidedSearch<State> {
     return hasAdvanced;
   }
 
-  private add(position: Position, given: number): boolean {
+  private add(position: Position, pathCost: number): boolean {
     this.noteProgress(position);
     if (this.status === 'legal') return true;
     const { known } = (this.levels[position.level] ??= {
       waiting: [],
-      base: given - CHEAPER_MAX,
+      base: pathCost - CHEAPER_MAX,
       lowest: 0,
       known: new Map<string, readonly Visit[]>(),
     });
@@ -128,7 +132,8 @@ export class GuidedSearch<State> {
     for (const other of similar) other.isDominated = dominates(position, other.position);
     const kept = similar.filter(({ isDominated }) => !isDominated);
     // A position that differs from a known one only in its pending operations rarely gets further.
-    const cost = kept.length === similar.length && kept.length > 0 ? given + COST.similar : given;
+    const isSimilar = kept.length === similar.length && kept.length > 0;
+    const cost = isSimilar ? pathCost + COST.similar : pathCost;
     const visit: Visit = { position, cost, choice: NONE, batch: 1, isDominated: false };
     known.set(key, [...kept, visit]);
     this.visits++;
@@ -142,7 +147,7 @@ export class GuidedSearch<State> {
       this.furthestStates.clear();
     }
     if (position.level === this.moves.history.completedCount) this.status = 'legal';
-    const isShown = position.level === this.furthest.level && position.resumes === NONE;
+    const isShown = position.level === this.furthest.level && position.stateBeforeHiding === NONE;
     if (isShown && this.furthestStates.size < STATES_SHOWN_MAX) this.furthestStates.add(position.state);
   }
 

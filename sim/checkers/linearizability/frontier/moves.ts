@@ -14,9 +14,10 @@ const REMEMBERED_MAX = 1_000_000;
  * completion needs it.
  *
  * That search still tries every subset of the concurrent writes, because any of them may have come first and been
- * overwritten. Here that choice is made late instead. An overwrite and the operations that depend on it can be *hidden*:
- * inserted just before the last overwrite of the order, where no later operation can notice them. So no order needs two
- * overwrites at one level.
+ * overwritten. Here that choice is made late instead. An overwrite and the operations that depend on it can be
+ * *hidden*: inserted just before the last overwrite of the order, where no later operation can notice them. So no order
+ * needs two overwrites at one level. For example, `write(1)` and `write(2)` are in flight, and a read returns 2. The
+ * order takes only `write(2)`. When `write(1)` completes, it either goes last or is hidden before `write(2)`.
  *
  * An instance is valid for one revision of `effects`.
  */
@@ -42,7 +43,7 @@ export class Moves<State> {
       usedCount: 0,
       horizon: NONE,
       mayOverwrite: true,
-      resumes: NONE,
+      stateBeforeHiding: NONE,
       isProbe: false,
       chosen: undefined,
     });
@@ -57,11 +58,11 @@ export class Moves<State> {
     const { timeline } = this;
     const { inFlight, returning } = timeline.at(from.level);
     const done = from.early | from.reads;
-    const isHiding = from.resumes !== NONE;
+    const isHiding = from.stateBeforeHiding !== NONE;
     if (this.includesReturning(from) && !from.isProbe) {
       const others = ~timeline.bitOf(returning);
       const next = isHiding
-        ? { state: from.resumes, resumes: NONE }
+        ? { state: from.stateBeforeHiding, stateBeforeHiding: NONE }
         : { level: from.level + 1, reads: from.reads & others, early: from.early & others };
       reach(this.settled({ ...from, ...next, mayOverwrite: true }), false);
     }
@@ -99,7 +100,7 @@ export class Moves<State> {
       const taken = { ...from, used: from.used | bit, usedCount: from.usedCount + 1, isProbe: this.startsProbe(from) };
       reach(this.extended(taken, operation, after, startsHiding), true);
     };
-    if (from.resumes !== NONE) take(hideable, false);
+    if (from.stateBeforeHiding !== NONE) take(hideable, false);
     // An update leaves the horizon where it is, so the twins from before the horizon are kept for hiding.
     else take(isUpdate && invoked !== hideable ? invoked ^ hideable : invoked, false);
     if (this.startsHiding(from, first)) take(hideable, true);
@@ -157,7 +158,7 @@ export class Moves<State> {
   }
 
   private startsProbe(from: Position): boolean {
-    return from.resumes === NONE && this.includesReturning(from);
+    return from.stateBeforeHiding === NONE && this.includesReturning(from);
   }
 
   private startsHiding(from: Position, operation: number): boolean {
@@ -171,19 +172,25 @@ export class Moves<State> {
   private extended(from: Position, operation: number, state: number, startsHiding: boolean): Position {
     const choice = (placed: Choice['placed']): Choice => ({ operation, placed, before: from.chosen });
     if (startsHiding) {
-      return this.settled({ ...from, state, chosen: choice('hidden'), mayOverwrite: false, resumes: from.state });
+      return this.settled({
+        ...from,
+        state,
+        chosen: choice('hidden'),
+        mayOverwrite: false,
+        stateBeforeHiding: from.state,
+      });
     }
     if (this.effects.of(operation) === 'overwrite') {
       return this.settled({ ...from, state, chosen: choice('overwrite'), mayOverwrite: false, horizon: from.level });
     }
-    return this.settled({ ...from, state, chosen: choice(from.resumes === NONE ? 'last' : 'hidden') });
+    return this.settled({ ...from, state, chosen: choice(from.stateBeforeHiding === NONE ? 'last' : 'hidden') });
   }
 
   /** Adds the reads that match the state, and passes the completions of operations that the order includes. */
   private settled(position: Position): Position {
     const { timeline, effects } = this;
     const { state } = position;
-    const isHiding = position.resumes !== NONE;
+    const isHiding = position.stateBeforeHiding !== NONE;
     let { level, reads, early, chosen, mayOverwrite } = position;
     for (let checkedEnd = 0; level < this.history.completedCount; level++) {
       const { inFlight, returning, completedEnd } = timeline.at(level);

@@ -2,7 +2,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import { NONE, type CompiledHistory } from '../compiled-history.js';
 import { needlessAmong } from '../models/needless.js';
 
-/** Pending operations that are interchangeable. */
+/** Pending operations that are interchangeable, such as two timed-out `write(1)` calls. */
 export interface Twins {
   /** The first to be invoked. */
   readonly first: number;
@@ -17,6 +17,7 @@ export class Pending<State> {
   readonly all: readonly Twins[];
   /** Indexed by operation. Undefined if the operation is completed or cannot matter. */
   private readonly twinsOf: ({ first: number; members: bigint } | undefined)[] = [];
+  /** The twins whose arguments appear in a completed operation, so they have probably taken effect. */
   private readonly seen = new Set<Twins>();
   private readonly choices = new Map<number, readonly Twins[]>();
   private cached = 0;

@@ -6,7 +6,10 @@ export interface Choice {
   readonly before: Choice | undefined;
 }
 
-/** A point in a search: a valid order that includes every operation that completed before `level`. */
+/**
+ * A point in a search: a valid order that includes every operation that completed before `level`. Its sets of
+ * operations are bit sets, with the bits of `Timeline`.
+ */
 export interface Position {
   readonly level: number;
   readonly state: number;
@@ -17,12 +20,12 @@ export interface Position {
   /** The pending operations that the order includes, and their number. */
   readonly used: bigint;
   readonly usedCount: number;
-  /** The level of the last overwrite, or NONE. */
+  /** The level of the last overwrite, or NONE. Only operations invoked by then can be hidden (see `Moves`). */
   readonly horizon: number;
   /** False after an overwrite at this level, because a second one would only hide the first. */
   readonly mayOverwrite: boolean;
   /** While operations are being hidden, the state at the end of the order. Otherwise NONE. */
-  readonly resumes: number;
+  readonly stateBeforeHiding: number;
   /** True if the position is explored only to test the assumptions of `Effects`. It never leaves its level. */
   readonly isProbe: boolean;
   readonly chosen: Choice | undefined;
@@ -39,8 +42,8 @@ export function dominates(better: Position, worse: Position): boolean {
 }
 
 /** A key for the parts of a position that `dominates` does not compare, apart from the level. */
-export function keyOf({ state, early, mayOverwrite, resumes, isProbe }: Position): string {
-  return `${state} ${early.toString(32)} ${mayOverwrite ? '' : resumes}${isProbe ? '?' : ''}`;
+export function keyOf({ state, early, mayOverwrite, stateBeforeHiding, isProbe }: Position): string {
+  return `${state} ${early.toString(32)} ${mayOverwrite ? '' : stateBeforeHiding}${isProbe ? '?' : ''}`;
 }
 
 /** The operations of a position, in the order in which they take effect. */

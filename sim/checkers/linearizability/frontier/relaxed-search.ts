@@ -2,6 +2,7 @@ import { NONE } from '../compiled-history.js';
 import type { Moves } from './moves.js';
 import { dominates, keyOf, type Position } from './position.js';
 
+/** A position, and how far the search has got with its moves. */
 interface Visit {
   readonly position: Position;
   /** The next index into the pending choices. NONE until the completed operations have been tried. */
@@ -59,24 +60,24 @@ export class RelaxedSearch<State> {
     else this.level = Math.min(...this.levels.keys());
   }
 
-  private add(given: Position): void {
-    const level = this.levels.get(given.level) ?? { queue: [], known: new Map<string, readonly Visit[]>() };
-    this.levels.set(given.level, level);
-    if (given.level === this.moves.history.completedCount || level.queue.length > VISITS_MAX) {
+  private add(reached: Position): void {
+    const level = this.levels.get(reached.level) ?? { queue: [], known: new Map<string, readonly Visit[]>() };
+    this.levels.set(reached.level, level);
+    if (reached.level === this.moves.history.completedCount || level.queue.length > VISITS_MAX) {
       this.status = 'inconclusive';
       return;
     }
-    const key = keyOf(given);
+    const key = keyOf(reached);
     const similar = level.known.get(key) ?? [];
     this.moves.effects.steps += similar.length >> 3;
-    if (similar.some((other) => dominates(other.position, given))) return;
+    if (similar.some((other) => dominates(other.position, reached))) return;
     const { used, usedCount } =
-      similar.find(({ position }) => position.reads === given.reads && position.horizon === given.horizon)?.position ??
-      given;
+      similar.find(({ position }) => position.reads === reached.reads && position.horizon === reached.horizon)
+        ?.position ?? reached;
     const position: Position = {
-      ...given,
-      used: used & given.used,
-      usedCount: Math.min(usedCount, given.usedCount),
+      ...reached,
+      used: used & reached.used,
+      usedCount: Math.min(usedCount, reached.usedCount),
       chosen: undefined,
     };
     for (const other of similar) other.isDominated = dominates(position, other.position);

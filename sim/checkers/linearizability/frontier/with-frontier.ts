@@ -48,6 +48,7 @@ export class WithFrontier<State> implements Search {
     const frontier = (this.frontier ??= new FrontierSearch(history));
     if (first.status !== 'searching') return frontier;
     if (frontier.status === 'exhausted') return first;
+    // From here on, the frontier search gets two steps for each step of the first.
     return first.steps - aloneSteps + TURN_STEPS < frontier.steps / 2 ? first : frontier;
   }
 }

@@ -2,8 +2,9 @@ import type { Operation } from '../../histories/index.js';
 import type { Model } from '../model.js';
 
 /**
- * Given the operations of a partition, returns a test for pending operations that nobody saw. Removing them from a valid
- * order must leave it valid, so that a search can ignore them and still prove a violation.
+ * Lets a search ignore the pending operations that nobody saw, such as a timed-out append whose value no read returned.
+ * Given the operations of a partition, a rule returns a test for such operations. Removing them from a valid order must
+ * leave it valid, so that the search can still prove a violation.
  */
 export type NeedlessRule = (operations: readonly Operation[]) => (pending: Operation) => boolean;
 

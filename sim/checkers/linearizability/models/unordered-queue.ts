@@ -59,7 +59,8 @@ function sorted(items: readonly (string | number)[]): readonly (string | number)
 
 /** Returns a copy of the sorted list with the item inserted. */
 function withItem(items: readonly (string | number)[], item: string | number): readonly (string | number)[] {
-  let [low, high] = [0, items.length];
+  let low = 0;
+  let high = items.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (isLess(items[middle] ?? '', item)) low = middle + 1;

@@ -69,7 +69,9 @@ export class SmallestCycleSearch {
    * component.
    */
   find(transactions: readonly number[], wanted: Wanted): Cycle | undefined {
-    [this.best, this.bestLength, this.steps] = [[], Infinity, 0];
+    this.best = [];
+    this.bestLength = Infinity;
+    this.steps = 0;
     for (const transaction of transactions) {
       // No cycle is shorter than two edges.
       if (this.bestLength === 2 || this.steps > STEPS_MAX) break;
@@ -129,9 +131,12 @@ export class SmallestCycleSearch {
    * either end at its first transaction, or end at a transaction that completed before the first one started.
    */
   private close(reached: number, origin: number, length: number, { walk }: Wanted): void {
-    const [vertex, start] = [reached >> 2, origin >> 2];
+    const vertex = reached >> 2;
+    const start = origin >> 2;
     if (vertex === start && reached >> 1 === origin >> 1) {
-      if (length < this.bestLength) [this.best, this.bestLength] = [this.pathTo(reached, origin), length];
+      if (length >= this.bestLength) return;
+      this.best = this.pathTo(reached, origin);
+      this.bestLength = length;
       return;
     }
     if (((walk.kinds >> KIND.realtime) & 1) === 0 || vertex >= this.graph.transactionCount) return;

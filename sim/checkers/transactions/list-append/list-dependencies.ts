@@ -22,20 +22,20 @@ export class ListDependencies implements Evidence {
     for (const order of this.orders) {
       budget.spend(1 + order.reads.length + order.installed.length);
       const { installed } = order;
-      const late = [...new Set(this.unreadOf(order).map(({ transaction }) => transaction))];
+      const unreadWriters = [...new Set(this.unreadOf(order).map(({ transaction }) => transaction))];
       const last = installed.at(-1)?.transaction;
       installed.forEach(({ transaction }, place) => {
         const after = installed[place + 1]?.transaction ?? transaction;
         if (after !== transaction) graph.add(transaction, after, KIND.ww);
       });
-      if (last !== undefined) for (const one of late) if (one !== last) graph.add(last, one, KIND.ww);
-      const fan = new Fan(graph, late);
+      if (last !== undefined) for (const one of unreadWriters) if (one !== last) graph.add(last, one, KIND.ww);
+      const fan = new Fan(graph, unreadWriters);
       const nextOfOthers = findNextOfOthers(installed);
       for (const read of order.reads) {
         const { transaction } = read;
         const { writer, next } = neighboursOf(order, read, nextOfOthers);
         if (writer !== undefined && writer !== transaction) graph.add(writer, transaction, KIND.wr);
-        if (next === undefined) fan.link(transaction, KIND.rw, 0, late.length, writer);
+        if (next === undefined) fan.link(transaction, KIND.rw, 0, unreadWriters.length, writer);
         else if (next.transaction !== transaction) graph.add(transaction, next.transaction, KIND.rw);
       }
       for (const stray of order.strays) {
@@ -64,7 +64,8 @@ export class ListDependencies implements Evidence {
     const place = installed.findIndex(
       ({ transaction }, index) => transaction === from && installed[index + 1]?.transaction === to,
     );
-    const [before, after] = [installed[place], installed[place + 1]];
+    const before = installed[place];
+    const after = installed[place + 1];
     const shown = `the order is shown by ${nameOf(longest.transaction)}, which read ${this.nameOf(order)} = ${formatValue(longest.list)}`;
     if (before !== undefined && after !== undefined) {
       return `${nameOf(to)} appended ${formatValue(after.element)} to ${this.nameOf(order)} after ${nameOf(from)} appended ${formatValue(before.element)}; ${shown}`;

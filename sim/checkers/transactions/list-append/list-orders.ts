@@ -197,7 +197,8 @@ class ListReader {
 /** Returns the first index at which the lists differ, or the length of `list` if it is a prefix of `other`. */
 function differsAt(list: readonly Plain[], other: readonly Plain[]): number {
   for (let place = 0; place < list.length; place++) {
-    const [one, two] = [list[place], other[place]];
+    const one = list[place];
+    const two = other[place];
     if (one !== two && (one === undefined || two === undefined || plainKey(one) !== plainKey(two))) return place;
   }
   return list.length;

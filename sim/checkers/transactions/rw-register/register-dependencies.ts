@@ -122,7 +122,8 @@ export class RegisterDependencies implements Evidence {
     const ended = transactions[early.firstToEnd]?.operation.returnedAt ?? Infinity;
     const started = transactions[late.lastToStart]?.operation.calledAt ?? 0;
     if (ended >= started) return undefined;
-    const [first, last] = [nameOf(early.firstToEnd), nameOf(late.lastToStart)];
+    const first = nameOf(early.firstToEnd);
+    const last = nameOf(late.lastToStart);
     return `${first} saw ${formatValue(before.value)} and completed before the start of ${last}, which saw ${formatValue(after.value)}`;
   }
 }

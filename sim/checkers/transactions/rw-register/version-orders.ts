@@ -28,8 +28,8 @@ export class VersionTimes {
     versions: RegisterVersions,
     isCommitted: readonly boolean[],
   ) {
-    const there = [...versions.values()].filter(({ writer }) => writer !== NO_WRITER && isCommitted[writer]);
-    const spans = there.map((version) => this.spanOf(version));
+    const committed = [...versions.values()].filter(({ writer }) => writer !== NO_WRITER && isCommitted[writer]);
+    const spans = committed.map((version) => this.spanOf(version));
     this.spans = spans.sort((left, right) => this.startOf(left.lastToStart) - this.startOf(right.lastToStart));
     this.starts = this.spans.map(({ lastToStart }) => this.startOf(lastToStart));
   }
@@ -43,7 +43,8 @@ export class VersionTimes {
   }
 
   private spanOf(version: Version): Span {
-    let [firstToEnd, lastToStart] = [version.writer, version.writer];
+    let firstToEnd = version.writer;
+    let lastToStart = version.writer;
     for (const reader of version.readers) {
       if (this.endOf(reader) < this.endOf(firstToEnd)) firstToEnd = reader;
       if (this.startOf(reader) > this.startOf(lastToStart)) lastToStart = reader;

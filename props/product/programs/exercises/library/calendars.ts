@@ -1,4 +1,6 @@
+// The first tick of schedules with time zones, changes of the clocks, exceptions and ends.
 import type { ScheduleOptions, Scheduler } from '../../../../../tasks/index.js';
+import { required } from '../../../../required.js';
 import { expect } from '../expect.js';
 
 // In Berlin, the clocks change at 01:00 UTC on 26 March and 29 October 2090.
@@ -31,7 +33,7 @@ export async function calendars(scheduler: Scheduler): Promise<void> {
   await Promise.all(
     FIRST_TICKS.map(async ([options, start, first], index) => {
       await task.schedule(`calendar${index}`, { ...options, start: dateOf(start) }, null);
-      const { nextAt } = (await scheduler.schedules.get(`calendar${index}`))!;
+      const { nextAt } = required(await scheduler.schedules.get(`calendar${index}`), 'the schedule');
       expect(`the first tick of ${JSON.stringify(options)} from ${start}`, nextAt, first && dateOf(first));
     }),
   );

@@ -1,3 +1,4 @@
+// How the children of durable runs fail, are ordered and are cancelled. `ledger.ts` explains calls such as `a -b?`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
@@ -5,12 +6,16 @@ import { expect, expectMention, fail, Gate, ONCE, outcomeOf, recordingTask, unti
 import { scriptOf } from './durable-cases.js';
 import { endOf, Ledger, typed } from './ledger.js';
 
+/** A parent sees why its child failed. It compensates only the children that may have had an effect. */
 async function failedChildren(scheduler: Scheduler): Promise<void> {
   const ledger = new Ledger('failed-children');
   const child = scheduler.handle(
     'failing-child',
-    (kind: string, { signal }) =>
-      kind === 'slow' ? untilAborted(signal) : kind === 'code' ? { fail } : fail('card declined'),
+    (kind: string, { signal }) => {
+      if (kind === 'slow') return untilAborted(signal);
+      // A function cannot be stored.
+      return kind === 'code' ? { fail } : fail('card declined');
+    },
     { ...ONCE, timeoutMs: 300 },
   );
   const parent = scheduler.durable(ledger.name, async (_input: null, run) => {
@@ -27,6 +32,7 @@ async function failedChildren(scheduler: Scheduler): Promise<void> {
   await ledger.play(() => parent.submit(null, { orderKey: ledger.name }), [{ calls: '-slow? -code?', end: 'FAILED' }]);
 }
 
+/** Children with one order key start in the order of their calls, each with its input as it was at the call. */
 async function orderedChildren(scheduler: Scheduler): Promise<void> {
   const inputs: unknown[] = [];
   const child = scheduler.handle('ordered-child', (input) => void inputs.push(input), {
@@ -48,8 +54,10 @@ async function orderedChildren(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/** Cancelling a parent compensates its child first. A retry resumes a compensation that failed. */
 async function cancelledFamily(scheduler: Scheduler): Promise<void> {
-  const [ledger, booked] = [new Ledger('cancelled-family'), new Gate()];
+  const ledger = new Ledger('cancelled-family');
+  const booked = new Gate();
   const child = scheduler.durable('booking-child', async (_input: null, run) => {
     await run.step('b', () => typed('b'), {
       undo: (result, context) => sleep(400).then(() => ledger.undo('b', result, context)),

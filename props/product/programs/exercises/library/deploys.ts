@@ -1,12 +1,16 @@
+// Deploys new code while durable runs wait. Patched code keeps each run on its branch. Code that does not match a run's
+// journal pauses the run until a later deploy.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Run, Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { schemaOf } from '../../host/tasks.js';
 import { expect, expectMention, expectMs, REACTION_MS, resultsOf, untilAborted } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
 import { Ledger } from './ledger.js';
 
+/** The ways in which the new code differs from the journal. */
 const CHANGES = ['renamed', 'removed', 'kind', 'handler', 'schema'] as const;
 type Version = 'old' | 'patched' | 'deprecated';
 
@@ -56,17 +60,18 @@ export async function deploys(): Promise<void> {
     version = next;
     await own.start();
   };
+  // A handle belongs to one scheduler, so each deploy needs new ones.
   const current = ({ id }: Run<unknown>): Run<unknown> => own.scheduler.run(id);
   const wake = (runs: Run<unknown>[]) => Promise.all(runs.map((run) => current(run).signal('go', 'woken')));
   const older = await own.scheduler.task('patch').submitMany(['waits', 'waits first', 'interrupted']);
   const changed = await Promise.all(CHANGES.map((change) => own.scheduler.task(change).submit(null)));
 
   await deploy('patched', 'crash');
-  await Promise.all([wake([...older.slice(0, 2), ...changed.slice(1)]), current(changed[0]!).cancel()]);
+  await Promise.all([wake([...older.slice(0, 2), ...changed.slice(1)]), current(itemAt(changed, 0)).cancel()]);
   expect('the branches of older runs', await resultsOf(older.map(current)), ['old old', 'new new', 'old old']);
   const newer = await own.scheduler.task('patch').submit('waits');
   await sleep(REACTION_MS);
-  expectMention('why a run is paused', await current(changed[1]!).heldBack(), 'book');
+  expectMention('why a run is paused', await current(itemAt(changed, 1)).heldBack(), 'book');
 
   await deploy('old', 'close');
   await wake([newer]);

@@ -1,6 +1,9 @@
+// Runs exercises that are written as tables. A case is a durable function whose steps call a `Ledger`, and the rounds
+// in which it is run and retried.
 import type { DurableContext, Scheduler, Task, TaskOptions } from '../../../../../tasks/index.js';
 import { Ledger, type Keyed, type Round } from './ledger.js';
 
+/** What the function of a case can use. */
 export interface Script {
   readonly run: DurableContext;
   readonly ledger: Ledger;
@@ -8,6 +11,7 @@ export interface Script {
   readonly step: (call: string, name?: string) => Promise<void>;
   /** The same, with a compensation. */
   readonly book: (call: string) => Promise<void>;
+  /** Returns the options that give a step or child a compensation. */
   readonly undoing: (call: string) => { undo: (result: unknown, context: Keyed) => void };
 }
 

@@ -1,3 +1,5 @@
+// Which steps a failed durable run compensates, and how a retry resumes. A round `{ broken: ['b'], calls: 'a b -a' }`
+// expects that `a` succeeds, `b` fails and `a` is compensated. `ledger.ts` has the whole notation.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, fail, ONCE, outcomeOf, untilAborted } from '../expect.js';
 import { durableCases } from './durable-cases.js';
@@ -6,6 +8,7 @@ import { typed } from './ledger.js';
 const TWICE = { retry: { maxAttempts: 2, initialMs: 10 } };
 
 export const durableCompensations = durableCases({
+  // A compensation that fails stops the earlier ones. Only a plain retry resumes them.
   resumedUndo: {
     async main({ book }) {
       for (const name of ['a', 'b', 'c', 'd']) await book(name);
@@ -18,6 +21,7 @@ export const durableCompensations = durableCases({
       { calls: 'a2 b2 c2 d' },
     ],
   },
+  // A step that timed out, or whose result cannot be stored, is compensated without a result.
   unknownOutcomes: {
     async main({ run, ledger, undoing }) {
       const once = { ...ONCE, timeoutMs: 100, ...undoing('late') };
@@ -27,25 +31,45 @@ export const durableCompensations = durableCases({
         await outcomeOf(
           run.step('doubt', ({ attempt, signal }) => (attempt > 1 ? fail() : untilAborted(signal)), twice),
         ),
-        await outcomeOf(run.step('code', (context) => (ledger.call('code', context), { fail }), undoing('code'))),
+        await outcomeOf(
+          run.step(
+            'code',
+            (context) => {
+              ledger.call('code', context);
+              return { fail };
+            },
+            undoing('code'),
+          ),
+        ),
       ];
       expect('the errors of steps with unknown outcomes', errors, ['TimeoutError', 'Error', 'TypeError']);
       fail();
     },
     rounds: [{ calls: 'code -code? -doubt? -late?', end: 'FAILED' }],
   },
+  // A compensation is retried like its step, unless it has options of its own.
   undoOptions: {
     async main({ run, ledger }) {
-      await run.step('a', () => 1, { ...TWICE, undo: (_result, context) => (ledger.call('-a', context), fail()) });
+      await run.step('a', () => 1, {
+        ...TWICE,
+        undo: (_result, context) => {
+          ledger.call('-a', context);
+          return fail();
+        },
+      });
       await run.step('b', () => 1, {
         ...ONCE,
-        undo: (_result, context) => (ledger.call('-b', context), context.attempt > 1 || untilAborted(context.signal)),
+        undo: (_result, context) => {
+          ledger.call('-b', context);
+          return context.attempt === 1 ? untilAborted(context.signal) : true;
+        },
         undoOptions: { ...TWICE, timeoutMs: 100 },
       });
       fail();
     },
     rounds: [{ calls: '-b -b -a -a', end: 'FAILED' }],
   },
+  // When `a` fails, the run waits for its running step and compensates it. The step in its backoff had no effect.
   unfinishedSteps: {
     main: ({ run, ledger, step, undoing }) =>
       Promise.all([
@@ -63,6 +87,7 @@ export const durableCompensations = durableCases({
       ]),
     rounds: [{ broken: ['a'], calls: 'a slow -slow' }],
   },
+  // Only the steps since `continueAsNew` are compensated.
   renewedRun: {
     async main({ run, ledger, book }, input) {
       ledger.expectConstant('the run id', run.id);

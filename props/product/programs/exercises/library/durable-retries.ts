@@ -1,4 +1,6 @@
-// The tables of "Retrying from the failed step" in docs/scheduler/durable.md.
+// The tables of "Retrying from the failed step" in docs/scheduler/durable.md. The first round of a case is its run, and
+// each later one a retry. So `{ broken: ['b'], calls: 'a b' }, { calls: 'b' }` expects the retry to keep `a` and repeat
+// `b`. `ledger.ts` has the whole notation.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { schemaOf } from '../../host/tasks.js';
 import { expect, fail, untilAborted } from '../expect.js';
@@ -19,6 +21,7 @@ function changing({ run, ledger }: Script, first: unknown, later: unknown): Prom
   return run.step('choose', () => (ledger.round === 1 ? first : later), { undo: () => undefined });
 }
 
+/** A retry keeps the steps before the failure, and repeats the failed and the compensated ones. */
 export const stepRetries = durableCases({
   keptValues: {
     signal: 'go',
@@ -79,20 +82,28 @@ export const stepRetries = durableCases({
   missedDeadline: {
     main: ({ run, ledger }) =>
       Promise.race([
-        run.step('a', (context) => (ledger.call('a', context), ledger.round > 1 || untilAborted(context.signal))),
+        run.step('a', (context) => {
+          ledger.call('a', context);
+          return ledger.round === 1 ? untilAborted(context.signal) : true;
+        }),
         run.sleep('deadline', { ms: 600 }).then(() => fail()),
       ]),
     rounds: [{ calls: 'a', end: 'FAILED' }, { calls: 'a' }],
   },
 });
 
+/** A retry that could give a step another step's result is refused, or stops before that step. */
 export const unsafeRetries = durableCases({
   repeatedName: {
     main: ({ step }) => eachItem((item) => step(item, 'pay')),
     rounds: [{ broken: ['y'], calls: 'x y z' }, REFUSED],
   },
   lateRandomValue: {
-    main: ({ run, step }) => step('a').finally(() => (run.uuid(), step('b'))),
+    main: ({ run, step }) =>
+      step('a').finally(() => {
+        run.uuid();
+        return step('b');
+      }),
     rounds: [{ broken: ['a'], calls: 'a b' }, REFUSED],
   },
   lateSignal: {
@@ -146,6 +157,7 @@ export const unsafeRetries = durableCases({
   },
 });
 
+/** The same rules apply to children. */
 export const childRetries = durableCases({
   continuedChild: {
     async main(script, _input, child) {

@@ -9,12 +9,14 @@ import {
   type RunFailure,
   type Scheduler,
 } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import {
   expect,
   expectMention,
   expectMs,
   expectSoon,
   fail,
+  failFirst,
   Gate,
   ONCE,
   outcomeOf,
@@ -25,12 +27,14 @@ import {
 import { endOf, typed } from './ledger.js';
 import type { work as threadWork } from './thread-work.js';
 
+/** An attempt's last progress is the next attempt's checkpoint, whether it snoozes, times out or throws. */
 async function finalCheckpoints(scheduler: Scheduler): Promise<void> {
   const seen: unknown[] = [];
   const task = scheduler.handle(
     'checkpoints',
     async (_input: null, { attempt, checkpoint, progress, signal }: HandlerContext<unknown>) => {
-      const call = seen.push([attempt, checkpoint]);
+      seen.push([attempt, checkpoint]);
+      const call = seen.length;
       if (call === 3) fail();
       progress(new Date(0));
       await sleep(20);
@@ -54,8 +58,10 @@ async function finalCheckpoints(scheduler: Scheduler): Promise<void> {
   expect('the final progress', (await run.progress())?.value, typed(5));
 }
 
+/** Progress is throttled, has a maximum size, and counts as a heartbeat. */
 async function liveProgress(scheduler: Scheduler): Promise<void> {
-  const [reported, read] = [new Gate(), new Gate()];
+  const reported = new Gate();
+  const read = new Gate();
   const task = scheduler.handle(
     'live-progress',
     async (_input: null, { progress }: HandlerContext<unknown>) => {
@@ -82,6 +88,7 @@ export async function checkpoints(scheduler: Scheduler): Promise<void> {
   await Promise.all([finalCheckpoints(scheduler), liveProgress(scheduler)]);
 }
 
+/** A cancelled run leaves its batch, and a batch is aborted only when all its runs are. */
 export async function interruptedBatches(scheduler: Scheduler): Promise<void> {
   const batches: { inputs: string[]; signal: AbortSignal; atMs: number }[] = [];
   const work = (inputs: string[], { signal }: BatchContext): string[] | Promise<never> => {
@@ -94,14 +101,16 @@ export async function interruptedBatches(scheduler: Scheduler): Promise<void> {
   await cancelled.cancel();
   await sleep(REACTION_MS);
   const firstMs = performance.now();
-  const runs = [await task.submit('hold'), await task.submit('hold', { delayMs: 700 })];
+  const first = await task.submit('hold');
+  const second = await task.submit('hold', { delayMs: 700 });
   await expectSoon('the inputs of batches', () => batches.map(({ inputs }) => inputs), [['hold', 'hold']]);
-  expectMs("the wait of a batch's first input", batches[0]!.atMs - firstMs, 1_500);
-  await runs[0]!.cancel();
+  const batch = itemAt(batches, 0);
+  expectMs("the wait of a batch's first input", batch.atMs - firstMs, 1_500);
+  await first.cancel();
   await sleep(REACTION_MS);
-  expect('the abort of a batch with a live run', batches[0]!.signal.aborted, false);
-  await runs[1]!.cancel();
-  await expectSoon('the abort of a batch without live runs', () => batches[0]!.signal.aborted, true);
+  expect('the abort of a batch with a live run', batch.signal.aborted, false);
+  await second.cancel();
+  await expectSoon('the abort of a batch without live runs', () => batch.signal.aborted, true);
 
   const slow = (name: string, options: object) =>
     scheduler.handle(name, batched(work, { maxSize: 2, maxWaitMs: 60_000 }), { ...ONCE, ...options });
@@ -112,6 +121,7 @@ export async function interruptedBatches(scheduler: Scheduler): Promise<void> {
   expect('the batches that cannot wait', await resultsOf(hurried), limits);
 }
 
+/** `onFailure` is notified once of each run that fails or cannot compensate, and of no other run. */
 export async function notifications(scheduler: Scheduler): Promise<void> {
   const failures: RunFailure[] = [];
   const steps: unknown[] = [];
@@ -120,14 +130,16 @@ export async function notifications(scheduler: Scheduler): Promise<void> {
   const options = { onFailure, timeoutMs: 300, retry: { maxAttempts: 2, initialMs: 10 } };
   const task = scheduler.handle(
     'notifying',
-    (kind: string, { attempt, signal }) =>
-      kind === 'hangs' ? untilAborted(signal) : (kind === 'recovers' && attempt > 1) || fail(),
+    (kind: string, { attempt, signal }) => {
+      if (kind === 'hangs') return untilAborted(signal);
+      return kind === 'recovers' && attempt > 1 ? true : fail();
+    },
     options,
   );
   const durable = scheduler.durable(
     'notifying-durable',
     async (_input: bigint, run) => {
-      await run.step('a', () => 1, { undo: (_result, { attempt }) => attempt > 1 || fail() });
+      await run.step('a', () => 1, { undo: (_result, { attempt }) => failFirst(attempt) });
       await run.step('b', ({ attempt, signal }) => (attempt > 1 ? fail() : untilAborted(signal)));
     },
     options,
@@ -152,9 +164,13 @@ export async function notifications(scheduler: Scheduler): Promise<void> {
   await booked.opened;
   await sleep(REACTION_MS);
   await Promise.all([runs[3].cancel(), runs[4].cancel(), resultsOf(runs)]);
-  const of = ({ id }: { id: string }): RunFailure[] => failures.filter(({ runId }) => runId === id);
-  await expectSoon('the notifications of each run', () => runs.map((run) => of(run).length), [1, 1, 1, 1, 0, 0]);
-  const reports = runs.slice(0, 2).flatMap(of);
+  const failuresOf = ({ id }: { id: string }): RunFailure[] => failures.filter(({ runId }) => runId === id);
+  await expectSoon(
+    'the notifications of each run',
+    () => runs.map((run) => failuresOf(run).length),
+    [1, 1, 1, 1, 0, 0],
+  );
+  const reports = runs.slice(0, 2).flatMap(failuresOf);
   expect(
     'the fields of notifications',
     reports.map((one) => [one.task, one.outcome, one.attempts]),
@@ -164,7 +180,7 @@ export async function notifications(scheduler: Scheduler): Promise<void> {
     ],
   );
   for (const field of ['text', 'reason'] as const)
-    expectMention(`a notification's ${field}`, reports[0]![field], 'unlucky');
+    expectMention(`a notification's ${field}`, itemAt(reports, 0)[field], 'unlucky');
   expect('the stepFailed events', steps, [
     [1n, 'b', 1, 'timed-out', true],
     [1n, 'b', 2, 'failed', false],
@@ -172,6 +188,7 @@ export async function notifications(scheduler: Scheduler): Promise<void> {
   ]);
 }
 
+/** A handler in a thread has checkpoints, heartbeats and failure classes, like any other. */
 export async function threads(scheduler: Scheduler): Promise<void> {
   const handler = inThread<typeof threadWork>(new URL('./thread-work.js', import.meta.url), 'work');
   const task = scheduler.handle('threaded', handler, {

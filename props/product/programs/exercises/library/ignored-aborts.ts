@@ -1,12 +1,14 @@
 // Work that ignores its abort signal for longer than `abortGraceMs`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { expect, expectGaps, fail, Gate, ONCE } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
 import { Ledger, type Round } from './ledger.js';
 
-const [TIMEOUT_MS, GRACE_MS] = [200, 800];
+const TIMEOUT_MS = 200;
+const GRACE_MS = 800;
 const TWICE = { timeoutMs: TIMEOUT_MS, retry: { maxAttempts: 2, initialMs: 10 } };
 /** The step may have had its effect after its compensation, so a retry compensates it again. */
 const ROUNDS: Round[] = [
@@ -16,8 +18,10 @@ const ROUNDS: Round[] = [
 
 const forever = (): Promise<void> => new Gate().opened;
 
+/** The retry starts after the grace period, and the stale attempt can change neither the result nor the progress. */
 async function stuckHandler(scheduler: Scheduler): Promise<void> {
-  const [startsMs, retried] = [[] as number[], new Gate()];
+  const startsMs: number[] = [];
+  const retried = new Gate();
   const task = scheduler.handle(
     'stuck-handler',
     async (_input: null, { attempt, progress }) => {
@@ -39,17 +43,19 @@ async function stuckHandler(scheduler: Scheduler): Promise<void> {
 }
 
 async function stuckStep(scheduler: Scheduler): Promise<void> {
-  const [ledger, tokens] = [new Ledger('stuck-step'), [] as number[]];
+  const ledger = new Ledger('stuck-step');
+  const tokens: number[] = [];
   const task = scheduler.durable(ledger.name, async (_input: null, run) => {
     const { book, undoing } = scriptOf(run, ledger);
     await book('a');
-    await run.step('stuck', ({ fencingToken }) => (tokens.push(fencingToken) > 1 ? fail() : forever()), {
-      ...TWICE,
-      ...undoing('stuck'),
-    });
+    const hangOnce = ({ fencingToken }: { fencingToken: number }): Promise<void> => {
+      tokens.push(fencingToken);
+      return tokens.length === 1 ? forever() : fail();
+    };
+    await run.step('stuck', hangOnce, { ...TWICE, ...undoing('stuck') });
   });
   await ledger.play(() => task.submit(null), ROUNDS);
-  expect('whether a retry fences a stuck step', tokens[1]! > tokens[0]!, true);
+  expect('whether a retry fences a stuck step', itemAt(tokens, 1) > itemAt(tokens, 0), true);
 }
 
 function stuckSaga(scheduler: Scheduler): Promise<void> {

@@ -1,3 +1,4 @@
+// The exercises of what an application does with the library: handlers, durable functions, workflows and schedules.
 export { calendars } from './calendars.js';
 export { childOutcomes } from './children.js';
 export { deploys } from './deploys.js';

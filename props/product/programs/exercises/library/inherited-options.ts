@@ -54,6 +54,7 @@ async function urgentParent(scheduler: Scheduler): Promise<void> {
   expect('whether a parent overtakes its children', await (await parent.submit(null)).result(), true);
 }
 
+/** A workflow's parsed input, order key and route also apply to its steps, compensations and nested workflows. */
 async function workflowOptions(scheduler: Scheduler): Promise<void> {
   const calls: unknown[] = [];
   const inner = scheduler.workflow<unknown>('plain-inner').step('inner', [], (input) => calls.push(input));
@@ -66,7 +67,7 @@ async function workflowOptions(scheduler: Scheduler): Promise<void> {
     })
     .workflow('b', 'a', inner)
     .workflow('c', ['b'], inner)
-    .step('d', ['c'], ([input]) => input === 2n || fail(), ONCE);
+    .step('d', ['c'], ([input]) => (input === 2n ? true : fail()), ONCE);
   await resultsOf([await workflow.submit(1n), await workflow.submit(2n)]);
   expect('the inputs within two ordered workflows', calls, ['result', [1n], [1n], 'result', [2n]]);
 
@@ -80,6 +81,7 @@ async function workflowOptions(scheduler: Scheduler): Promise<void> {
   expect('the end of a cancelled routed workflow', await endOf(routed), 'CANCELLED');
 }
 
+/** A step or child with a high priority, or with another fairness key, overtakes runs that have waited longer. */
 export async function inheritedOptions(scheduler: Scheduler): Promise<void> {
   for (const kind of ['step', 'child'] as const)
     for (const options of [{ priority: 9 }, { fairnessKey: 'other' }]) {

@@ -1,3 +1,9 @@
+// Records the calls that steps make, so that an exercise can state them as one string:
+//   a     a call of `a`. If it is repeated with the same idempotency key, it is `a` again.
+//   a2    a call of `a` with a second idempotency key, and so on
+//   -a    the compensation of `a`
+//   -a?   the same, but it got no result, because the outcome of `a` is unknown
+// For example, `a b -a` means that `a` ran, `b` ran and failed, and `a` was compensated.
 import { PermanentFailure, type Run } from '../../../../../tasks/index.js';
 import { valueOf } from '../../../application/values.js';
 import { expect, expectMention, outcomeOf } from '../expect.js';
@@ -6,11 +12,12 @@ export interface Keyed {
   readonly idempotencyKey: string;
 }
 
-/** A value that needs every kind of type information. */
+/** A value with dates, maps and other types that JSON would lose. It differs for each owner. */
 export function typed(owner: string | number): unknown {
   return valueOf({ kind: 'typed', size: 2 }, String(owner));
 }
 
+/** Waits for a run, and returns its final state. */
 export function endOf(run: Run<unknown>): Promise<string> {
   return outcomeOf(run.result().then(() => 'SUCCEEDED'));
 }
@@ -21,15 +28,16 @@ export interface Round {
   readonly broken?: readonly string[];
   /** The expected calls, as `Ledger` prints them. */
   readonly calls: string;
-  /** By default, a run fails if a call is broken. */
+  /**
+   * Default: `FAILED` if a call is broken, and otherwise `SUCCEEDED`. `refused` means that the retry is rejected, and
+   * `stopped` that it starts but stops before an unsafe step.
+   */
   readonly end?: 'FAILED' | 'stopped' | 'refused';
+  /** Retries without `fromFailedStep`. */
   readonly isPlainRetry?: true;
 }
 
-/**
- * Stands for a service that steps call. It prints a call of `a` as `a`, or as `a2` if it has a second idempotency key.
- * The compensation is `-a`, or `-a?` if it gets no result.
- */
+/** Stands for a service that steps call. */
 export class Ledger {
   round = 0;
   broken: readonly string[] = [];
@@ -41,7 +49,8 @@ export class Ledger {
 
   call(name: string, { idempotencyKey }: Keyed): unknown {
     expect(`${this.name}: the owner of ${idempotencyKey}`, this.#namesByKey.get(idempotencyKey) ?? name, name);
-    const keys = [...this.#namesByKey.set(idempotencyKey, name)].filter(([, owner]) => owner === name);
+    this.#namesByKey.set(idempotencyKey, name);
+    const keys = [...this.#namesByKey].filter(([, owner]) => owner === name);
     const number = keys.findIndex(([key]) => key === idempotencyKey) + 1;
     this.#calls.push(number === 1 ? name : `${name}${number}`);
     if (this.broken.includes(name)) throw new PermanentFailure(`${name} is broken`);
@@ -57,6 +66,7 @@ export class Ledger {
     expect(`${this.name}: the result of ${name}`, result, typed(name));
   }
 
+  /** Checks that a subject has the same value each time. */
   expectConstant(subject: string, value: unknown): void {
     if (this.#constants.has(subject)) expect(`${this.name}: ${subject}`, value, this.#constants.get(subject));
     else this.#constants.set(subject, value);
@@ -67,10 +77,12 @@ export class Ledger {
     expect(`${this.name}: the calls of round ${this.round}`, this.#calls.splice(0).join(' '), calls);
   }
 
+  /** Submits a run for the first round, retries it for each later one, and checks each round's calls and end. */
   async play(submit: () => Promise<Run<unknown>>, rounds: readonly Round[]): Promise<void> {
     let run: Run<unknown> | undefined;
     for (const { broken = [], calls, end = broken.length > 0 ? 'FAILED' : 'SUCCEEDED', isPlainRetry } of rounds) {
-      const subject = `${this.name}: the end of round ${++this.round}`;
+      this.round++;
+      const subject = `${this.name}: the end of round ${this.round}`;
       this.broken = broken;
       const starting = run?.retry({ fromFailedStep: !isPlainRetry }) ?? submit();
       if (end === 'refused') expect(subject, await outcomeOf(starting.then(endOf)), 'TaskRejected');

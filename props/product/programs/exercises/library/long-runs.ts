@@ -2,16 +2,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';
-import { expect, fail, Gate, ONCE, outcomeOf, REACTION_MS, upTo } from '../expect.js';
+import { expect, failFirst, Gate, ONCE, outcomeOf, REACTION_MS, upTo } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { endOf } from './ledger.js';
 
+/** Of 70 concurrent steps, 64 run at first. A retry keeps all their results, and all 40 signals. */
 async function longJournal(scheduler: Scheduler): Promise<void> {
   const resultOf = (index: number): string => String(index).repeat(index < 3 ? 110_000 : 1);
   const counts = { calls: 0, running: 0, peak: 0, tries: 0 };
   const work = async (index: number): Promise<string> => {
     counts.calls++;
-    if (counts.calls === ++counts.running) counts.peak = counts.running;
+    counts.running++;
+    const noneHasEnded = counts.calls === counts.running;
+    if (noneHasEnded) counts.peak = counts.running;
     await sleep(50);
     counts.running--;
     return resultOf(index);
@@ -25,7 +28,7 @@ async function longJournal(scheduler: Scheduler): Promise<void> {
     );
     const items: unknown[] = [];
     for (const _ of upTo(3)) items.push(await run.sleep('rest', { ms: 300 }).then(() => run.waitFor('item')));
-    await run.step('flaky', () => ++counts.tries > 1 || fail(), ONCE);
+    await run.step('flaky', () => failFirst(++counts.tries), ONCE);
     return [...items, ...(await Promise.all(upTo(37).map(() => run.waitFor('item'))))];
   });
   const run = await task.submit(null);
@@ -41,7 +44,8 @@ async function longJournal(scheduler: Scheduler): Promise<void> {
 }
 
 async function manyChildren(scheduler: Scheduler): Promise<void> {
-  const [child, waiting] = [scheduler.task('unhandled'), new Gate()];
+  const child = scheduler.task('unhandled');
+  const waiting = new Gate();
   const parent = scheduler.durable('many-children', (_input: null, run) => {
     waiting.open();
     return Promise.all(upTo(55).map((index) => run.call('child', child, index)));
@@ -54,6 +58,7 @@ async function manyChildren(scheduler: Scheduler): Promise<void> {
   expect('a cancelled parent and its children', [end, cancelled.length], ['CANCELLED', 55]);
 }
 
+/** A run's unread signals have a size limit, but a short signal still fits behind the long ones. */
 async function fullInbox(scheduler: Scheduler): Promise<void> {
   const task = scheduler.durable('full-inbox', (_input: null, run) => run.waitFor('last'));
   await task.pause();

@@ -1,4 +1,5 @@
-// Work that is in flight when its scheduler closes or crashes.
+// Work that is in flight when its scheduler closes or crashes. `ledger.round` is 0 before the restart, and 1 after it.
+// `ledger.ts` explains calls such as `a b -b? -a`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   batched,
@@ -8,6 +9,7 @@ import {
   type ScheduleOptions,
   type Scheduler,
 } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { expect, expectMs, expectSoon, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
@@ -21,7 +23,9 @@ interface Work {
   register(scheduler: Scheduler, ledger: Ledger, stopping: Gate): { submit(input: null): Promise<Run<unknown>> };
   /** Whether the run is cancelled before it resumes. */
   readonly isCancelled?: true;
+  /** The run's final state. Default: `SUCCEEDED`. */
   readonly end?: string;
+  /** The expected calls. They may depend on how the scheduler stops. */
   readonly calls: string | Record<Stop, string>;
 }
 
@@ -65,7 +69,10 @@ const WORK: Record<string, Work> = {
       const options = { maxSize: 2, maxWaitMs: ledger.round === 0 ? 30_000 : 0 };
       return scheduler.handle(
         ledger.name,
-        batched((_inputs: null[], { runs }) => [ledger.round > 0 && ledger.call('restarted', runs[0]!)], options),
+        batched(
+          (_inputs: null[], { runs }) => [ledger.round > 0 && ledger.call('restarted', itemAt(runs, 0))],
+          options,
+        ),
       );
     },
     calls: { close: '', crash: 'restarted' },
@@ -79,7 +86,14 @@ const WORK: Record<string, Work> = {
           const { book, undoing } = scriptOf(run, ledger);
           await book('a');
           ledger.expectConstant('the values before a step', [run.uuid(), run.now()]);
-          await run.step('b', async (context) => (await hang(ledger, 'b', context), fail()), undoing('b'));
+          await run.step(
+            'b',
+            async (context) => {
+              await hang(ledger, 'b', context);
+              return fail();
+            },
+            undoing('b'),
+          );
         },
         ONCE,
       ),
@@ -90,7 +104,10 @@ const WORK: Record<string, Work> = {
   nextStep: {
     register: (scheduler, ledger, stopping) =>
       scheduler.durable(ledger.name, async (_input: null, run) => {
-        await run.step('a', (context) => (ledger.call('a', context), stopping.opened.then(() => sleep(100))));
+        await run.step('a', (context) => {
+          ledger.call('a', context);
+          return stopping.opened.then(() => sleep(100));
+        });
         await run.step('b', (context) => ledger.call(ledger.round === 0 ? 'early' : 'b', context));
       }),
     calls: { close: 'a b', crash: 'a a b' },
@@ -143,12 +160,8 @@ const WORK: Record<string, Work> = {
 async function restartedWork(stop: Stop): Promise<void> {
   const stopping = new Gate();
   const all = Object.entries(WORK).map(([name, work]) => ({ ...work, ledger: new Ledger(`${stop}-${name}`) }));
-  const own = await new OwnScheduler(
-    (scheduler) => all.map((work) => work.register(scheduler, work.ledger, stopping)),
-    {
-      concurrency: 16,
-    },
-  ).start();
+  const register = (scheduler: Scheduler) => all.map((work) => work.register(scheduler, work.ledger, stopping));
+  const own = await new OwnScheduler(register, { concurrency: 16 }).start();
   const runs = await Promise.all(own.tasks.map((task) => task.submit(null)));
   await sleep(1_500);
   for (const { ledger, isCancelled } of all) if (isCancelled) await own.scheduler.task(ledger.name).pause();
@@ -158,7 +171,7 @@ async function restartedWork(stop: Stop): Promise<void> {
   const { scheduler } = await own.start();
   await Promise.all(
     all.map(async ({ ledger, isCancelled, end = 'SUCCEEDED' }, index) => {
-      const run = scheduler.run(runs[index]!.id);
+      const run = scheduler.run(itemAt(runs, index).id);
       if (isCancelled) await run.cancel().then(() => scheduler.task(ledger.name).resume());
       expect(`the end of ${ledger.name}`, await endOf(run), end);
     }),

@@ -1,16 +1,20 @@
 // What a schedule does to the runs that it has created.
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
+import { required } from '../../../../required.js';
 import { expect, expectMs, expectSoon, fail, Gate, LEAP_DAY, outcomeOf, untilAborted } from '../expect.js';
 import { typed } from './ledger.js';
 import { tickResults, Ticks } from './ticks.js';
 
 /** A run that waits for a retry or snoozes has started, so it survives its schedule. */
 async function startedRuns(scheduler: Scheduler, change: 'pause' | 'remove'): Promise<void> {
-  const [ticks, id, calls] = [new Ticks(), `started-${change}`, [] as number[]];
+  const ticks = new Ticks();
+  const id = `started-${change}`;
+  const calls: number[] = [];
   const task = scheduler.handle(
     id,
     (_input: null, { dueAt }) => {
-      if (calls.push(ticks.numberOf(dueAt)) === 1) fail();
+      calls.push(ticks.numberOf(dueAt));
+      if (calls.length === 1) fail();
       if (calls.length === 2) throw new Snooze({ ms: 2_200 });
     },
     { retry: { initialMs: 2_500, jitterPercent: 0 } },
@@ -23,7 +27,10 @@ async function startedRuns(scheduler: Scheduler, change: 'pause' | 'remove'): Pr
 
 /** The task is paused, so each tick's run waits through the later changes. */
 async function redefinition(scheduler: Scheduler): Promise<void> {
-  const [ticks, id, { schedules }, calls] = [new Ticks(), 'redefined', scheduler, [] as unknown[]];
+  const ticks = new Ticks();
+  const id = 'redefined';
+  const { schedules } = scheduler;
+  const calls: unknown[] = [];
   const task = scheduler.handle(id, (input: unknown, { dueAt }) => calls.push([ticks.numberOf(dueAt), input]));
   const define = (input: number): Promise<void> =>
     task.schedule(id, { ...ticks.first(4), overlap: 'allow' }, typed(input));
@@ -42,9 +49,12 @@ async function redefinition(scheduler: Scheduler): Promise<void> {
   ]);
 }
 
+/** Pausing a schedule holds the rest of its backfill until the resume. */
 async function pausedBackfill(scheduler: Scheduler): Promise<void> {
-  const [id, { schedules }, years] = ['paused-backfill', scheduler, [] as number[]];
-  const task = scheduler.handle(id, (_input: null, { dueAt }) => years.push(dueAt!.getUTCFullYear()));
+  const id = 'paused-backfill';
+  const { schedules } = scheduler;
+  const years: number[] = [];
+  const task = scheduler.handle(id, (_input: null, { dueAt }) => years.push(required(dueAt, 'dueAt').getUTCFullYear()));
   const backfill = (to: string) =>
     outcomeOf(schedules.backfill(id, { from: new Date('2000-02-29'), to: new Date(to) }));
   const ticks = new Ticks();
@@ -62,7 +72,8 @@ async function pausedBackfill(scheduler: Scheduler): Promise<void> {
 
 /** Tick 1 waits for the run of tick 0 when the schedule changes. */
 async function queuedTick(scheduler: Scheduler, change: 'pause' | 'input' | 'times'): Promise<void> {
-  const [ticks, id] = [new Ticks(), `queued-${change}`];
+  const ticks = new Ticks();
+  const id = `queued-${change}`;
   const task = scheduler.durable(id, (input: string, run) =>
     run.sleep('work', { until: ticks.dateOf(2.5) }).then(() => input),
   );
@@ -91,8 +102,10 @@ export async function stoppedSchedules(scheduler: Scheduler): Promise<void> {
   ]);
 }
 
+/** With `cancel-running`, a tick cancels the previous run, and waits one lease for it to stop. */
 async function replacedHandler(scheduler: Scheduler): Promise<void> {
-  const [ticks, id] = [new Ticks(), 'replaced-handler'];
+  const ticks = new Ticks();
+  const id = 'replaced-handler';
   const task = scheduler.handle(
     id,
     (_input: null, { dueAt, signal }) =>
@@ -106,8 +119,11 @@ async function replacedHandler(scheduler: Scheduler): Promise<void> {
   expect('the ticks with cancel-running', await tickResults(scheduler, id), ['CANCELLED', null]);
 }
 
+/** `cancel-running` waits for the compensation of the previous run, and `replace` does not. */
 async function replacedDurable(scheduler: Scheduler, overlap: 'replace' | 'cancel-running'): Promise<void> {
-  const [ticks, id, calls] = [new Ticks(), `durable-${overlap}`, [] as unknown[]];
+  const ticks = new Ticks();
+  const id = `durable-${overlap}`;
+  const calls: unknown[] = [];
   const task = scheduler.durable(
     id,
     async (_input: null, run) => {
@@ -139,7 +155,9 @@ async function jitter(scheduler: Scheduler): Promise<void> {
 
 /** Manual and retried runs count, and a cancelled run neither counts nor resets the count. */
 async function failureCounts(scheduler: Scheduler): Promise<void> {
-  const [id, { schedules }, started] = ['counted', scheduler, new Gate()];
+  const id = 'counted';
+  const { schedules } = scheduler;
+  const started = new Gate();
   const task = scheduler.durable(id, async (input: string, run) => {
     if (input === 'waits') await run.step('start', started.open).then(() => run.waitFor('never'));
     if (input === 'fails') fail();

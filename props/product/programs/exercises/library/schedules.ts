@@ -1,6 +1,8 @@
+// The overlap policies of schedules, and what listing, backfilling, pausing and removing them does.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
+import { itemAt, required } from '../../../../required.js';
 import { collect } from '../../host/probes.js';
 import { expect, expectMs, expectSoon, fail, ONCE, REACTION_MS, recordingTask, upTo } from '../expect.js';
 import { tickResults, Ticks } from './ticks.js';
@@ -8,7 +10,7 @@ import { tickResults, Ticks } from './ticks.js';
 const DAY_MS = 86_400_000;
 const PLANNER_POLL_MS = 1_000;
 
-/** The first of four ticks takes 2.4 seconds. */
+/** The outcome of four ticks under each policy, if the first takes 2.4 seconds. A number is a tick that ran. */
 const OVERLAPS = [
   ['skip', [0, 'skipped-overlap', 'skipped-overlap', 3]],
   ['allow', [0, 1, 2, 3]],
@@ -18,7 +20,8 @@ const OVERLAPS = [
 
 export async function overlaps(scheduler: Scheduler): Promise<void> {
   // There may be only two slots, so one long run holds a slot and the others snooze.
-  const [ticks, holder] = [new Ticks(), randomInt(OVERLAPS.length)];
+  const ticks = new Ticks();
+  const holder = randomInt(OVERLAPS.length);
   const checks = OVERLAPS.map(async ([overlap, results], index) => {
     const id = `overlap-${overlap}`;
     // The planner polls for the end of the previous run. Tick 2 can wait for one poll, and tick 3 for a second one.
@@ -44,16 +47,21 @@ export async function overlaps(scheduler: Scheduler): Promise<void> {
   await Promise.all(checks);
 }
 
+/** A backfill runs the days that its calendar allows, in order, and the schedule counts their failures. */
 export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
   const { schedules } = scheduler;
   const fromMs = Date.UTC(2001, 0, 1);
   const days: number[] = [];
   const daily = scheduler.handle(
     'daily',
-    (_input: null, { dueAt }) => days.push((Number(dueAt) - fromMs) / DAY_MS) === 2 || fail(),
+    (_input: null, { dueAt }) => {
+      days.push((Number(dueAt) - fromMs) / DAY_MS);
+      return days.length === 2 ? true : fail();
+    },
     ONCE,
   );
   const ids = upTo(5).map((index) => `planned:s${index}`);
+  const backfilled = itemAt(ids, 0);
   await Promise.all(
     ids.map((id) =>
       daily.schedule(id, { cron: '0 9 * * *', timeZone: 'Asia/Tokyo', only: ['01-01..01-09'], except: ['WED'] }, null),
@@ -66,7 +74,7 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
   );
   expect(
     'the size of a backfill',
-    await schedules.backfill(ids[0]!, { from: new Date(fromMs), to: new Date(fromMs + 4 * DAY_MS) }),
+    await schedules.backfill(backfilled, { from: new Date(fromMs), to: new Date(fromMs + 4 * DAY_MS) }),
     4,
   );
   // Each run can wait for a poll of the planner, so four runs can outlast one `expectSoon`.
@@ -75,7 +83,10 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
   await expectSoon(
     'the results of a schedule',
     async () => {
-      const { consecutiveFailures, lastResult, lastSuccessAt } = (await schedules.get(ids[0]!))!;
+      const { consecutiveFailures, lastResult, lastSuccessAt } = required(
+        await schedules.get(backfilled),
+        'the schedule',
+      );
       return [consecutiveFailures, lastResult?.reason, lastSuccessAt !== undefined];
     },
     [2, 'unlucky', true],
@@ -83,6 +94,7 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
   await Promise.all([piledTicks(scheduler, 'pause'), piledTicks(scheduler, 'remove')]);
 }
 
+/** Pausing or removing a schedule cancels its waiting runs, but not its running one. */
 async function piledTicks(scheduler: Scheduler, change: 'pause' | 'remove'): Promise<void> {
   const id = `pile-${change}`;
   const { task, gate } = recordingTask(scheduler, `piling-${change}`, { limit: { concurrency: 1 } });

@@ -1,10 +1,12 @@
+// When a durable run reads a signal, and which run gets it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import {
   expect,
   expectMs,
   expectSoon,
-  fail,
+  failFirst,
   Gate,
   ONCE,
   outcomeOf,
@@ -16,7 +18,7 @@ import { endOf, typed } from './ledger.js';
 
 const KEY = { key: 'one' };
 
-/** The runs resume after both their deadlines and their messages. */
+/** The runs resume after both their deadlines and their messages. The one that came first must win. */
 async function overdueWaits(scheduler: Scheduler): Promise<void> {
   const child = scheduler.durable('overdue-child', (ms: number, run) => run.sleep('work', { ms }).then(() => 'child'));
   const task = scheduler.durable('overdue', async (childMs: number | null, run) => {
@@ -27,9 +29,9 @@ async function overdueWaits(scheduler: Scheduler): Promise<void> {
   const runs = await task.submitMany([null, null, 1_000, 2_700]);
   await sleep(2 * REACTION_MS);
   await task.pause();
-  await runs[0]!.signal('go', typed('timely'));
+  await itemAt(runs, 0).signal('go', typed('timely'));
   await sleep(2_800);
-  await runs[1]!.signal('go', typed('late'));
+  await itemAt(runs, 1).signal('go', typed('late'));
   await task.resume();
   const expected = [[typed('timely'), undefined], [undefined, typed('late')], 'child', null];
   expect('the outcomes of overdue waits', await resultsOf(runs), expected);
@@ -39,9 +41,10 @@ async function overdueWaits(scheduler: Scheduler): Promise<void> {
 async function earlySignals(scheduler: Scheduler): Promise<void> {
   const timesMs = [performance.now()];
   const mark = (): number => timesMs.push(performance.now());
+  const failsOnce = (): true => failFirst(mark() - 1);
   scheduler.durable('early-signals', async (first: unknown, run) => {
     if (first !== null) return [first, ...(await Promise.all([run.waitFor('item'), run.waitFor('item')]))];
-    await run.step('flaky', () => mark() > 2 || fail(), { retry: { initialMs: 1_200, jitterPercent: 0 } });
+    await run.step('flaky', failsOnce, { retry: { initialMs: 1_200, jitterPercent: 0 } });
     await run.sleep('item', { ms: 1_200 });
     await run.step('rested', mark);
     return run.continueAsNew(await Promise.race([run.waitFor('item'), run.waitFor('item')]));
@@ -54,17 +57,28 @@ async function earlySignals(scheduler: Scheduler): Promise<void> {
   }
   expect('the buffered signals', await run.result(), [0, 1, 2].map(typed));
   for (const index of [1, 2, 3])
-    expectMs(`wait ${index} despite a signal`, timesMs[index]! - timesMs[index - 1]!, 1_200, 2 * REACTION_MS);
+    expectMs(
+      `wait ${index} despite a signal`,
+      itemAt(timesMs, index) - itemAt(timesMs, index - 1),
+      1_200,
+      2 * REACTION_MS,
+    );
 }
 
 export async function signalTiming(scheduler: Scheduler): Promise<void> {
   await Promise.all([overdueWaits(scheduler), earlySignals(scheduler)]);
 }
 
+/** A signal can win a race against a running step. One with a repeated key is ignored. */
 async function signalsDuringStep(scheduler: Scheduler): Promise<void> {
-  const [started, read, aborted] = [new Gate(), new Gate(), new Gate()];
+  const started = new Gate();
+  const read = new Gate();
+  const aborted = new Gate();
   const task = scheduler.durable('busy-reader', async (_input: null, run) => {
-    const work = run.step('work', ({ signal }) => (started.open(), untilAborted(signal).finally(aborted.open)));
+    const work = run.step('work', ({ signal }) => {
+      started.open();
+      return untilAborted(signal).finally(aborted.open);
+    });
     const first = await Promise.race([work, run.waitFor('loser'), run.waitFor('winner')]);
     read.open();
     return [first, await run.waitFor('loser'), await run.waitFor('winner')];
@@ -80,6 +94,7 @@ async function signalsDuringStep(scheduler: Scheduler): Promise<void> {
   await aborted.opened;
 }
 
+/** With `submitWithSignal`, a signal that a finished run has not read starts a new run. A cancelled run drops it. */
 async function unreadSignals(scheduler: Scheduler): Promise<void> {
   const read: unknown[] = [];
   const task = scheduler.durable(
@@ -120,7 +135,7 @@ async function signalsForRetry(scheduler: Scheduler, dedupeWhileOpen: boolean): 
   const task = scheduler.durable(
     `succeeded-${dedupeWhileOpen}`,
     async (_input: null, run) => {
-      await run.step('flaky', () => ++tries > 1 || fail(), ONCE);
+      await run.step('flaky', () => failFirst(++tries), ONCE);
       return Promise.all([run.waitFor('item'), run.waitFor('item'), run.waitFor('item')]);
     },
     { dedupeWhileOpen },

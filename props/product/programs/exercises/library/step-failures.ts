@@ -1,3 +1,4 @@
+// What a durable run records of a step's error, and how its steps are retried.
 import { RetryLater, Snooze, type Scheduler, type StepFailed } from '../../../../../tasks/index.js';
 import { expect, expectGaps, fail, ONCE, outcomeOf } from '../expect.js';
 
@@ -26,6 +27,7 @@ class Rows {
   readonly parse = fail;
 }
 
+/** A recorded error keeps its small fields, and loses secrets and large values. */
 async function recordedFields(scheduler: Scheduler): Promise<void> {
   const task = scheduler.durable('recorded-fields', async (_input: null, run) => {
     const { name, message, stack, at, client, config, response } = await run
@@ -44,7 +46,10 @@ async function recordedFields(scheduler: Scheduler): Promise<void> {
         { status: 402, data: { next: `${SAFE_URL}?page=2` }, headers: { location: '/pay' } },
       ],
     );
-    return run.step('query', ({ progress }) => (progress(2n), new Rows()));
+    return run.step('query', ({ progress }) => {
+      progress(2n);
+      return new Rows();
+    });
   });
   const run = await task.submit(null);
   expect("a step's instance and progress", [await run.result(), (await run.progress())?.value], [{ count: 1n }, 2n]);
@@ -60,7 +65,10 @@ async function stepClasses(scheduler: Scheduler): Promise<void> {
     new RangeError(),
     new Snooze({ ms: 1 }),
   ];
-  const work = (): Promise<never> => Promise.reject(errors[startsMs.push(performance.now()) - 1]);
+  const work = (): Promise<never> => {
+    startsMs.push(performance.now());
+    return Promise.reject(errors[startsMs.length - 1]);
+  };
   const task = scheduler.durable(
     'step-classes',
     async (_input: null, run) => {
@@ -83,12 +91,16 @@ async function stepClasses(scheduler: Scheduler): Promise<void> {
   expectGaps('attempts of steps', startsMs, [1_500, 0, 800, 0]);
 }
 
+/** Failed steps open their task's breaker, which delays the next attempt. */
 async function stepBreaker(scheduler: Scheduler): Promise<void> {
   const startsMs: number[] = [];
   const task = scheduler.durable(
     'step-breaker',
     async (_input: null, run) => {
-      await run.step('a', () => startsMs.push(performance.now()) > 2 || fail());
+      await run.step('a', () => {
+        startsMs.push(performance.now());
+        return startsMs.length > 2 ? true : fail();
+      });
       await run.sleep('rest', { ms: 300 });
       await run.step('b', () => startsMs.push(performance.now()));
     },

@@ -1,7 +1,8 @@
-// Workflows and durable functions.
+// The basics of workflows and durable functions: compensation, fan-out, waits and children.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { lastOf } from '../../../../required.js';
 import { collect } from '../../host/probes.js';
 import {
   expect,
@@ -18,9 +19,13 @@ import {
   upTo,
 } from '../expect.js';
 
+/** Step `c` throws or misses the workflow's deadline. A retry keeps the one step that has no compensation. */
 async function failedSaga(scheduler: Scheduler, missesDeadline: boolean): Promise<void> {
   const calls: string[] = [];
-  const call = (name: string): string => (calls.push(name), name);
+  const call = (name: string): string => {
+    calls.push(name);
+    return name;
+  };
   const undo = (_input: null, result: unknown): string => call(`undo ${String(result)}`);
   let isBroken = true;
   const saga = scheduler
@@ -31,7 +36,10 @@ async function failedSaga(scheduler: Scheduler, missesDeadline: boolean): Promis
     .step(
       'c',
       ['b'],
-      (_input, _before, { signal }) => (!isBroken ? call('c') : missesDeadline ? untilAborted(signal) : fail()),
+      (_input, _before, { signal }) => {
+        if (!isBroken) return call('c');
+        return missesDeadline ? untilAborted(signal) : fail();
+      },
       { ...ONCE, undo },
     )
     .step('d', ['c'], () => call('d'), { undo });
@@ -52,9 +60,15 @@ async function failedSaga(scheduler: Scheduler, missesDeadline: boolean): Promis
 
 export async function sagas(scheduler: Scheduler): Promise<void> {
   await Promise.all([failedSaga(scheduler, false), failedSaga(scheduler, true)]);
+  await fanOut(scheduler);
+}
+
+/** Elements run two at a time and keep their order. Their number decides which branch follows. */
+async function fanOut(scheduler: Scheduler): Promise<void> {
   const calls: string[] = [];
   const call = (name: string): number => calls.push(name);
-  let [running, peak] = [0, 0];
+  let running = 0;
+  let peak = 0;
   const size = randomInt(3, 6);
   const fan = scheduler
     .workflow<null>('fan')
@@ -63,14 +77,18 @@ export async function sagas(scheduler: Scheduler): Promise<void> {
       'each',
       'list',
       async (element) => {
-        peak = Math.max(peak, ++running);
+        running++;
+        peak = Math.max(peak, running);
         await sleep(400 - 50 * element);
         running--;
         return element;
       },
       { concurrency: 2 },
     )
-    .step('size', ['each'], (_input, { each }) => (expect('the order of elements', each, upTo(size)), each.length))
+    .step('size', ['each'], (_input, { each }) => {
+      expect('the order of elements', each, upTo(size));
+      return each.length;
+    })
     .stepIf('above', ['size'], { step: 'size', above: 4 }, () => call('above'))
     .stepIf('below', ['size'], { step: 'size', below: 4 }, () => call('below'))
     .join('last', ['above', 'below'], () => fail(), ONCE)
@@ -80,8 +98,10 @@ export async function sagas(scheduler: Scheduler): Promise<void> {
   expect(`the branches for ${size}`, calls, [...(size === 4 ? [] : [size > 4 ? 'above' : 'below']), 'alert']);
 }
 
+/** Backoffs, sleeps, timeouts and waits take their exact times. A step's attempts share one idempotency key. */
 export async function durableSteps(scheduler: Scheduler): Promise<void> {
-  const [timesMs, keys]: [number[], string[]] = [[], []];
+  const timesMs: number[] = [];
+  const keys: string[] = [];
   const mark = ({ idempotencyKey }: { readonly idempotencyKey: string }): void => {
     timesMs.push(performance.now());
     keys.push(idempotencyKey);
@@ -104,7 +124,14 @@ export async function durableSteps(scheduler: Scheduler): Promise<void> {
       .catch((failure: Error & { status: number }) => failure);
     await run.sleep('rest', { ms: 1_200 });
     const slow = await outcomeOf(
-      run.step('call', (context) => (mark(context), untilAborted(context.signal)), { ...ONCE, timeoutMs: 600 }),
+      run.step(
+        'call',
+        (context) => {
+          mark(context);
+          return untilAborted(context.signal);
+        },
+        { ...ONCE, timeoutMs: 600 },
+      ),
     );
     await run.step('call', mark);
     await run.waitFor('nothing', { timeoutMs: 700 });
@@ -117,7 +144,7 @@ export async function durableSteps(scheduler: Scheduler): Promise<void> {
   await sleep(6_500);
   expect('the state of a waiting run', await run.state(), 'PENDING');
   expectMention('why a durable run waits', await run.heldBack(), 'go');
-  const signalledMs = performance.now() - timesMs.at(-1)!;
+  const signalledMs = performance.now() - lastOf(timesMs);
   await run.signal('go', null);
   expect('the recorded errors', await run.result(), ['RangeError', 'attempt 3', 503, false, 'TimeoutError']);
   expectGaps('steps', timesMs, [500, 1_500, 1_200, 600, 700, signalledMs]);
@@ -133,6 +160,7 @@ export async function durableSteps(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/** However a parent ends, its open children are cancelled, unless the cancellation is forced. */
 async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 'throw' | 'return'): Promise<void> {
   const child = recordingTask(scheduler, `child-${ending}`, { limit: { concurrency: 1 } });
   const undone: unknown[] = [];

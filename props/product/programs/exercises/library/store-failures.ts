@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SchedulerUnavailable, Snooze, type Run, type Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import type { AimedFault } from '../../host/fault-points.js';
 import { allSucceed, expect, Gate, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { withFaults } from '../interruptions.js';
@@ -11,6 +12,7 @@ import { tickResults, Ticks } from './ticks.js';
 
 const FAILURES_MAX = 8;
 
+/** Fails one in five of the actor's store requests while `work` runs, up to `FAILURES_MAX` in each way. */
 function withFailingStore<T>(actor: NonNullable<AimedFault['actor']>, work: () => Promise<T>): Promise<T> {
   const faults = (['store.lose-response', 'store.refuse-request'] as const).map((point) => {
     let failures = 0;
@@ -19,6 +21,7 @@ function withFailingStore<T>(actor: NonNullable<AimedFault['actor']>, work: () =
   return withFaults(faults, work);
 }
 
+/** A durable run reads three signals and calls three children. Then it fails, and compensates them. */
 async function family(scheduler: Scheduler, name: string): Promise<void> {
   const ledger = new Ledger(name);
   const child = scheduler.handle(`${name}-child`, (call: string, context) => ledger.call(call, context));
@@ -46,7 +49,10 @@ async function cancelledSteps(scheduler: Scheduler): Promise<void> {
       undo: (_input, result, context) => ledger.undo('a', result, context),
     })
     .step('list', ['a'], () => upTo(3))
-    .each('each', 'list', () => (booked.open(), Promise.reject(new Snooze({ ms: 600_000 }))))
+    .each('each', 'list', () => {
+      booked.open();
+      return Promise.reject(new Snooze({ ms: 600_000 }));
+    })
     .submit(null);
   await booked.opened;
   await run.cancel();
@@ -55,9 +61,12 @@ async function cancelledSteps(scheduler: Scheduler): Promise<void> {
 }
 
 async function everyTick(scheduler: Scheduler): Promise<void> {
-  const [ticks, calls, last] = [new Ticks(), [] as number[], new Gate()];
+  const ticks = new Ticks();
+  const calls: number[] = [];
+  const last = new Gate();
   const task = scheduler.handle('every-tick', (_input: null, { dueAt }) => {
-    if (calls.push(ticks.numberOf(dueAt)) === 5) last.open();
+    calls.push(ticks.numberOf(dueAt));
+    if (calls.length === 5) last.open();
     return calls.at(-1);
   });
   await task.schedule(task.name, { ...ticks.first(5), overlap: 'allow', misfire: 'run-all' }, null);
@@ -98,8 +107,13 @@ const REQUESTS_MAX = 8;
 /** Makes a call once for each of its store requests, and loses the response to that request. Returns the results. */
 async function losingEachResponse<T>(call: () => Promise<T>): Promise<T[]> {
   const results: T[] = [];
-  for (let lost = 1, visits = 1; lost <= Math.min(visits + 1, REQUESTS_MAX); lost++) {
-    const when = (visit: number): boolean => (visits = visit) === lost;
+  // The number of requests that the latest call has made.
+  let requests = 1;
+  for (let lost = 1; lost <= Math.min(requests + 1, REQUESTS_MAX); lost++) {
+    const when = (visit: number): boolean => {
+      requests = visit;
+      return visit === lost;
+    };
     try {
       results.push(await withFaults([{ point: 'store.lose-response', actor: 'scheduler', when }], call));
     } catch (error) {
@@ -113,7 +127,8 @@ async function losingEachResponse<T>(call: () => Promise<T>): Promise<T[]> {
 
 /** A call that resolves takes effect once, and a call that rejects has no effect. */
 export async function resentCalls(scheduler: Scheduler): Promise<void> {
-  let [starts, keys] = [0, 0];
+  let starts = 0;
+  let keys = 0;
   const task = scheduler.handle('resent', (_input: null) => ++starts);
   const runs: Run<unknown>[] = await losingEachResponse(() => task.submit(null));
   expect('the duplicates among resent submissions', runs.filter(({ isDuplicate }) => isDuplicate).length, 0);
@@ -122,7 +137,7 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
   const keyed = [{ dedupeWhileOpen: true }, { dedupeForMs: 1 }, { debounceMs: 1 }, { orderKey: 'resent' }].map(
     (options) => () => scheduler.task(task.name, options).submit(null, { key: `k${keys++}` }),
   );
-  for (const call of [() => runs[0]!.retry(), () => scheduler.schedules.run('resent-schedule'), ...keyed])
+  for (const call of [() => itemAt(runs, 0).retry(), () => scheduler.schedules.run('resent-schedule'), ...keyed])
     runs.push(...(await losingEachResponse<Run<unknown>>(call)));
   await allSucceed(runs);
   await resentSignals(scheduler);

@@ -1,12 +1,15 @@
+// What happens to a submission: debouncing, keys, schemas, and the conversion of its input for storage.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { schemaOf } from '../../host/tasks.js';
 import { expect, expectMs, expectSoon, fail, outcomeOf, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { endOf, typed } from './ledger.js';
 
 const KEY = { key: 'one' };
 
+/** All submissions of a burst get the result of the last input. Another key has a run of its own. */
 async function debouncedBurst(scheduler: Scheduler): Promise<void> {
   const task = scheduler.handle('burst', (input: unknown) => input, { debounceMs: 1_500 });
   // The last submission also replaces the options.
@@ -15,11 +18,15 @@ async function debouncedBurst(scheduler: Scheduler): Promise<void> {
   expect('the results of a burst', await resultsOf([first, ...runs]), [...Array(6).fill(typed(4)), 'other']);
 }
 
+/** A run that has started takes no more inputs, even while it waits for a retry. */
 async function debouncedRetry(scheduler: Scheduler): Promise<void> {
   const startsMs: number[] = [];
   const task = scheduler.handle(
     'debounced-retry',
-    (input: number) => (startsMs.push(performance.now()) > 1 ? input : fail()),
+    (input: number) => {
+      startsMs.push(performance.now());
+      return startsMs.length > 1 ? input : fail();
+    },
     { debounceMs: 100, retry: { initialMs: 1_500 } },
   );
   const first = await task.submit(1, KEY);
@@ -28,6 +35,7 @@ async function debouncedRetry(scheduler: Scheduler): Promise<void> {
   expect('a submission during a backoff', await resultsOf([first, await task.submit(2, KEY)]), [1, 2]);
 }
 
+/** A run takes no more inputs after `debounceMaxWaitMs`, even if a pause keeps it from starting. */
 async function maximumWait(scheduler: Scheduler, isPaused: boolean): Promise<void> {
   const options = { debounceMs: 1_800, debounceMaxWaitMs: 2_000 };
   const task = scheduler.handle(`maximum-wait-${isPaused}`, (input: number) => input, options);
@@ -52,7 +60,8 @@ export async function debouncing(scheduler: Scheduler): Promise<void> {
 
 async function distinctKeys(scheduler: Scheduler): Promise<void> {
   const later = { delayMs: 600_000 };
-  const [task, expiring] = [scheduler.task('keyed'), scheduler.task('keyed', { dedupeForMs: 300 })];
+  const task = scheduler.task('keyed');
+  const expiring = scheduler.task('keyed', { dedupeForMs: 300 });
   const keys = ['one', 'a b', 'a/b', `${'k'.repeat(128)}1`, `${'k'.repeat(128)}2`];
   const runs = await Promise.all(keys.map((key) => task.submit(null, { key, ...later })));
   runs.push(await expiring.submit(null, { ...KEY, ...later }));
@@ -60,12 +69,14 @@ async function distinctKeys(scheduler: Scheduler): Promise<void> {
   runs.push(await expiring.submit(null, { ...KEY, ...later }));
   expect('the runs of distinct or expired keys', new Set(runs.map(({ id }) => id)).size, runs.length);
   await Promise.all(runs.map((run) => run.cancel()));
-  const again = await task.submit(null, { key: keys[1]! });
-  expect('the key of a cancelled run', [again.id, again.isDuplicate], [runs[1]!.id, true]);
+  const again = await task.submit(null, { key: itemAt(keys, 1) });
+  expect('the key of a cancelled run', [again.id, again.isDuplicate], [itemAt(runs, 1).id, true]);
 }
 
+/** A retry can replace the input, which passes through the schema again. */
 async function retriedInputs(scheduler: Scheduler): Promise<void> {
-  const [keys, request] = [new Set<string>(), new AsyncLocalStorage<string>()];
+  const keys = new Set<string>();
+  const request = new AsyncLocalStorage<string>();
   const task = scheduler.handle(
     'parsed',
     (input, { idempotencyKey }) => {

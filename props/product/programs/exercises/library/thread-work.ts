@@ -1,4 +1,4 @@
-// Loaded in a worker thread, so it imports as little as possible.
+// The handler of the exercise `threads`. It is loaded in a worker thread, so it imports as little as possible.
 import { once } from 'node:events';
 import type { HandlerContext } from '../../../../../tasks/index.js';
 
@@ -12,7 +12,10 @@ export async function work(input: unknown, context: HandlerContext<unknown[]>): 
   }
   if (attempt === 2) {
     let beats = 0;
-    setInterval(() => (beats++, heartbeat()), 400);
+    setInterval(() => {
+      beats++;
+      return heartbeat();
+    }, 400);
     await once(signal, 'abort');
     progress([...checkpoint, beats > 4]);
   }

@@ -2,10 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ScheduleOptions, Scheduler } from '../../../../../tasks/index.js';
 import { outcomeOf } from '../expect.js';
 
-/** Numbered ticks, one second apart, that start soon. */
+/** Numbered ticks, one second apart, that start soon. A fraction, such as 1.5, is a time between two ticks. */
 export class Ticks {
   readonly #startMs = 1_000 * Math.ceil(Date.now() / 1_000 + 0.7);
 
+  /** The options of a schedule that has the ticks 0 to `count - 1`. */
   first(count: number): ScheduleOptions {
     return { cron: '* * * * * *', start: this.dateOf(0), end: this.dateOf(count - 0.5) };
   }

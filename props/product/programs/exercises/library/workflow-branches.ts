@@ -1,11 +1,13 @@
 // Which steps of a workflow run, and what they receive.
 import type { PlannedStep, Scheduler } from '../../../../../tasks/index.js';
+import { required } from '../../../../required.js';
 import { expect, expectMention, fail, ONCE } from '../expect.js';
 import { endOf, typed } from './ledger.js';
 
 const ORDER = { total: 100, zero: 0, none: null, name: 'mug', tags: ['a', 'bc'], rows: [{ price: 5 }] };
+/** A condition on one field of `ORDER`. */
 const at = (path: string, operator: object): object => ({ step: 'order', path, ...operator });
-const TRUE = [
+const TRUE_CONDITIONS = [
   at('total', { above: 99 }),
   at('total', { below: 101 }),
   at('total', { in: [1, 100] }),
@@ -18,7 +20,7 @@ const TRUE = [
   at('missing', { exists: false }),
   at('missing', { notEquals: null }),
 ];
-const FALSE = [
+const FALSE_CONDITIONS = [
   at('total', { above: 100 }),
   at('total', { below: 100 }),
   at('total', { in: [1, '100'] }),
@@ -54,10 +56,10 @@ async function branches(scheduler: Scheduler): Promise<void> {
     .workflow<null>('branches')
     .step('order', [], () => ORDER)
     .step('broken', [], () => fail(), ONCE)
-    .stepIf('all', ['order'], TRUE as never, work)
-    .stepIf('any', ['order'], { any: [...FALSE, TRUE[0]] } as never, work)
-    .stepIf('none', ['order'], { any: FALSE } as never, work)
-    .stepIf('notAll', ['order'], [...TRUE, FALSE[0]] as never, work)
+    .stepIf('all', ['order'], TRUE_CONDITIONS as never, work)
+    .stepIf('any', ['order'], { any: [...FALSE_CONDITIONS, TRUE_CONDITIONS[0]] } as never, work)
+    .stepIf('none', ['order'], { any: FALSE_CONDITIONS } as never, work)
+    .stepIf('notAll', ['order'], [...TRUE_CONDITIONS, FALSE_CONDITIONS[0]] as never, work)
     .stepIf('noNumber', ['order'], at('name', { above: 1 }) as never, work)
     .stepIf('noList', ['order'], at('rows.0', { contains: 5 }) as never, work)
     .step('afterSkipped', ['all', 'none'], work)
@@ -75,9 +77,13 @@ async function branches(scheduler: Scheduler): Promise<void> {
   expect('a workflow with a handled failure', [await endOf(run), states], ['FAILED', STATES]);
 }
 
+/** Steps that a workflow plans at run time keep their order. A plan with a cycle or an unknown step fails. */
 async function plans(scheduler: Scheduler): Promise<void> {
   const elements: unknown[] = [];
-  const echo = scheduler.workflow<unknown>('echo').step('same', [], (element) => (elements.push(element), element));
+  const echo = scheduler.workflow<unknown>('echo').step('same', [], (element) => {
+    elements.push(element);
+    return element;
+  });
   const workflow = scheduler
     .workflow<string[]>('plans')
     .step('plan', [], (after): PlannedStep<{ echo: unknown }>[] => [
@@ -86,7 +92,7 @@ async function plans(scheduler: Scheduler): Promise<void> {
     ])
     .planned('planned', 'plan', { echo });
   const [valid, ...invalid] = await Promise.all([[], ['second'], ['unknown']].map((after) => workflow.submit(after)));
-  const { planned } = await valid!.result();
+  const { planned } = await required(valid, 'the first run').result();
   expect('the results of a plan', planned, { first: { same: typed(1) }, second: { same: typed(2) } });
   expect('the ends of invalid plans', await Promise.all(invalid.map(endOf)), ['FAILED', 'FAILED']);
   expect('the order of planned steps', elements, [typed(1), typed(2)]);

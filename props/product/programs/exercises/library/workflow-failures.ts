@@ -1,12 +1,16 @@
-// Compensations, retries and deadlines of workflows.
+// Compensations, retries and deadlines of workflows. `ledger.ts` explains rounds, and calls such as `a b -a`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { expect, expectMs, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
 import { endOf, Ledger, typed, type Keyed } from './ledger.js';
 
 type StepFunction = (input: string, before: unknown, context: Keyed) => unknown;
 
-/** The name of each call starts with the workflow's input. */
+/**
+ * Makes steps and compensations that call a ledger. The name of a call starts with the workflow's input: `xa` is step
+ * `a` for the input `x`.
+ */
 function stepsOf(name: string): {
   ledger: Ledger;
   work: (call: string) => StepFunction;
@@ -64,12 +68,18 @@ function retriedElements(scheduler: Scheduler): Promise<void> {
   const inner = scheduler
     .workflow<string>('inner-steps')
     .step('a', [], work('a'))
-    .step('b', ['a'], (input, { a }, context) => (ledger.expectResult(`${input}a`, a), work('b')(input, a, context)));
+    .step('b', ['a'], (input, { a }, context) => {
+      ledger.expectResult(`${input}a`, a);
+      return work('b')(input, a, context);
+    });
   const workflow = scheduler
     .workflow<string>(ledger.name)
     .step('list', [], () => ['x', 'y'])
     .eachWorkflow('nested', 'list', inner, { concurrency: 1 })
-    .step('more', ['nested'], (_input, { nested }) => (ledger.expectResult('xb', nested[0]!.b), ['p', 'q', 'r']))
+    .step('more', ['nested'], (_input, { nested }) => {
+      ledger.expectResult('xb', itemAt(nested, 0).b);
+      return ['p', 'q', 'r'];
+    })
     .each('plain', 'more', work(''), { concurrency: 1 });
   return ledger.play(
     () => workflow.submit(''),
@@ -82,7 +92,7 @@ function retriedShards(scheduler: Scheduler): Promise<void> {
   const workflow = scheduler
     .workflow<null>(ledger.name)
     .sharded('parts', [], { count: 3, concurrency: 1 }, (_input, _before, context) =>
-      ledger.call('xyz'[context.shard.index]!, context),
+      ledger.call(itemAt(['x', 'y', 'z'], context.shard.index), context),
     )
     .step('all', ['parts'], (_input, { parts }) => expect('the results of shards', parts, ['x', 'y', 'z'].map(typed)));
   return ledger.play(() => workflow.submit(null), [{ broken: ['y'], calls: 'x y z' }, { calls: 'y2' }]);
@@ -94,20 +104,28 @@ export async function workflowRetries(scheduler: Scheduler): Promise<void> {
 
 /** The first attempt may have had an effect, so the step is compensated although its last attempt throws. */
 async function doubtfulStep(scheduler: Scheduler, doubt: 'timeout' | 'snooze'): Promise<void> {
-  const [timesMs, keys]: [number[], string[]] = [[], []];
-  const mark = ({ idempotencyKey }: Keyed): number => (keys.push(idempotencyKey), timesMs.push(performance.now()));
+  const timesMs: number[] = [];
+  const keys: string[] = [];
+  const mark = ({ idempotencyKey }: Keyed): void => {
+    keys.push(idempotencyKey);
+    timesMs.push(performance.now());
+  };
   const saga = scheduler.workflow<null>(`doubt-${doubt}`).step(
     'a',
     [],
     (_input, _before, context) => {
-      if (mark(context) > 1) fail();
+      mark(context);
+      if (keys.length > 1) fail();
       return doubt === 'timeout' ? untilAborted(context.signal) : Promise.reject(new Snooze({ ms: 10 }));
     },
     {
       retry: { maxAttempts: doubt === 'timeout' ? 2 : 1, initialMs: 10 },
       timeoutMs: 300,
       leaseMs: 1_500,
-      undo: (_input, _result, context) => (mark(context), fail()),
+      undo: (_input, _result, context) => {
+        mark(context);
+        return fail();
+      },
       ...(doubt === 'snooze' && { undoOptions: { retry: { maxAttempts: 2 } } }),
     },
   );
@@ -115,14 +133,17 @@ async function doubtfulStep(scheduler: Scheduler, doubt: 'timeout' | 'snooze'): 
   expect(
     `the keys after a ${doubt}`,
     keys,
-    ['', '', '+undo', '+undo'].map((end) => keys[0]! + end),
+    ['', '', '+undo', '+undo'].map((end) => itemAt(keys, 0) + end),
   );
-  expectMs(`the wait for a compensation after a ${doubt}`, timesMs[2]! - timesMs[1]!, 1_500, 1_000);
+  expectMs(`the wait for a compensation after a ${doubt}`, itemAt(timesMs, 2) - itemAt(timesMs, 1), 1_500, 1_000);
 }
 
+/** A cancelled saga waits for its running step before it compensates, and cannot be cancelled again. */
 async function cancelledSaga(scheduler: Scheduler): Promise<void> {
   const { ledger, work, undoing } = stepsOf('cancelled-saga');
-  const [started, compensating, asked] = [new Gate(), new Gate(), new Gate()];
+  const started = new Gate();
+  const compensating = new Gate();
+  const asked = new Gate();
   const inner = scheduler.workflow<string>('lingering').step(
     'slow',
     [],
@@ -137,7 +158,11 @@ async function cancelledSaga(scheduler: Scheduler): Promise<void> {
   const run = await scheduler
     .workflow<string>(ledger.name)
     .step('a', [], work('a'), {
-      undo: (_input, result, context) => (compensating.open(), ledger.undo('a', result, context), asked.opened),
+      undo: (_input, result, context) => {
+        compensating.open();
+        ledger.undo('a', result, context);
+        return asked.opened;
+      },
     })
     .workflow('inner', ['a'], inner)
     .step('unstarted', ['a'], work('unstarted'), { route: { queue: 'nobody' }, ...undoing('unstarted') })
@@ -152,6 +177,7 @@ async function cancelledSaga(scheduler: Scheduler): Promise<void> {
   ledger.expectCalls('a slow -slow? -a');
 }
 
+/** A nested workflow fails at its deadline, or when its next retry would come after the deadline of its parent. */
 async function workflowDeadlines(scheduler: Scheduler): Promise<void> {
   const { ledger, work } = stepsOf('deadlines');
   const stuck = scheduler

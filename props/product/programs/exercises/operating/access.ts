@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateToken, hashOf, writeTokenList } from '../../../../../service/http/access/token-list.js';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
 import {
@@ -20,6 +21,7 @@ import { OwnScheduler } from '../interruptions.js';
 import { FAR_AHEAD, idsOf, resultOf } from './parts.js';
 import { served } from './served.js';
 
+/** Creates a token, and starts a remote scheduler with it. Returns both. */
 async function connect(name: string, role: string, namespace?: string): Promise<[Scheduler, string]> {
   const token = await createToken(name, role, { namespace });
   const remote = remoteScheduler({ token, leaseMs: 3_000 });
@@ -35,6 +37,7 @@ async function expectRefusals(caller: string, calls: Record<string, Promise<unkn
   );
 }
 
+/** A token for the namespace `shop` can neither see nor change `shop-b`. A producer cannot operate it either. */
 export async function tenants(scheduler: Scheduler): Promise<void> {
   const [[tenant, token], [producer]] = await Promise.all([
     connect('shop', 'operator', 'shop'),
@@ -90,6 +93,7 @@ export async function tenants(scheduler: Scheduler): Promise<void> {
   await Promise.all([hidden.cancel(), tenant.close(), producer.close()]);
 }
 
+/** Revoking a token ends its attempts, waits and streams. */
 export async function revocations(scheduler: Scheduler): Promise<void> {
   const [[worker], [reader, token]] = await Promise.all([
     connect('mailer', 'worker', 'mail'),
@@ -101,9 +105,8 @@ export async function revocations(scheduler: Scheduler): Promise<void> {
   const [own, ...others] = await Promise.all([submit('mail'), submit('mail-b'), submit()]);
   await started(1);
   await expectRefusals('a worker', { submit: task.submit(1), state: worker.run(own.id).state() });
-  const [shell] = await submitFile([
-    { id: 'env', schedule: { delay: '1h' }, run: { shell: 'true' }, env: { KEY: 'hunter2' } },
-  ]);
+  const shellTask = { id: 'env', schedule: { delay: '1h' }, run: { shell: 'true' }, env: { KEY: 'hunter2' } };
+  const shell = itemAt(await submitFile([shellTask]), 0);
   const shown = [
     await api(`GET tasks/${shell}`),
     await api('POST /control/v1/show', { id: 1, verb: 'show', executionId: shell }, token),
@@ -127,9 +130,10 @@ export async function revocations(scheduler: Scheduler): Promise<void> {
     idsOf(await collect(scheduler.runs({ name: 'confined', state: 'PENDING' }))),
     idsOf(others),
   );
-  await Promise.all([...[...others, scheduler.run(shell!)].map((run) => run.cancel()), worker.close(), reader.close()]);
+  await Promise.all([...[...others, scheduler.run(shell)].map((run) => run.cancel()), worker.close(), reader.close()]);
 }
 
+/** Changes to a token file apply immediately and survive a crash. Each token has its own rate and stream limits. */
 export async function tokenFiles(): Promise<void> {
   const file = '/tmp/own-tokens.json';
   const tokens = { kept: generateToken(), deleted: generateToken(), revoked: generateToken() };

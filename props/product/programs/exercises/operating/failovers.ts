@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, TaskOptions } from '../../../../../tasks/index.js';
+import { itemAt, lastOf, required } from '../../../../required.js';
 import type { AimedFault } from '../../host/fault-points.js';
 import { collect } from '../../host/probes.js';
 import {
@@ -33,7 +34,10 @@ function limitedTasks(scheduler: Scheduler, startsMs: Record<string, number[]>) 
   const define = (name: string, options: TaskOptions = {}) =>
     scheduler.handle(
       name,
-      (fails: boolean) => ((startsMs[name] ??= []).push(performance.now()), fails ? fail() : name),
+      (fails: boolean) => {
+        (startsMs[name] ??= []).push(performance.now());
+        return fails ? fail() : name;
+      },
       { retry: { maxAttempts: 1 }, ...options },
     );
   const rate = { limit: { starts: 1, perMs: INTERVAL_MS } };
@@ -57,8 +61,10 @@ function limitedTasks(scheduler: Scheduler, startsMs: Record<string, number[]>) 
   };
 }
 
+/** Rate limits, quotas, pauses, breakers, order keys and rollbacks all survive a restart. */
 async function limitsAcross(stop: 'close' | 'crash'): Promise<void> {
   const startsMs: Record<string, number[]> = {};
+  const startsOf = (name: string): number[] => required(startsMs[name], `a start of ${name}`);
   const own = await new OwnScheduler((scheduler) => limitedTasks(scheduler, startsMs)).start();
   let { tasks } = own;
   await Promise.all([
@@ -86,7 +92,7 @@ async function limitsAcross(stop: 'close' | 'crash'): Promise<void> {
   for (const name of ['rated', 'quoted'])
     expectMs(
       `the interval of ${name} across a ${stop}`,
-      startsMs[name]![1]! - startsMs[name]![0]!,
+      itemAt(startsOf(name), 1) - itemAt(startsOf(name), 0),
       INTERVAL_MS,
       MARGIN_MS,
     );
@@ -95,8 +101,8 @@ async function limitsAcross(stop: 'close' | 'crash'): Promise<void> {
     ['closed', 0],
     ['open', PAUSE_MS],
   ] as const)
-    expectMs(`the wait of ${name} after a ${stop}`, startsMs[name]!.at(-1)! - restartedMs, waitMs - 100, MARGIN_MS);
-  expectGaps(`ordered starts across a ${stop}`, startsMs['ordered']!, [INTERVAL_MS, 0]);
+    expectMs(`the wait of ${name} after a ${stop}`, lastOf(startsOf(name)) - restartedMs, waitMs - 100, MARGIN_MS);
+  expectGaps(`ordered starts across a ${stop}`, startsOf('ordered'), [INTERVAL_MS, 0]);
   expect(`the held runs after a ${stop}`, [startsMs['paused'], startsMs['blocked']], [undefined, undefined]);
   expect(
     `a full quota after a ${stop}`,
@@ -144,6 +150,7 @@ async function limitsHold(scheduler: Scheduler): Promise<void> {
   expect('the open runs of a quota', (await collect(scheduler.quotas()))[0]?.openNow, 0);
 }
 
+/** Runs `limitsHold` while each fault fires on one in `oneIn` visits, for `FAULTS_MS`. */
 function limitsDespite(faults: readonly Omit<AimedFault, 'when'>[], oneIn: number): Promise<void> {
   const untilMs = performance.now() + FAULTS_MS;
   const when = (): boolean => performance.now() < untilMs && randomInt(oneIn) === 0;
@@ -168,6 +175,7 @@ export function resigningDispatchers(): Promise<void> {
   );
 }
 
+/** A crash uses up an attempt. A shutdown hands it over for free, unless the task forbids a second start. */
 async function interruptedAttempts(stop: 'close' | 'crash'): Promise<void> {
   const own = await new OwnScheduler((scheduler) =>
     scheduler.handle('interrupted', async (_input: null, { attempt, checkpoint, fencingToken, progress, signal }) => {
@@ -204,7 +212,7 @@ async function prefetchedAttempts(): Promise<void> {
   await sleep(REACTION_MS);
   const runs = [await task.submit('hold'), ...(await task.submitMany([1, 2, 3]))];
   await sleep(50);
-  await runs[1]!.cancel();
+  await itemAt(runs, 1).cancel();
   await sleep(1_500);
   const closing = own.close(5_000);
   await sleep(200);

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, SubmitOptions, TaskOptions } from '../../../../../tasks/index.js';
+import { itemAt, lastOf } from '../../../../required.js';
 import { application } from '../../environment.js';
 import {
   expect,
@@ -14,6 +15,7 @@ import {
   resultsOf,
   upTo,
 } from '../expect.js';
+import { largestLead } from './parts.js';
 
 /** Queues runs behind a busy limit, and returns their indexes in the order of their starts. */
 async function startOrder(scheduler: Scheduler, name: string, queued: readonly SubmitOptions[]): Promise<number[]> {
@@ -27,29 +29,33 @@ async function startOrder(scheduler: Scheduler, name: string, queued: readonly S
   return seen.inputs.slice(1) as number[];
 }
 
+/** Runs start by priority and then by age, except that one start in eight goes to the oldest run. */
 export async function priorities(scheduler: Scheduler): Promise<void> {
-  const queued = upTo(7).map(() => ({ priority: [1, 5, 6, 9][randomInt(4)]! }));
+  const queued = upTo(7).map(() => ({ priority: itemAt([1, 5, 6, 9], randomInt(4)) }));
   const order = await startOrder(scheduler, 'priorities', queued);
-  const outOfTurn = order.filter((run, at) =>
-    order.slice(at).some((later) => (queued[later]!.priority - queued[run]!.priority || run - later) > 0),
-  );
-  // One start in eight goes to the oldest run.
+  const priorityOf = (run: number): number => itemAt(queued, run).priority;
+  const outranks = (run: number, other: number): boolean =>
+    priorityOf(run) === priorityOf(other) ? run < other : priorityOf(run) > priorityOf(other);
+  const outOfTurn = order.filter((run, at) => order.slice(at).some((later) => outranks(later, run)));
   const allowed = outOfTurn.slice(0, 1).map((run) => Math.min(...order.slice(order.indexOf(run))));
   expect(`the runs that started out of turn in ${order.join()}`, outOfTurn, allowed);
 }
 
+/** A fairness key with a weight of 3 gets three starts for each start of a key with a weight of 1. */
 export async function fairness(scheduler: Scheduler): Promise<void> {
   const weight = randomInt(1, 4);
   const light = upTo(4).map(() => ({ fairnessKey: 'light' }));
   const heavy = upTo(4 * weight).map(() => ({ fairnessKey: 'heavy', fairnessWeight: weight }));
   const order = await startOrder(scheduler, 'fairness', [...light, ...heavy]);
-  let lead = 0;
-  const leads = order.map((run) => Math.abs((lead += run < light.length ? weight : -1)));
-  expect(`whether ${order.join()} is fair for the weight ${weight}`, Math.max(...leads) <= weight + 1, true);
+  const lead = largestLead(order.map((run) => (run < light.length ? weight : -1)));
+  expect(`whether ${order.join()} is fair for the weight ${weight}`, lead <= weight + 1, true);
 }
 
+/** A concurrency limit and a rate limit hold, whether a task or its namespace's quota sets them. */
 export async function limits(scheduler: Scheduler): Promise<void> {
-  const [isQuota, concurrency, options] = [randomInt(2) === 0, randomInt(1, 4), { namespace: 'limited' }];
+  const isQuota = randomInt(2) === 0;
+  const concurrency = randomInt(1, 4);
+  const options = { namespace: 'limited' };
   const peak = Math.min(concurrency, application.concurrency);
   if (isQuota) await scheduler.setQuota('limited', { atOnce: concurrency });
   const busy = recordingTask(scheduler, 'busy', isQuota ? {} : { limit: { concurrency } }, 100);
@@ -60,7 +66,7 @@ export async function limits(scheduler: Scheduler): Promise<void> {
   await busy.started(peak);
   const waiting = await busy.task.submitMany(upTo(4), options);
   if (peak === concurrency)
-    expectMention('why a limited run waits', await waiting[0]!.heldBack(), `${peak} of ${peak}`);
+    expectMention('why a limited run waits', await itemAt(waiting, 0).heldBack(), `${peak} of ${peak}`);
   busy.gate.open();
   await resultsOf([...holding, ...waiting]);
   expect('the most concurrent runs', busy.seen.peak, peak);
@@ -72,24 +78,35 @@ export async function limits(scheduler: Scheduler): Promise<void> {
   expectGaps('starts under a rate limit', paced.seen.startsMs, [600, 600, 600]);
 }
 
+/** Runs with one order key start in turn, despite retries, priorities and cancellations. */
 export async function orderKeys(scheduler: Scheduler): Promise<void> {
   const { task, seen, started } = recordingTask(scheduler, 'ordered', { orderKey: 'line' }, 50);
-  const failing = scheduler.handle('ordered-failure', (_input: null) => (seen.inputs.push('failure'), fail()), {
-    orderKey: 'line',
-    retry: { maxAttempts: 2 },
-  });
+  const failing = scheduler.handle(
+    'ordered-failure',
+    (_input: null) => {
+      seen.inputs.push('failure');
+      return fail();
+    },
+    {
+      orderKey: 'line',
+      retry: { maxAttempts: 2 },
+    },
+  );
   const holder = await task.submit('hold');
-  const runs = [await failing.submit(null), ...(await task.submitMany(upTo(4))), await task.submit(4, { priority: 9 })];
+  const retried = await failing.submit(null);
+  const numbered = await task.submitMany(upTo(4));
+  const urgent = await task.submit(4, { priority: 9 });
   await started(1);
   await (await task.submit('other key', { orderKey: 'other' })).result();
   await (await task.submit('other namespace', { namespace: 'other' })).result();
-  expectMention('why an ordered run waits', await runs[1]!.heldBack(), holder.id);
-  await runs[2]!.cancel();
+  expectMention('why an ordered run waits', await itemAt(numbered, 0).heldBack(), holder.id);
+  await itemAt(numbered, 1).cancel();
   await holder.cancel();
-  await resultsOf(runs);
+  await resultsOf([retried, ...numbered, urgent]);
   expect('the order of a key', seen.inputs, ['hold', 'other key', 'other namespace', 'failure', 'failure', 0, 2, 3, 4]);
 }
 
+/** An open breaker and a spent retry budget each delay the next attempt. */
 export async function breakers(scheduler: Scheduler): Promise<void> {
   const retry = { maxAttempts: 9, initialMs: 150, multiplier: 1, jitterPercent: 0 };
   const startsOf = async (
@@ -117,25 +134,22 @@ export async function breakers(scheduler: Scheduler): Promise<void> {
   expectGaps('retries under a budget', budgetedMs.slice(1), [1_000, 1_000, 0]);
 }
 
+/** A paused task starts nothing. A pause for one namespace is independent of the task's own. */
 export async function pausing(scheduler: Scheduler): Promise<void> {
   const { task, seen } = recordingTask(scheduler, 'pausing');
   const tenant = scheduler.task('tenant:pausing');
   const delayed = await task.submit('delayed', { delayMs: 700 });
   await Promise.all([task.pause(), tenant.pause()]);
-  const [own, ...runs] = [
-    await task.submit('tenant', { namespace: 'tenant' }),
-    delayed,
-    await task.submit('other', { namespace: 'other' }),
-    ...(await task.submitMany(upTo(4))),
-  ];
+  const own = await task.submit('tenant', { namespace: 'tenant' });
+  const runs = [delayed, await task.submit('other', { namespace: 'other' }), ...(await task.submitMany(upTo(4)))];
   await sleep(700 + REACTION_MS);
   expectMention('why a paused run waits', await delayed.heldBack(), task.name);
   expect('the starts of a paused task', seen.inputs, []);
-  await runs.at(-1)!.cancel();
+  await lastOf(runs).cancel();
   await task.resume();
   const resumedMs = performance.now();
   expect('the results after a pause', await resultsOf(runs), ['delayed', 'other', 0, 1, 2, 'CANCELLED']);
-  expectMs('the first start after a pause', seen.startsMs[0]! - resumedMs, 0);
+  expectMs('the first start after a pause', itemAt(seen.startsMs, 0) - resumedMs, 0);
   expect(
     'a pause of one namespace',
     [await task.isPaused(), await tenant.isPaused(), await own.state()],
@@ -145,13 +159,18 @@ export async function pausing(scheduler: Scheduler): Promise<void> {
   await own.result();
 }
 
+/** Submits the inputs 0, 1, 2… with one key, and checks which input's run each submission gets. */
 export async function keyLifetimes(scheduler: Scheduler): Promise<void> {
   const key = { key: 'one' };
   const resultsAfter = async (name: string, options: TaskOptions, gapsMs: readonly number[]): Promise<unknown[]> => {
     const { task } = recordingTask(scheduler, name, options);
+    const submit = async (input: number): Promise<unknown> => (await task.submit(input, key)).result();
     let atMs = 0;
     return Promise.all(
-      gapsMs.map((gapMs, index) => sleep((atMs += gapMs)).then(async () => (await task.submit(index, key)).result())),
+      gapsMs.map((gapMs, index) => {
+        atMs += gapMs;
+        return sleep(atMs).then(() => submit(index));
+      }),
     );
   };
   const results = await Promise.all([
@@ -172,7 +191,7 @@ export async function keyLifetimes(scheduler: Scheduler): Promise<void> {
     await task.submit(1, key),
     await task.submit(2, { ...key, namespace: 'other' }),
   ];
-  await runs[0]!.cancel();
+  await itemAt(runs, 0).cancel();
   expect('the runs of a released key', await resultsOf([...runs, await task.submit(3, key)]), [
     'CANCELLED',
     'CANCELLED',

@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Series, TaskStatsList } from '../../../../../service/http/api/history-routes.js';
 import type { Run, Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { collect } from '../../host/probes.js';
 import { api, createToken, open, statusOf } from '../api.js';
 import {
@@ -30,7 +31,14 @@ const VALUE = new Map([[1n, new Date(7)]]);
 const LARGE = 'x'.repeat(40_000);
 
 function register(scheduler: Scheduler) {
-  const echo = scheduler.handle('echo', (input: unknown, { log }) => (log.info('echoed'), input ?? fail()), ONCE);
+  const echo = scheduler.handle(
+    'echo',
+    (input: unknown, { log }) => {
+      log.info('echoed');
+      return input ?? fail();
+    },
+    ONCE,
+  );
   const late = scheduler.durable('late', async (_input: null, run) => {
     const first = await run.call('child', echo, VALUE);
     await run.waitFor('go');
@@ -88,6 +96,7 @@ async function leaveOpenWork(own: Own): Promise<(when: string) => Promise<void>>
   };
 }
 
+/** The store drops old runs, but keeps open work and the keys that still apply. */
 async function byAge(): Promise<void> {
   const own = await new OwnScheduler(register, { history: { hours: 2 } }).start();
   const finish = await leaveOpenWork(own);
@@ -111,6 +120,7 @@ async function byAge(): Promise<void> {
   await own.close();
 }
 
+/** The store drops its oldest runs and keys when they exceed their limits, but no run within its first minute. */
 async function bySize(): Promise<void> {
   const own = await new OwnScheduler(register, { history: { megabytes: 1, dedupeKeyCount: 1 } }).start();
   const submit = (index: number) => own.tasks.token.submit('x'.repeat(200_000), { key: `k${9 - index}` });
@@ -130,6 +140,7 @@ export async function retention(): Promise<void> {
   await Promise.all([byAge(), bySize()]);
 }
 
+/** Runs that have left the store can still be listed, counted, read and retried. A lost archive is a reported gap. */
 export async function archivedRuns(): Promise<void> {
   const { settings, base } = served();
   const own = await new OwnScheduler(register, {
@@ -177,13 +188,14 @@ export async function archivedRuns(): Promise<void> {
       count,
     );
   }
-  const [good, bad] = runs.map(({ id }) => own.scheduler.run(id));
+  const good = own.scheduler.run(itemAt(runs, 0).id);
+  const bad = own.scheduler.run(itemAt(runs, 1).id);
   expect(
     'an archived run',
-    [await good!.result(), await linesOf(good!), await good!.cancel(), await outcomeOf(bad!.result())],
+    [await good.result(), await linesOf(good), await good.cancel(), await outcomeOf(bad.result())],
     [VALUE, ['echoed'], false, 'FAILED'],
   );
-  const retries = [await good!.retry(), await bad!.retry({ input: new Set([1]) })];
+  const retries = [await good.retry(), await bad.retry({ input: new Set([1]) })];
   expect('the retries of archived runs', await resultsOf(retries), [VALUE, new Set([1])]);
   await own.close();
   rmSync(`${own.folder}/archive`, { recursive: true });
@@ -209,6 +221,7 @@ async function restore(own: Own, backup: Buffer): Promise<void> {
   await runCommandLine(['restore', '/tmp/own.backup', '--config', '/tmp/own.json', '--pause-schedules']);
 }
 
+/** A backup of a busy scheduler restores its runs, logs, tokens and schedules, and raises the fencing tokens. */
 export async function backups(): Promise<void> {
   const { settings, base } = served();
   const own = await new OwnScheduler(register, { ...settings, archive: {} }).start();

@@ -7,6 +7,7 @@ import type { TaskList } from '../../../../../service/http/api/response-schemas.
 import type { Change } from '../../../../../service/http/changes/change.js';
 import type { MatchingResponse } from '../../../../../service/http/dashboard/bulk-routes.js';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { itemAt, lastOf, required } from '../../../../required.js';
 import { application } from '../../environment.js';
 import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
@@ -29,23 +30,29 @@ import { idsOf } from './parts.js';
 
 const PAGES_MAX = 50;
 
+/** Reads all pages of a list. `parameter` is the name under which the request takes a page's `next`. */
 async function pagesOf<Page extends { readonly next: string | null }>(
   line: string,
   parameter: string,
 ): Promise<Page[]> {
   const pages = [await api<Page>(line)];
-  for (let next; (next = pages.at(-1)!.next) !== null && pages.length < PAGES_MAX;)
+  while (pages.length < PAGES_MAX) {
+    const { next } = lastOf(pages);
+    if (next === null) break;
     pages.push(await api<Page>(`${line}&${parameter}=${encodeURIComponent(next)}`));
+  }
   return pages;
 }
 
+/** A bulk change affects exactly the runs that match, and only once. A dry run only lists them. */
 export async function bulkChanges(scheduler: Scheduler): Promise<void> {
   const { task, seen, gate, started } = recordingTask(scheduler, 'bulk');
   const change = async (route: string): Promise<string[]> =>
     (await pagesOf<MatchingResponse>(`POST bulk/${route}&task=bulk&attributes=lot=a`, 'cursor'))
       .flatMap(({ results }) => results.map(({ executionId, error }) => error ?? executionId))
       .sort();
-  const [later, lot] = [{ delayMs: 3_600_000 }, { attributes: { lot: 'a' } }];
+  const later = { delayMs: 3_600_000 };
+  const lot = { attributes: { lot: 'a' } };
   const spared = [await task.submit('older', { ...later, ...lot })];
   const fromMs = Date.now() + 200;
   await sleep(400);
@@ -73,7 +80,7 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
   await started(7);
   for (const route of ['cancel', 'retry?submission=once', 'retry?submission=once'])
     await api(`POST bulk/${route}`, { executionIds: idsOf(spared) });
-  await api(`POST tasks/${spared[0]!.id}/run`, { input: 'new' });
+  await api(`POST tasks/${itemAt(spared, 0).id}/run`, { input: 'new' });
   await sleep(REACTION_MS);
   expect(
     'the inputs after bulk changes',
@@ -86,7 +93,11 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
 export async function bulkKinds(scheduler: Scheduler): Promise<void> {
   const calls: string[] = [];
   const options = { namespace: 'kinds' };
-  const failOnce = (name: string): unknown => calls.push(name) - 1 > calls.indexOf(name) || fail();
+  const failOnce = (name: string): unknown => {
+    const isFirst = !calls.includes(name);
+    calls.push(name);
+    return isFirst ? fail() : true;
+  };
   const child = scheduler.handle('kind-child', failOnce, ONCE);
   const parent = scheduler.durable('kind-parent', async (_input: null, run) => {
     await run.step('kept', () => calls.push('kept'));
@@ -97,11 +108,8 @@ export async function bulkKinds(scheduler: Scheduler): Promise<void> {
     await run.waitFor('never');
   });
   const flow = scheduler.workflow<null>('kind-flow').step('only', [], () => failOnce('step'), ONCE);
-  const [waiting, ...failed] = [
-    await saga.submit(null, options),
-    await parent.submit(null, options),
-    await flow.submit(null, options),
-  ];
+  const waiting = await saga.submit(null, options);
+  const failed = [await parent.submit(null, options), await flow.submit(null, options)];
   await resultsOf(failed);
   const change = async (route: string): Promise<MatchingResponse['results']> =>
     (await pagesOf<MatchingResponse>(`POST bulk/${route}&namespace=kinds&name=kind-`, 'cursor')).flatMap(
@@ -109,7 +117,7 @@ export async function bulkKinds(scheduler: Scheduler): Promise<void> {
     );
   const retried = await change('retry-matching?fromFailedStep=true');
   expect('the runs that a filter retries', retried.map(({ executionId }) => executionId).sort(), idsOf(failed));
-  await allSucceed(retried.map(({ retriedAs }) => scheduler.run(retriedAs!)));
+  await allSucceed(retried.map(({ retriedAs }) => scheduler.run(required(retriedAs, 'the id of a retry'))));
   expect('a second retry by filter', await change('retry-matching?state=failed'), []);
   await change('cancel-matching?force=true');
   expect(
@@ -119,6 +127,7 @@ export async function bulkKinds(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/** Lists, the change stream, statistics, the status and the metrics all agree about nine runs. */
 export async function monitoring(scheduler: Scheduler): Promise<void> {
   const task = scheduler.handle('watched', (index: number) => (index < 3 ? sleep(300) : fail()), {
     retry: { maxAttempts: 2, initialMs: 10 },
@@ -135,9 +144,10 @@ export async function monitoring(scheduler: Scheduler): Promise<void> {
       if (execution) states.set(execution.executionId, execution.state);
     });
   await ready.opened;
-  const [ended, pending] = [await task.submitMany(upTo(5)), await task.submitMany(upTo(4), { delayMs: 3_600_000 })];
+  const ended = await task.submitMany(upTo(5));
+  const pending = await task.submitMany(upTo(4), { delayMs: 3_600_000 });
   await resultsOf([...ended, await scheduler.task('days').submit(1)]);
-  await pending[0]!.cancel();
+  await itemAt(pending, 0).cancel();
   await sleep(1_000);
   const byState = {
     SUCCEEDED: ended.slice(0, 3),
@@ -185,9 +195,10 @@ export async function monitoring(scheduler: Scheduler): Promise<void> {
   await Promise.all(pending.map((run) => run.cancel()));
 }
 
+/** Each role can make only its own requests. A token can also be confined to a namespace, expire or be revoked. */
 export async function tokens(scheduler: Scheduler): Promise<void> {
   const task = { id: 'guarded', schedule: 'now', run: { function: 'days', input: 1 } };
-  const [runId] = await submitFile([task]);
+  const runId = itemAt(await submitFile([task]), 0);
   const requests: [line: string, roles: string[], body?: object][] = [
     ['GET status', ['monitor', 'reader', 'operator']],
     ['GET schedules', ['reader', 'operator']],
@@ -210,7 +221,7 @@ export async function tokens(scheduler: Scheduler): Promise<void> {
   await resultsOf(own.map((id) => tenant.run(id)));
   expect("a tenant's runs", idsOf(await collect(tenant.runs({}))), own);
   expect("a tenant's rows", (await api<TaskList>('GET tasks', undefined, token)).tasks.length, 2);
-  expect("another namespace's result", await resultsOf([tenant.run(runId!)]), ['TaskRejected']);
+  expect("another namespace's result", await resultsOf([tenant.run(runId)]), ['TaskRejected']);
   for (const line of [`GET tasks/${runId}`, `POST tasks/${runId}/cancel`, 'GET tasks?namespace=other', 'GET /metrics'])
     expect(`${line} as a tenant`, await statusOf(line, undefined, token), 403);
   expect(
@@ -227,6 +238,7 @@ export async function tokens(scheduler: Scheduler): Promise<void> {
   await tenant.close();
 }
 
+/** Submits a task file twice, and then retries, replaces, runs, pauses and backfills what it defines. */
 export async function taskFiles(scheduler: Scheduler): Promise<void> {
   const { seen, started } = recordingTask(scheduler, 'filed');
   const define = (id: string, schedule: unknown, input = id) => ({ id, schedule, run: { function: 'filed', input } });
@@ -235,8 +247,8 @@ export async function taskFiles(scheduler: Scheduler): Promise<void> {
   const ids = await submitFile(tasks, '?namespace=file&submission=one');
   expect('a repeated file', await submitFile(tasks, '?namespace=file&submission=one'), ids);
   await started(1);
-  expectMs('a delay in a file', seen.startsMs[0]! - submittedMs, 1_000);
-  await scheduler.run(ids[0]!).result();
+  expectMs('a delay in a file', itemAt(seen.startsMs, 0) - submittedMs, 1_000);
+  await scheduler.run(itemAt(ids, 0)).result();
   await api(`POST tasks/${ids[0]}/retry`, { version: 1, tasks: [define('soon', 'now', 'corrected')] });
   await submitFile([define('c', 'now')], '?namespace=file');
   const backfill = `backfill?fromMs=${Date.UTC(2004, 1, 29)}&toMs=${Date.UTC(2008, 1, 29)}`;

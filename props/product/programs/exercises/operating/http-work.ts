@@ -6,15 +6,19 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Execution } from '../../../../../scheduler/index.js';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { TARGET_PORTS } from '../../environment.js';
 import { api, submitFile } from '../api.js';
 import { expect, expectGaps, expectMs, expectSoon, REACTION_MS, resultsOf } from '../expect.js';
 
 const ORIGINS = TARGET_PORTS.map((port) => `http://${hostname()}:${port}`);
+/** The server does not respond to a request for this status. */
+const NO_RESPONSE = 0;
 const REQUEST_CHANNEL = 'http.client.request.start';
 
+/** The status of a response decides whether an HTTP task succeeds, fails or is retried, and when. */
 export async function httpTasks(scheduler: Scheduler): Promise<void> {
-  // The server responds to a first attempt with the status in the path, or not at all for 0.
+  // The server responds to a first attempt with the status in the path. Without `lastStatus`, the run fails.
   const cases: [status: number, lastStatus: number | undefined, gapsMs: number[]][] = [
     [201, 201, []],
     [409, 409, []],
@@ -22,7 +26,7 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
     [429, 200, [1_000]],
     [500, 200, [300]],
     [302, 200, [300]],
-    [0, 200, [300]],
+    [NO_RESPONSE, 200, [300]],
   ];
   const arrivals: { runId: unknown; atMs: number }[] = [];
   // The network can delay the server's view of an abort. If the client is in this process, its own time is used.
@@ -30,16 +34,16 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
   let isClosed = false;
   const watchForAbort = (message: unknown): void => {
     const { request } = message as { request: ClientRequest };
-    if (request.path === '/0') request.on('close', () => (abortedMs ??= performance.now()));
+    if (request.path === `/${NO_RESPONSE}`) request.on('close', () => (abortedMs ??= performance.now()));
   };
   subscribe(REQUEST_CHANNEL, watchForAbort);
   const server = createServer((request, response) => {
     const { headers, method, url } = request;
-    const status = headers['orrery-attempt'] === '1' ? Number(url!.slice(1)) : 200;
+    const status = headers['orrery-attempt'] === '1' ? Number(url?.slice(1)) : 200;
     const arrival = { runId: headers['idempotency-key'], atMs: performance.now() };
     arrivals.push(arrival);
     // The timeout starts before the request arrives, so the backoff is measured from the abort.
-    if (status === 0) {
+    if (status === NO_RESPONSE) {
       response.on('close', () => {
         arrival.atMs = abortedMs ?? performance.now();
         isClosed = true;
@@ -50,7 +54,7 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
       [method, headers['x-team'], Number(headers['orrery-fencing-token']) > 0],
       ['POST', 'shop', true],
     );
-    if (status > 0)
+    if (status !== NO_RESPONSE)
       void text(request).then((body) =>
         response.writeHead(status, status === 429 ? { 'retry-after': '1' } : { location: '/' }).end(body),
       );
@@ -79,16 +83,19 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
     );
   }
   const { history } = await api<Execution>(`GET tasks/${ids[cases.length - 1]}`);
-  const { startedMs, endedMs } = history[0]!;
+  const { startedMs, endedMs } = itemAt(history, 0);
   expectMs('an attempt without a response', endedMs - startedMs, 1_000);
   unsubscribe(REQUEST_CHANNEL, watchForAbort);
   server.close().closeAllConnections();
 }
 
+/** The registry balances among a service's instances, and leaves out the unhealthy and the expired ones. */
 export async function services(scheduler: Scheduler): Promise<void> {
-  const [registry, service, statuses] = [scheduler.services, 'billing', [200, 200]];
+  const registry = scheduler.services;
+  const service = 'billing';
+  const statuses = [200, 200];
   const servers = TARGET_PORTS.map((port, index) =>
-    createServer((_, response) => response.writeHead(statuses[index]!).end(`i${index}`)).listen(port),
+    createServer((_, response) => response.writeHead(itemAt(statuses, index)).end(`i${index}`)).listen(port),
   );
   const health = async (): Promise<string[]> => (await registry.list(service)).map((one) => one.health);
   const chooseTwice = async (options = {}): Promise<string> =>

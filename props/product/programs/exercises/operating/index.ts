@@ -1,3 +1,4 @@
+// The exercises of what an operator relies on: limits, access, history, the HTTP API and remote workers.
 export { tenants, revocations, tokenFiles } from './access.js';
 export { restartedLimits, failingDispatchers, resigningDispatchers, workerStops } from './failovers.js';
 export { priorities, fairness, limits, orderKeys, breakers, pausing, keyLifetimes } from './flow.js';

@@ -1,6 +1,7 @@
 // What limits, quotas, breakers and pauses cover, and what they leave alone.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PermanentFailure, Snooze, type Scheduler, type SubmitOptions } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import {
   allSucceed,
   expect,
@@ -16,14 +17,16 @@ import {
   upTo,
 } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
-import { QUICK_RETRY, resultOf } from './parts.js';
+import { largestLead, QUICK_RETRY, resultOf } from './parts.js';
 
 const ABORT_GRACE_MS = 1_200;
 const PAUSE_MS = 1_000;
 
+/** A limit's key is shared by all tasks of a namespace, whatever other options a run has. */
 async function limitKeys(scheduler: Scheduler): Promise<void> {
   const limit = { key: 'shared/"я"', concurrency: 1 };
-  const [first, second] = [recordingTask(scheduler, 'first', { limit }), recordingTask(scheduler, 'second', { limit })];
+  const first = recordingTask(scheduler, 'first', { limit });
+  const second = recordingTask(scheduler, 'second', { limit });
   await first.task.submit('hold');
   await first.started(1);
   const cases: Record<string, SubmitOptions> = {
@@ -43,6 +46,7 @@ async function limitKeys(scheduler: Scheduler): Promise<void> {
   await allSucceed(runs);
 }
 
+/** A changed quota applies to the waiting runs, and aborts no running one. */
 async function changingQuota(scheduler: Scheduler): Promise<void> {
   const namespace = 'changing';
   const { task, seen, gate } = recordingTask(scheduler, 'quoted', { limit: { concurrency: 3 } });
@@ -51,7 +55,7 @@ async function changingQuota(scheduler: Scheduler): Promise<void> {
     upTo(4).map(() => 'hold'),
     { namespace },
   );
-  expectMention('why a run waits for its quota', await runs[0]!.heldBack(), namespace);
+  expectMention('why a run waits for its quota', await itemAt(runs, 0).heldBack(), namespace);
   for (const [quota, running] of [
     [{ atOnce: 2 }, 2],
     [{ atOnce: 1 }, 2],
@@ -67,17 +71,23 @@ async function changingQuota(scheduler: Scheduler): Promise<void> {
   await resultOf(flow.submit(null, { namespace }));
 }
 
+/** A rate limit also paces retries. If a quota has a lower rate, that applies. */
 async function rates(scheduler: Scheduler): Promise<void> {
-  const [fast, both] = [
-    recordingTask(scheduler, 'fast', { limit: { starts: 11, perMs: 1_000 } }),
-    recordingTask(scheduler, 'both', { limit: { starts: 3, perMs: 1_000 } }),
-  ];
+  const fast = recordingTask(scheduler, 'fast', { limit: { starts: 11, perMs: 1_000 } });
+  const both = recordingTask(scheduler, 'both', { limit: { starts: 3, perMs: 1_000 } });
   await scheduler.setQuota('paced', { starts: 1, perMs: 1_000 });
   const startsMs = [performance.now()];
-  const retried = scheduler.handle('retried', () => startsMs.push(performance.now()) > 3 || fail(), {
-    retry: QUICK_RETRY,
-    limit: { starts: 1, perMs: 1_200 },
-  });
+  const retried = scheduler.handle(
+    'retried',
+    () => {
+      startsMs.push(performance.now());
+      return startsMs.length > 3 ? true : fail();
+    },
+    {
+      retry: QUICK_RETRY,
+      limit: { starts: 1, perMs: 1_200 },
+    },
+  );
   await allSucceed([
     await retried.submit(null),
     ...(await fast.task.submitMany(upTo(13))),
@@ -85,9 +95,15 @@ async function rates(scheduler: Scheduler): Promise<void> {
   ]);
   expectGaps('retries under a rate limit', startsMs, [0, 1_200, 1_200]);
   expectGaps('starts under a limit and a quota', both.seen.startsMs, [1_000, 1_000]);
-  expectMs('twelve starts at 11 a second', fast.seen.startsMs[11]! - fast.seen.startsMs[0]!, 1_000, 1_000);
+  expectMs(
+    'twelve starts at 11 a second',
+    itemAt(fast.seen.startsMs, 11) - itemAt(fast.seen.startsMs, 0),
+    1_000,
+    1_000,
+  );
 }
 
+/** An attempt that ignores its abort signal keeps its place in a limit for the grace period. */
 async function stubbornAttempts(scheduler: Scheduler): Promise<void> {
   const startsMs: number[] = [];
   const task = scheduler.handle('stubborn', (ms: number) => sleep(ms, startsMs.push(performance.now())), {
@@ -98,12 +114,12 @@ async function stubbornAttempts(scheduler: Scheduler): Promise<void> {
   const runs = [await task.submit(4_000), await task.submit(4_000), await task.submit(0)];
   await sleep(REACTION_MS);
   startsMs[0] = performance.now();
-  await runs[0]!.cancel();
+  await itemAt(runs, 0).cancel();
   expect('the ends of attempts that ignore their signals', await resultsOf(runs), ['CANCELLED', 'FAILED', 3]);
   expectGaps('starts after such attempts', startsMs, [ABORT_GRACE_MS, 1_500 + ABORT_GRACE_MS]);
 }
 
-/** One slot makes namespaces and their keys take turns. */
+/** With one slot, namespaces take turns by their weights. Having more fairness keys gains a namespace nothing. */
 async function turns(scheduler: Scheduler): Promise<void> {
   const { task, seen, gate, started } = recordingTask(scheduler, 'turns', {}, 60);
   await scheduler.setQuota('heavy', { weight: 3 });
@@ -119,12 +135,8 @@ async function turns(scheduler: Scheduler): Promise<void> {
   await sleep(2 * REACTION_MS);
   gate.open();
   await allSucceed(runs);
-  let lead = 0;
-  expect(
-    `whether the turns ${seen.inputs.join()} are fair`,
-    seen.inputs.slice(1).every((step) => Math.abs((lead += Number(step))) <= 4),
-    true,
-  );
+  const lead = largestLead(seen.inputs.slice(1).map(Number));
+  expect(`whether the turns ${seen.inputs.join()} are fair`, lead <= 4, true);
 }
 
 export async function limitRules(): Promise<void> {
@@ -147,11 +159,8 @@ async function breakerAfter(scheduler: Scheduler, ending: Ending, maxAttempts: n
     if (ending === 'cancels') void submission.then((run) => run.cancel());
     if (ending === 'cancels' || ending === 'hangs') await untilAborted(signal).catch(() => undefined);
     endedMs = performance.now();
-    throw ending === 'rejects'
-      ? new PermanentFailure('no')
-      : ending === 'snoozes'
-        ? new Snooze({ ms: 30_000 })
-        : new Error('no');
+    if (ending === 'rejects') throw new PermanentFailure('no');
+    throw ending === 'snoozes' ? new Snooze({ ms: 30_000 }) : new Error('no');
   };
   const task =
     ending === 'step-fails'
@@ -161,9 +170,10 @@ async function breakerAfter(scheduler: Scheduler, ending: Ending, maxAttempts: n
   await submission;
   await sleep(200);
   await resultOf(next.task.submit(0));
-  expectMs(`the pause of a breaker after ${name}`, next.seen.startsMs[0]! - endedMs, opens ? PAUSE_MS : 0);
+  expectMs(`the pause of a breaker after ${name}`, itemAt(next.seen.startsMs, 0) - endedMs, opens ? PAUSE_MS : 0);
 }
 
+/** After its pause, a breaker lets one attempt through, and the others wait for its outcome. */
 async function singleProbe(scheduler: Scheduler): Promise<void> {
   const limit = { key: 'probed', breaker: { failures: 1, pauseMs: PAUSE_MS } };
   const { task, seen } = recordingTask(scheduler, 'probe', { limit }, 1.5 * PAUSE_MS);
@@ -171,7 +181,7 @@ async function singleProbe(scheduler: Scheduler): Promise<void> {
   const openedMs = performance.now();
   await sleep(REACTION_MS);
   const runs = await task.submitMany(upTo(3));
-  expectMention('why a run waits for a breaker', await runs[2]!.heldBack(), 'breaker');
+  expectMention('why a run waits for a breaker', await itemAt(runs, 2).heldBack(), 'breaker');
   await allSucceed(runs);
   expectGaps('a slow probe and the next starts', [openedMs, ...seen.startsMs], [PAUSE_MS, 1.5 * PAUSE_MS, 0]);
 }
@@ -179,7 +189,8 @@ async function singleProbe(scheduler: Scheduler): Promise<void> {
 /** Four first attempts earn two retries. A snooze neither earns nor costs one, and an allowance expires. */
 async function earnedRetries(scheduler: Scheduler, idleMs: number, retries: number): Promise<void> {
   const limit = { key: `earned${idleMs}`, retryBudget: { percent: 50, floor: 1, perMs: 4_000 } };
-  let [snoozes, starts] = [0, 0];
+  let snoozes = 0;
+  let starts = 0;
   const task = scheduler.handle(
     limit.key,
     (fails: boolean) => {
@@ -200,7 +211,7 @@ async function earnedRetries(scheduler: Scheduler, idleMs: number, retries: numb
 }
 
 export function breakerRules(): Promise<void> {
-  const cases = [
+  const cases: [Ending, maxAttempts: number, opens: boolean][] = [
     ['fails', 2, true],
     ['hangs', 2, true],
     ['rejects', 1, true],
@@ -208,7 +219,7 @@ export function breakerRules(): Promise<void> {
     ['rejects', 2, false],
     ['snoozes', 2, false],
     ['cancels', 2, false],
-  ] as const;
+  ];
   return sideBySide([
     ...cases.map(
       ([ending, maxAttempts, opens]) =>
@@ -221,6 +232,7 @@ export function breakerRules(): Promise<void> {
   ]);
 }
 
+/** A pause also holds a task's retries, ticks, shards and workflow steps. Other tasks can still use its limit. */
 export async function pauseScopes(scheduler: Scheduler): Promise<void> {
   const starts: string[] = [];
   const task = scheduler.handle(

@@ -3,6 +3,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogPage } from '../../../../../service/run-logs/lines.js';
 import type { RunFilter, RunState, Scheduler } from '../../../../../tasks/index.js';
+import { itemAt, lastOf, required } from '../../../../required.js';
 import { collect } from '../../host/probes.js';
 import { api, open } from '../api.js';
 import { expect, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
@@ -11,6 +12,7 @@ import { QUICK_RETRY } from './parts.js';
 
 const STATES = ['SUCCEEDED', 'FAILED', 'CANCELLED', 'PENDING'] as const;
 
+/** What the exercise knows about a run that it has created. */
 interface Known {
   readonly id: string;
   readonly index: number;
@@ -20,7 +22,10 @@ interface Known {
   readonly attributes: Record<string, string>;
 }
 
-/** A name, key, error or attribute of one run is a prefix of another's, or matches it as an SQL LIKE pattern. */
+/**
+ * Creates 16 runs that a careless search would confuse. A name, key, error or attribute of one run is a prefix of
+ * another's, or matches it as an SQL LIKE pattern.
+ */
 function createRuns(scheduler: Scheduler): Promise<Known[]> {
   const tasks = ['Found_a', 'Found_ab', 'Found-a'].map((name) =>
     scheduler.handle(
@@ -32,7 +37,9 @@ function createRuns(scheduler: Scheduler): Promise<Known[]> {
   );
   return Promise.all(
     upTo(16).map(async (index) => {
-      const [task, state, namespace] = [tasks[index % 3]!, STATES[index % 4]!, ['found', 'found-b'][index % 5]];
+      const task = itemAt(tasks, index % 3);
+      const state = itemAt(STATES, index % 4);
+      const namespace = ['found', 'found-b'][index % 5];
       const attributes = { listed: 'yes', half: index < 8 ? '1' : '1,0' };
       const run = await task.submit(index, {
         attributes,
@@ -70,7 +77,7 @@ async function search(scheduler: Scheduler): Promise<void> {
     [15, 11, 7, 3],
   );
   const endOf = ({ id }: Known): Date | undefined => all.find((run) => run.id === id)?.endedAt;
-  const edge = endOf(known[5]!)!;
+  const edge = required(endOf(itemAt(known, 5)), 'the end of a failed run');
   const cases: [RunFilter, (run: Known) => boolean][] = [
     ...STATES.map((state): (typeof cases)[0] => [{ ...listed, state }, (run) => run.state === state]),
     [{ task: 'Found_a' }, ({ task }) => task === 'Found_a'],
@@ -82,7 +89,7 @@ async function search(scheduler: Scheduler): Promise<void> {
     [{ ...listed, error: 'earlier' }, () => false],
     [{ attributes: { listed: 'yes', half: '1' } }, ({ index }) => index < 8],
     [{ ...listed, since: edge }, (run) => (endOf(run) ?? edge) >= edge],
-    [{ ...listed, state: 'FAILED', until: edge }, (run) => run.state === 'FAILED' && endOf(run)! < edge],
+    [{ ...listed, state: 'FAILED', until: edge }, (run) => run.state === 'FAILED' && (endOf(run) ?? edge) < edge],
   ];
   for (const [filter, isMatch] of cases)
     expect(
@@ -100,18 +107,25 @@ export async function listings(scheduler: Scheduler): Promise<void> {
   await Promise.all([search(scheduler), sideBySide([search])]);
 }
 
+/** A log that is too long keeps its head and its tail, and counts the lines between. A long line comes in parts. */
 async function longLog(scheduler: Scheduler): Promise<void> {
-  const [count, length, long] = [150, 8_000, `x${'🪐'.repeat(4_200)}`];
+  const count = 150;
+  const length = 8_000;
+  const long = `x${'🪐'.repeat(4_200)}`;
   const task = scheduler.handle('long-log', async (isLong: boolean, { log, signal }) => {
     if (!isLong)
-      return outcomeOf(untilAborted(signal)).then(() => (log.warn('%s\r\n\nend', long), log.debug('stopped')));
+      return outcomeOf(untilAborted(signal)).then(() => {
+        log.warn('%s\r\n\nend', long);
+        return log.debug('stopped');
+      });
     for (const index of upTo(count)) {
       log.info(String(index).padEnd(length));
       if (index === count / 2) await sleep(600);
     }
   });
   // One id is a prefix of the other.
-  const [run, cancelled] = [await task.submit(true, { key: 'ab' }), await task.submit(false, { key: 'a' })];
+  const run = await task.submit(true, { key: 'ab' });
+  const cancelled = await task.submit(false, { key: 'a' });
   const following = collect(cancelled.logs({ follow: true }));
   await run.result();
   await cancelled.cancel();
@@ -123,10 +137,14 @@ async function longLog(scheduler: Scheduler): Promise<void> {
   );
   const lines = await collect(run.logs());
   let next = 0;
+  const numbers = lines.map(({ omittedBefore = 0 }) => {
+    next += omittedBefore + 1;
+    return next - 1;
+  });
   expect(
     'the numbers of the kept lines',
     lines.map((line) => Number(line.text)),
-    lines.map(({ omittedBefore = 0 }) => (next += omittedBefore + 1) - 1),
+    numbers,
   );
   const head = lines.findIndex(({ omittedBefore }) => omittedBefore);
   expect(
@@ -141,9 +159,10 @@ async function longLog(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/** The HTTP API gives the same log as a stream and in pages. */
 async function logPages(scheduler: Scheduler): Promise<void> {
   const task = scheduler.handle('paged-log', async (_input: null, { log, shard }) => {
-    for (const line of upTo(3)) await sleep(REACTION_MS, log.info(`${shard!.index}.${line}`));
+    for (const line of upTo(3)) await sleep(REACTION_MS, log.info(`${shard?.index}.${line}`));
   });
   const { id } = await task.sharded(2).submit(null);
   const textsOf = (pages: LogPage[]): string =>
@@ -151,10 +170,10 @@ async function logPages(scheduler: Scheduler): Promise<void> {
       .flatMap(({ lines }) => lines.map((line) => line.text))
       .sort()
       .join();
-  const events = (await text(await open(`GET tasks/${id}/log-stream`))).match(/(?<=^data:).*/gm)!;
+  const events = (await text(await open(`GET tasks/${id}/log-stream`))).match(/(?<=^data:).*/gm) ?? [];
   const pages = [await api<LogPage>(`GET tasks/${id}/logs?limit=2`)];
-  while (pages.at(-1)!.hasMore && pages.length < 9)
-    pages.push(await api(`GET tasks/${id}/logs?limit=2&after=${pages.at(-1)!.next}`));
+  while (lastOf(pages).hasMore && pages.length < 9)
+    pages.push(await api(`GET tasks/${id}/logs?limit=2&after=${lastOf(pages).next}`));
   expect(
     'the streamed and the paged log',
     [events.map((event) => JSON.parse(event) as LogPage), pages].map(textsOf),

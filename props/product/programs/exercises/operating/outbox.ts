@@ -1,7 +1,8 @@
-// Relays that stall or fail between their steps, and the guards.
+// Outbox relays that stall or fail between their steps, and `SqlGuard`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SqlGuard } from '../../../../../tasks/guards/index.js';
 import { OUTBOX_TABLES } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { pool } from '../../host/database.js';
 import { expect, expectMs, fail, Gate, recordingTask, resultsOf, upTo } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
@@ -37,20 +38,28 @@ async function guards(): Promise<void> {
   expect('the first writes of one key', firsts.filter(Boolean).length, 1);
 }
 
+/**
+ * Each row starts one run. That holds if a relay stalls after it has claimed the row, or cannot delete it, until the
+ * store has forgotten the run.
+ */
 export async function outbox(): Promise<void> {
   await guards();
   const own = await new OwnScheduler((scheduler) => recordingTask(scheduler, 'row'), { history: { hours: 1 } }).start();
-  const {
-    scheduler,
-    tasks: { task, seen },
-  } = own;
-  const [stalling, failing] = [await createOutbox('stalling'), await createOutbox('failing')];
-  const [claimed, forgotten, rarely] = [new Gate(), new Gate(), { pollMs: 60_000 }];
+  const { scheduler } = own;
+  const { task, seen } = own.tasks;
+  const stalling = await createOutbox('stalling');
+  const failing = await createOutbox('failing');
+  const claimed = new Gate();
+  const forgotten = new Gate();
+  const rarely = { pollMs: 60_000 };
 
   const stalled = await task.submit('stalled', { transaction: stalling });
   const slow = scheduler.relay(async (text, values) => {
     const rows = await stalling(text, values);
-    if (JSON.stringify(rows).includes(stalled.id)) await (claimed.open(), forgotten.opened);
+    if (JSON.stringify(rows).includes(stalled.id)) {
+      claimed.open();
+      await forgotten.opened;
+    }
     return rows;
   }, rarely);
   await claimed.opened;
@@ -69,7 +78,7 @@ export async function outbox(): Promise<void> {
     rarely,
   );
   await resultsOf([stalled, ...runs]);
-  const startMs = (input: unknown): number => seen.startsMs[seen.inputs.indexOf(input)]! - submittedMs;
+  const startMs = (input: unknown): number => itemAt(seen.startsMs, seen.inputs.indexOf(input)) - submittedMs;
   expectMs('the wait of a backlog of rows', Math.max(...upTo(5).map(startMs)), 2_000, 1_500);
   expectMs('the delay of a row', startMs('delayed'), 4_000);
   expectMs('the takeover of a claimed row', startMs('stalled'), 10_000, 4_000);

@@ -1,6 +1,7 @@
 // Shards and broadcasts while workers join and leave.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PermanentFailure, type Scheduler } from '../../../../../tasks/index.js';
+import { itemAt, required } from '../../../../required.js';
 import { remoteScheduler } from '../api.js';
 import {
   allSucceed,
@@ -23,6 +24,7 @@ async function startWorker(name: string, concurrency: number) {
   return { worker, ...recorded };
 }
 
+/** The runs of a shard stay on one worker, and move only when its attempts have ended. */
 export async function shardOwners(scheduler: Scheduler): Promise<void> {
   const task = scheduler.task('owned');
   const route = { shard: 'one' };
@@ -33,14 +35,14 @@ export async function shardOwners(scheduler: Scheduler): Promise<void> {
   expect('the attempts of a shard on two workers', [owner.seen.running, other.seen.running], [2, 0]);
   const closing = owner.worker.close();
   const states = await Promise.all(runs.map((run) => run.state()));
-  await runs[states.indexOf('RUNNING')]!.cancel();
+  await itemAt(runs, states.indexOf('RUNNING')).cancel();
   await sleep(REACTION_MS);
   await resultOf(task.submit('other namespace', { route, namespace: 'other' }));
   expect('the starts on the next owner during a drain', other.seen.inputs, ['other namespace']);
   const endedMs = performance.now();
   for (const { gate } of workers) gate.open();
   await Promise.all([resultsOf(runs), closing]);
-  expectMs('the move of a shard', other.seen.startsMs[1]! - endedMs, 0);
+  expectMs('the move of a shard', itemAt(other.seen.startsMs, 1) - endedMs, 0);
   const larger = await startWorker('owned', 9);
   await sleep(REACTION_MS);
   await allSucceed(await task.submitMany(upTo(3)));
@@ -48,6 +50,7 @@ export async function shardOwners(scheduler: Scheduler): Promise<void> {
   await Promise.all([other.worker.close(), larger.worker.close()]);
 }
 
+/** A broadcast runs on the workers that were there when it started, and waits `graceMs` for one that has left. */
 export async function leavingWorkers(scheduler: Scheduler): Promise<void> {
   const task = scheduler.task('everywhere').broadcast({ graceMs: 1_000 });
   const early = await task.submit('early');
@@ -72,14 +75,18 @@ export async function leavingWorkers(scheduler: Scheduler): Promise<void> {
   expect('a broadcast that all workers have left', await outcomeOf(abandoned.result()), 'FAILED');
 }
 
+/** A failed shard fails its run after the others have finished, and a retry repeats only that shard. */
 async function failingShard(scheduler: Scheduler): Promise<void> {
   const starts = [0, 0, 0, 0];
-  let [running, peak] = [0, 0];
+  let running = 0;
+  let peak = 0;
   const task = scheduler.handle('parts', async (input: Date, { shard }) => {
-    const { index, count } = shard!;
-    peak = Math.max(peak, ++running);
+    const { index, count } = required(shard, 'the shard');
+    running++;
+    peak = Math.max(peak, running);
     await sleep(index === 0 ? 700 : 200).then(() => running--);
-    if (++starts[index]! === 1 && index === 1) throw new PermanentFailure('once');
+    starts[index] = itemAt(starts, index) + 1;
+    if (index === 1 && starts[index] === 1) throw new PermanentFailure('once');
     return [input, index, count];
   });
   const run = await task.sharded({ count: 4, concurrency: 2 }).submit(new Date(7));
@@ -100,6 +107,7 @@ async function cancelledShards(scheduler: Scheduler): Promise<void> {
   expect('the end of that run', await outcomeOf(run.result()), 'CANCELLED');
 }
 
+/** A worker that restarts with other labels and queues keeps its broadcast, and gets the runs that now match it. */
 async function returningWorker(): Promise<void> {
   const own = await new OwnScheduler((scheduler) => ({
     ...recordingTask(scheduler, 'returns'),
@@ -120,7 +128,7 @@ async function returningWorker(): Promise<void> {
   await own.close();
   await own.start({ labels: ['gpu=small'], queues: ['default', 'video'] });
   own.tasks.gate.open();
-  expect('a broadcast to a worker that returned', await own.scheduler.run(runs[0]!.id).result(), { n1: 'hold' });
+  expect('a broadcast to a worker that returned', await own.scheduler.run(itemAt(runs, 0).id).result(), { n1: 'hold' });
   await expectSoon('the routed runs after a change of labels', states, [
     'SUCCEEDED',
     'SUCCEEDED',

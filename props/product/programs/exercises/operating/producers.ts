@@ -11,6 +11,7 @@ import { ScriptedProxy, type Fate } from './scripted-proxy.js';
 const TIMEOUT_MS = 2_000;
 const BUSY: Fate = { status: 503, headers: { 'retry-after': '1' } };
 
+/** What a script works with. The producer reaches the members only through the proxy. */
 interface Stage {
   readonly scheduler: Scheduler;
   readonly proxy: ScriptedProxy;
@@ -19,6 +20,7 @@ interface Stage {
   readonly name: string;
 }
 
+/** What a call's outcome promises about its effect, or the name of any other error. */
 function verdictOf(call: Promise<unknown>): Promise<string> {
   return call.then(
     () => 'done',
@@ -27,6 +29,7 @@ function verdictOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
+/** The library resends a request whose response is lost or comes from the proxy, and the request takes effect once. */
 async function resentRequests({ scheduler, proxy, producer, name }: Stage): Promise<void> {
   const { seen } = recordingTask(scheduler, name);
   const task = producer.task(name);
@@ -56,6 +59,7 @@ async function resentRequests({ scheduler, proxy, producer, name }: Stage): Prom
   expect('the starts of resent submissions', seen.inputs, [...fates.keys(), 'retried', 'small', 'small']);
 }
 
+/** During an outage, a call times out and says truthfully whether it may have happened. */
 async function outage({ scheduler, proxy, producer, name }: Stage): Promise<void> {
   const { seen, gate } = recordingTask(scheduler, name);
   const task = producer.task(name);
@@ -84,6 +88,7 @@ async function outage({ scheduler, proxy, producer, name }: Stage): Promise<void
   expect('a refusal after a lost response', await verdictOf(task.submit('twice')), 'unknown');
 }
 
+/** Runs a script with a producer behind its own proxy, and then closes the producer during a submission. */
 async function play(scheduler: Scheduler, script: (stage: Stage) => Promise<void>, isLight: boolean): Promise<void> {
   const proxy = await new ScriptedProxy().start();
   const settings = { url: proxy.url, token: TOKEN, requestTimeoutMs: TIMEOUT_MS };

@@ -47,6 +47,7 @@ async function startRelays(cutPercent: number) {
   return relays;
 }
 
+/** Runs reach the workers whose queues and labels match their routes. */
 export async function routing(scheduler: Scheduler): Promise<void> {
   const start = async (name: string, labels: string[], queues: string[]): Promise<Scheduler> => {
     const worker = remoteScheduler({ name, labels, queues });
@@ -89,6 +90,7 @@ export async function routing(scheduler: Scheduler): Promise<void> {
   await Promise.all(workers.map((worker) => worker.close()));
 }
 
+/** A worker that closes lets its attempts finish for `graceMs`, and hands the rest over with their checkpoints. */
 export async function handOver(scheduler: Scheduler): Promise<void> {
   const worker = remoteScheduler({ concurrency: 3 });
   let starts = 0;
@@ -120,11 +122,15 @@ export async function cutConnections(scheduler: Scheduler): Promise<void> {
   const durable = remote.durable('cut-durable', async (_input: null, run) => {
     for (let count = 0; count < 3; count++) {
       const item = await run.waitFor<string>('item');
-      await run.step('use', ({ log }) => (log.info(item), steps.push(item)));
+      await run.step('use', ({ log }) => {
+        log.info(item);
+        return steps.push(item);
+      });
     }
   });
   await remote.start();
-  const [held, journey] = [await task.submit('hold'), await durable.submit(null)];
+  const held = await task.submit('hold');
+  const journey = await durable.submit(null);
   await started(1);
   for (const item of ['a', 'b', 'c']) {
     const inputs = [`${item}1`, `${item}2`];
@@ -144,14 +150,16 @@ export async function cutConnections(scheduler: Scheduler): Promise<void> {
   await remote.close();
 }
 
+/** A worker that is cut off aborts its attempts when its lease ends, before the cluster reclaims them. */
 export async function lostLease(scheduler: Scheduler): Promise<void> {
   const leaseMs = 2_000;
   const relays = await startRelays(0);
   const remote = remoteScheduler({ url: relays.url, leaseMs, requestTimeoutMs: 1_000 });
   const { task, seen, gate, started } = recordingTask(remote, 'leased', { retry: { initialMs: 10 } });
   await remote.start();
-  const runs = [await task.submit('hold'), await remote.task('leased', ONCE).submit('hold')];
-  const results = resultsOf(runs);
+  const retried = await task.submit('hold');
+  const unretried = await remote.task('leased', ONCE).submit('hold');
+  const results = resultsOf([retried, unretried]);
   await started(2);
   await sleep(randomInt(1.5 * leaseMs));
   relays.isDown = true;
@@ -161,7 +169,7 @@ export async function lostLease(scheduler: Scheduler): Promise<void> {
     .catch((error: SchedulerUnavailable) => error.mayHaveHappened);
   await sleep(leaseMs / 2);
   expect('the attempts within their lease', seen.running, 2);
-  const reclaimed = outcomeOf(scheduler.run(runs[1]!.id).result()).then(() => seen.running);
+  const reclaimed = outcomeOf(scheduler.run(unretried.id).result()).then(() => seen.running);
   await sleep(leaseMs / 2 + 50);
   expect('the attempts after their lease', seen.running, 0);
   const expiredMs = performance.now();

@@ -1,6 +1,7 @@
 // Which version a run gets, and when a version is rolled back.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, TaskOptions } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { expect, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
 import { resultOf } from './parts.js';
@@ -8,7 +9,7 @@ import { resultOf } from './parts.js';
 type Rule = NonNullable<NonNullable<TaskOptions['rollout']>['rollBack']>;
 type Attempt = 'succeeds' | 'fails' | 'hangs' | 'lags' | 'cancelled' | 'stable-fails' | 'stable-succeeds';
 
-/** The last attempt of each story rolls the version back, unless the rule is `never`. */
+/** A rule and a series of attempts. Only the last attempt rolls the version back, unless the rule is `never`. */
 const STORIES: [Rule, (Attempt | 'resume')[]][] = [
   [{ window: 3, failures: 2 }, ['fails', 'succeeds', 'succeeds', 'fails', 'cancelled', 'succeeds', 'hangs']],
   [{ slowerThanMs: 400, slow: 2, failures: 3 }, ['lags', 'fails', 'succeeds', 'lags']],
@@ -25,7 +26,7 @@ async function work(attempt: Attempt, { signal }: { signal: AbortSignal }): Prom
 }
 
 async function follow(scheduler: Scheduler, index: number): Promise<void> {
-  const [rollBack, story] = STORIES[index]!;
+  const [rollBack, story] = itemAt(STORIES, index);
   const versions = [{ name: 'next', run: scheduler.handle(`next${index}`, work), when: { isStable: 'false' } }];
   const task = scheduler.handle(`stable${index}`, work, {
     timeoutMs: 1_000,
@@ -50,10 +51,18 @@ async function follow(scheduler: Scheduler, index: number): Promise<void> {
   }
 }
 
+/** A run gets its version by weight, by its attributes, or by the hash of an attribute. */
 async function choices(scheduler: Scheduler): Promise<void> {
   const input = new Set([1n]);
   const define = (name: string, options: TaskOptions = {}) =>
-    scheduler.handle(name, (given: Set<bigint>) => (expect("a version's input", given, input), name), options);
+    scheduler.handle(
+      name,
+      (given: Set<bigint>) => {
+        expect("a version's input", given, input);
+        return name;
+      },
+      options,
+    );
   const run = define('new');
   const shares = define('shares', {
     rollout: { versions: upTo(4).map((index) => ({ name: `v${index}`, run, weight: 25 })) },
@@ -69,10 +78,8 @@ async function choices(scheduler: Scheduler): Promise<void> {
     // A customer's bucket must never change, and c17 has bucket 22.
     { name: 'hashed', run, hash: { of: 'customer', from: 22, to: 22 } },
   ];
-  const [task, twin] = [
-    define('old', { rollout: { versions } }),
-    define('twin', { rollout: { name: 'old', versions } }),
-  ];
+  const task = define('old', { rollout: { versions } });
+  const twin = define('twin', { rollout: { name: 'old', versions } });
   const cases = [
     [{ plan: 'absent' }, 'old'],
     [{ plan: 'beta' }, 'old'],

@@ -3,9 +3,14 @@ import { createServer, request, type IncomingMessage, type ServerResponse } from
 import { Server, type AddressInfo, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { required } from '../../../../required.js';
 import { API_PORT } from '../../environment.js';
 import { api, MEMBER } from '../api.js';
 
+/**
+ * What the proxy does with a request. `ignore` never responds, `repeat` forwards the request twice, and `buffer` sends
+ * the response only when it is complete.
+ */
 export type Fate =
   | 'pass'
   | 'lose-request'
@@ -60,7 +65,11 @@ export class ScriptedProxy {
   /** Gives the next requests of one kind these fates, and returns the times at which such requests arrive. */
   script(kind: string, ...fates: Fate[]): number[] {
     const timesMs: number[] = [];
-    this.rule = (seen) => (seen === kind ? (fates[timesMs.push(performance.now()) - 1] ?? 'pass') : 'pass');
+    this.rule = (seen) => {
+      if (seen !== kind) return 'pass';
+      timesMs.push(performance.now());
+      return fates[timesMs.length - 1] ?? 'pass';
+    };
     return timesMs;
   }
 
@@ -82,13 +91,14 @@ export class ScriptedProxy {
       });
     if (fate === 'repeat') await text(await forward());
     const upstream = await forward();
+    const status = required(upstream.statusCode, 'the status');
     if (fate === 'pass') {
-      response.writeHead(upstream.statusCode!, upstream.headers).flushHeaders();
+      response.writeHead(status, upstream.headers).flushHeaders();
       return void upstream.on('error', () => response.destroy()).pipe(response);
     }
     const whole = await text(upstream);
     if (fate === 'lose-response') return void response.destroy();
     if (typeof fate === 'object') await sleep(fate.lateMs);
-    response.writeHead(upstream.statusCode!, upstream.headers).end(whole);
+    response.writeHead(status, upstream.headers).end(whole);
   }
 }

@@ -1,6 +1,7 @@
 // A remote worker that keeps its lease loses nothing and repeats nothing, whatever happens to its requests.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, SchedulerSettings } from '../../../../../tasks/index.js';
+import { itemAt } from '../../../../required.js';
 import { remoteScheduler } from '../api.js';
 import {
   expect,
@@ -33,11 +34,14 @@ async function behindProxy(
 /** Uses every kind of request that a worker sends. */
 async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: string): Promise<void> {
   const value = new Map([[1n, new Date(7)]]);
-  const [calls, steps, events]: [unknown[], unknown[], string[]] = [[], [], []];
+  const calls: unknown[] = [];
+  const steps: unknown[] = [];
+  const events: string[] = [];
   worker.handle(
     name,
     async (input: typeof value, { checkpoint, log, progress }) => {
-      const call = calls.push(checkpoint ?? 'none');
+      calls.push(checkpoint ?? 'none');
+      const call = calls.length;
       log.info(`start ${call}`);
       if (call === 1) progress(input);
       await sleep(700);
@@ -73,7 +77,11 @@ async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: strin
 function disturbRequests(scheduler: Scheduler, fate: Fate & string): Promise<void> {
   return behindProxy({}, (worker, proxy) => {
     const counts = new Map<string, number>();
-    proxy.rule = (kind) => ([1, 3].includes(counts.set(kind, (counts.get(kind) ?? 0) + 1).get(kind)!) ? fate : 'pass');
+    proxy.rule = (kind) => {
+      const count = (counts.get(kind) ?? 0) + 1;
+      counts.set(kind, count);
+      return count === 1 || count === 3 ? fate : 'pass';
+    };
     return everyRequest(scheduler, worker, fate);
   });
 }
@@ -96,10 +104,12 @@ export function failingSessions(scheduler: Scheduler): Promise<void> {
 /** Runs are cancelled, finished, signalled and submitted while their worker cannot connect. */
 export function missedCommands(scheduler: Scheduler): Promise<void> {
   return behindProxy({}, async (worker, proxy) => {
-    const [cancelled, finished, fresh] = ['cancelled', 'finished', 'fresh'].map((name) =>
-      recordingTask(worker, `missed-${name}`, { retry: { maxAttempts: 1 }, limit: { concurrency: 1 } }),
-    );
-    const [down, up] = [new Gate(), new Gate()];
+    const define = (name: string) => recordingTask(worker, `missed-${name}`, { ...ONCE, limit: { concurrency: 1 } });
+    const cancelled = define('cancelled');
+    const finished = define('finished');
+    const fresh = define('fresh');
+    const down = new Gate();
+    const up = new Gate();
     const chatty = worker.handle('missed-reports', async (_input: null, { log, progress }) => {
       progress('before');
       await down.opened;
@@ -112,35 +122,37 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
     );
     await worker.start();
     proxy.script('report', 'lose-request');
-    const runs = (
-      await Promise.all([
-        cancelled!.task.submit('hold'),
-        finished!.task.submit('hold'),
-        chatty.submit(null),
-        waiting.submit(null),
-      ])
-    ).map(({ id }) => scheduler.run(id));
+    const [toCancel, toFinish, reporting, toSignal] = await Promise.all([
+      cancelled.task.submit('hold'),
+      finished.task.submit('hold'),
+      chatty.submit(null),
+      waiting.submit(null),
+    ]);
+    // These handles do not depend on the worker's connection.
+    const direct = ({ id }: { id: string }) => scheduler.run(id);
+    const progress = async (): Promise<unknown> => (await direct(reporting).progress())?.value;
     await sleep(1_000);
-    await expectSoon('progress whose report was lost', async () => (await runs[2]!.progress())?.value, 'before');
+    await expectSoon('progress whose report was lost', progress, 'before');
     proxy.stop();
     down.open();
-    finished!.gate.open();
-    const unstarted = scheduler.task(fresh!.task.name, ONCE);
-    runs.push(await unstarted.submit('kept'), await unstarted.submit('withdrawn'));
-    await Promise.all([runs[0]!.cancel(), runs[5]!.cancel()]);
+    finished.gate.open();
+    const unstarted = scheduler.task(fresh.task.name, ONCE);
+    const kept = await unstarted.submit('kept');
+    const withdrawn = await unstarted.submit('withdrawn');
+    await Promise.all([direct(toCancel).cancel(), withdrawn.cancel()]);
     await sleep(1_000);
     await proxy.start();
-    await expectSoon('the attempts after a missed cancellation', () => cancelled!.seen.running, 0);
-    await expectSoon(
-      'the reports after an outage',
-      async () => [(await runs[2]!.progress())?.value, await linesOf(runs[2]!)],
-      [new Date(7), ['meanwhile']],
-    );
+    await expectSoon('the attempts after a missed cancellation', () => cancelled.seen.running, 0);
+    await expectSoon('the reports after an outage', async () => [await progress(), await linesOf(direct(reporting))], [
+      new Date(7),
+      ['meanwhile'],
+    ]);
     proxy.stop();
-    await runs[3]!.signal('go');
+    await direct(toSignal).signal('go');
     await proxy.start();
     const restoredMs = performance.now();
-    runs.push(await cancelled!.task.submit('next'));
+    const next = await cancelled.task.submit('next');
+    const runs = [...[toCancel, toFinish, reporting, toSignal].map(direct), kept, withdrawn, next];
     expect('the results after an outage', await resultsOf(runs), [
       'CANCELLED',
       'hold',
@@ -151,10 +163,11 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
       'next',
     ]);
     expectMs('the recovery from an outage', performance.now() - restoredMs, 0, 4_000);
-    expect('the starts around an outage', [finished!.seen.inputs, fresh!.seen.inputs], [['hold'], ['kept']]);
+    expect('the starts around an outage', [finished.seen.inputs, fresh.seen.inputs], [['hold'], ['kept']]);
   });
 }
 
+/** An attempt outlasts its worker's lease of three seconds, although the proxy disturbs the heartbeats. */
 function keepsLease(scheduler: Scheduler, name: string, disturb: (proxy: ScriptedProxy) => unknown): Promise<void> {
   return behindProxy({ leaseMs: 3_000 }, async (worker, proxy) => {
     const { task, started } = recordingTask(worker, name, ONCE, 4_500);
@@ -180,6 +193,7 @@ function deafWorker(scheduler: Scheduler): Promise<void> {
   });
 }
 
+/** The proxy refuses large requests. The worker splits its logs and reports, and loses only an oversized result. */
 function smallProxy(scheduler: Scheduler): Promise<void> {
   return behindProxy({}, async (worker, proxy) => {
     const lines = upTo(5).map((index) => String(index).repeat(2_000));
@@ -197,7 +211,7 @@ function smallProxy(scheduler: Scheduler): Promise<void> {
       [await resultsOf(runs), starts],
       [['', 'x'.repeat(3_000), 'x'.repeat(3_000), { notKept: '' }], 4],
     );
-    expect('the log behind a small proxy', await linesOf(runs[0]!), lines);
+    expect('the log behind a small proxy', await linesOf(itemAt(runs, 0)), lines);
     worker.handle('last-words', (_input: null, { log }) => log.info('done'));
     const run = await scheduler.task('last-words').submit(null);
     expect('the log at the end of a run', await run.result().then(() => linesOf(run)), ['done']);

@@ -1,5 +1,5 @@
 import { isOpen, type Operation } from '../../histories/index.js';
-import type { Counted } from './counted.js';
+import type { AddTracker } from './add-tracker.js';
 
 /**
  * `see` solves a subset-sum problem whose cost grows with the target sum. It gives up if the target is larger than
@@ -13,7 +13,7 @@ const SUMS_MAX = 20_000;
  * class prefers adds that complete later in the history, because they must take effect anyway. It then uses adds with
  * an unknown outcome, largest first. This is a heuristic, so it occasionally misses a valid linearization.
  */
-export class Amounts implements Counted {
+export class UnequalAdds implements AddTracker {
   certain = 0;
   private readonly isCertain = new Set<Operation>();
   private readonly returning = new Set<Operation>();
@@ -56,7 +56,8 @@ export class Amounts implements Counted {
       missing,
     );
     for (let part = missing; part >= 0; part--) {
-      const [first, second] = [ofReturning.get(part), ofOpen.get(missing - part)];
+      const first = ofReturning.get(part);
+      const second = ofOpen.get(missing - part);
       if (first === undefined || second === undefined) continue;
       for (const add of [...chosen(first), ...chosen(second)]) this.count(add);
       return true;

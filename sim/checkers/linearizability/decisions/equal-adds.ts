@@ -1,12 +1,12 @@
 import type { Operation } from '../../histories/index.js';
-import type { Counted } from './counted.js';
+import type { AddTracker } from './add-tracker.js';
 
 /**
  * Decides which in-flight `add` operations a counter read has observed, when all adds have the same amount. If a read
  * needs two more adds to explain its result, the class picks the two in-flight adds that complete first. Those must
  * take effect soonest anyway, so this choice never rules out a valid linearization.
  */
-export class Ticks implements Counted {
+export class EqualAdds implements AddTracker {
   certain = 0;
   private readonly rankOf = new Map<Operation, number>();
   private readonly isCertain: Uint8Array;

@@ -5,7 +5,7 @@ import { eventsOf } from './events.js';
  * Tracks the `add` operations on a counter that only increases. Some have definitely taken effect, and others only may
  * have.
  */
-export interface Counted {
+export interface AddTracker {
   /**
    * The sum of the adds that definitely took effect. Each has either completed or been observed by a linearized read.
    */
@@ -30,7 +30,7 @@ export interface Counted {
  * @returns The first read that cannot be linearized, or undefined if all can.
  */
 export function findUnplaced(
-  counted: Counted,
+  tracker: AddTracker,
   adds: readonly Operation[],
   sums: ReadonlyMap<Operation, number>,
 ): Operation | undefined {
@@ -40,7 +40,7 @@ export function findUnplaced(
     const due = [...waiting].filter(([, sum]) => sum <= upTo).sort(([, left], [, right]) => left - right);
     for (const [read, sum] of due) {
       waiting.delete(read);
-      if (!counted.see(sum)) return read;
+      if (!tracker.see(sum)) return read;
     }
     return undefined;
   };
@@ -50,10 +50,10 @@ export function findUnplaced(
     if (sum !== undefined) {
       if (isCall) waiting.set(operation, sum);
       else if (waiting.has(operation)) unplaced = takeEffect(sum);
-    } else if (isCall) counted.call(operation);
+    } else if (isCall) tracker.call(operation);
     else {
-      if (!counted.isSeen(operation)) unplaced = takeEffect(counted.certain + counted.amountOf(operation) - 1);
-      counted.return(operation);
+      if (!tracker.isSeen(operation)) unplaced = takeEffect(tracker.certain + tracker.amountOf(operation) - 1);
+      tracker.return(operation);
     }
     if (unplaced !== undefined) return unplaced;
   }
