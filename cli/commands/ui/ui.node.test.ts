@@ -1,7 +1,8 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { encodeHeader, encodeRecord } from '../../../runtime/node/journal/journal-format.js';
+import { readArtifact, writeArtifact } from '../../../sim/artifact/artifact.js';
 import { runHere } from '../../command-line.fixture.js';
 import { UserProject } from '../../user-project.fixture.js';
 import { journalData } from './recorded-data.js';
@@ -35,6 +36,14 @@ it('aligns journals by wall clock, regardless of their monotonic clocks', () => 
   const { timeline } = journalData([journal('n1', 1000, [900_000, 905_000]), journal('n2', 1002, [70])]).run;
   expect([...timeline.atUs]).toEqual([0, 2000, 5000]);
   expect(timeline.fields).toEqual([{ node: 'n1' }, { node: 'n2' }, { node: 'n1' }]);
+});
+
+it('says in the debugger that its run differs from the recorded one', async () => {
+  const saved = readArtifact(join(import.meta.dirname, '../../../props/regressions/vote-before-durable.json'));
+  writeArtifact(join(project.folder, 'other.json'), { ...saved, fingerprint: '0123456789abcdef' });
+  const { stderr } = await runHere(project.folder, 'ui', 'other.json', '--html', 'other.html');
+  expect(stderr).toContain('the run differs from the recorded one');
+  expect(readFileSync(join(project.folder, 'other.html'), 'utf8')).toMatch(/<title>.*differs from the recorded run/);
 });
 
 it.each([

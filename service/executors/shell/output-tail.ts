@@ -1,4 +1,5 @@
 import { TextDecoder } from 'node:util';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
 /** Keeps the last `maxBytes` bytes of a stream of output. */
 export class OutputTail {
@@ -46,5 +47,5 @@ export class OutputTail {
 
 /** Plain "utf-16" is little-endian unless the byte order mark says otherwise. */
 function isBigEndian(bytes: Buffer, encoding: string): boolean {
-  return encoding === 'utf-16le' && bytes[0] === 0xfe && bytes[1] === 0xff;
+  return encoding === 'utf-16le' && getBOMEncoding(bytes) === 'utf-16be';
 }

@@ -12,7 +12,7 @@ const sql = postgres({
 
 async function causeOf(client: string, faults: PlannedFault[] = [], database = sql): Promise<string> {
   const scenario = databaseScenario(database, { client }, { latencyMs: { min: 1, max: 1 } });
-  const { result } = await simulate(scenario, { seed: 1, plan: { faults, processes: { version: 2 } } });
+  const { result } = await simulate(scenario, { seed: 1, plan: { faults } });
   const { seed, setup, plan, violations } = result;
   expect(violations).not.toEqual([]);
   const cause = await causeOfFailure(scenario, { seed, setup, plan }, violations[0]);
