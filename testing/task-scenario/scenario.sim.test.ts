@@ -45,6 +45,13 @@ describe('simulated tasks', () => {
     expect(simulate(tasks, {}).simulatedMs).toBeLessThan(31_000);
   });
 
+  it('run from a saved setup whose cluster version is no longer supported', () => {
+    const scenario = taskScenario(tasksFrom(JOB), SMALL);
+    const { setup, plan } = runInline(scenario, { seed: 1, plan: { faults: [] } }, { calendar });
+    const nodes = setup.nodes.map((node) => ({ ...node, params: { ...(node.params as object), newestVersion: 11 } }));
+    expect(runInline(scenario, { seed: 1, setup: { ...setup, nodes }, plan }, { calendar }).violations).toEqual([]);
+  });
+
   it('start during the fault phase, however low their rate limit is', () => {
     const [run] = runsOf(tasksFrom(`${JOB}, limit: { starts: 10, per: 1d }`));
     expect(run?.tookMs).toBeLessThan(5_000);

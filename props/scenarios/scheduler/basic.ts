@@ -18,7 +18,7 @@ import {
   type TaskDefinition,
 } from '../../../scheduler/index.js';
 import { storeUpgrader, UPGRADER_ACTOR, type ClusterNodes } from '../../../scheduler/upgrade/index.js';
-import { NEWEST_VERSION } from '../../../scheduler/model/index.js';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../../scheduler/model/index.js';
 import { scenario } from '../../../sim/define-scenario.js';
 import type { NodePlan, Scenario, Setup, SwarmOptions } from '../../../sim/index.js';
 import { smallerMemberships } from '../../../sim/minimise/smaller-memberships.js';
@@ -97,7 +97,8 @@ function nodeParams(params: Plain): NodeParams {
 
 function clusterNodes(params: Plain, stores: readonly NodeId[]): ClusterNodes {
   const { members, newestVersion } = nodeParams(params);
-  return { newest: newestVersion, members, stores };
+  // An artifact's setup can name a version at which this build does not start the scheduler.
+  return { newest: Math.max(OLDEST_VERSION, newestVersion), members, stores };
 }
 
 /** The observation types that can trigger the injection of a fault. */
