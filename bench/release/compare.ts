@@ -6,7 +6,7 @@ import { median, medianRatio } from '../medians.js';
 import type { Figure } from '../simulation.js';
 import { builtClone, MAIN, THIS_BUILD } from './built-clone.js';
 
-export const LAST_RELEASE = '0a1b1c1d';
+export const LAST_RELEASE = '8316008f';
 
 export interface ComparisonOptions {
   /** Commits, or paths of built clones. */

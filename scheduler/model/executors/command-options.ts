@@ -28,7 +28,3 @@ export const commandFields = {
   shell: t.optional(t.string),
 };
 export type CommandOptions = InferFields<typeof commandFields>;
-
-export function hasCommandOptions({ env, cwd, stdin, shell }: CommandOptions): boolean {
-  return (env ?? cwd ?? stdin ?? shell) !== undefined;
-}
