@@ -108,6 +108,8 @@ function onElected(context: PlannerContext, state: PlannerState, leadership: Lea
     openMirror(context, state.store, MIRRORS.open, KEYS.openExecutions);
     openMirror(context, state.store, MIRRORS.claims, KEYS.claims);
   }
+  // Starts the periodic check. Without it, the check of the first schedule would count as late.
+  planAll(context, state);
 }
 
 function onStepDown(context: PlannerContext, state: PlannerState): void {
