@@ -3,18 +3,18 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../model/task.js';
-import { execution, SingleNode } from '../single-node.fixture.js';
+import { execution } from '../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS as params } from '../options.js';
-import type { Offer } from '../model/routing/offer.js';
 import { ownerOf, ringOf } from '../model/routing/ring.js';
 import { succeeded } from '../model/execution/execution.js';
 import { KEYS, quotaKey, workerKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace } from '../store/places.js';
 import { dispatcher } from './dispatcher.js';
+import { WithWorkers } from './dispatching.fixture.js';
 
 /** A dispatcher with workers that report a result only when the test calls `end`. */
-class Cluster extends SingleNode {
+class Cluster extends WithWorkers {
   #dueMs = 0;
 
   constructor() {
@@ -29,15 +29,12 @@ class Cluster extends SingleNode {
     const plain = Array.from({ length: count }, (_, n) => execution(`${taskId}=${n}`, 'PENDING', ++this.#dueMs));
     this.write(plain.flatMap((one) => putInPlace({ ...one, task: { ...one.task, ...task } }, 1, 0)));
   }
-  announce(worker: string, slots: number, offer: Offer = {}): void {
-    this.write([put(workerKey(worker), { session: 's', slots, offer })]);
-  }
   end(place: string): void {
     const placed = decodePlaced(this.read(KEYS.work + place)[0]!)!;
     this.write(moveOn(placed, succeeded(placed.value.execution, 5_000, null)).then);
   }
   takeOver(): void {
-    this.node.tell('n1/dispatcher', { type: 'resign-now' }, { sequence: 100_000 });
+    this.tellDispatcher({ type: 'resign-now' });
     this.passMs(1_000, 20);
     expect(this.node.observed.filter(({ observation }) => observation.type === 'dispatcher-active')).toHaveLength(2);
   }

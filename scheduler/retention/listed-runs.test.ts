@@ -19,9 +19,9 @@ const MINUTE_MS = 60_000;
 class History extends SingleNode {
   readonly #reads: { scans: number; markers: number; deletions: number };
 
-  constructor(options: Partial<SchedulerOptions>, scanFails = (): boolean => false) {
+  constructor(options: Partial<SchedulerOptions>, scanFails = (): boolean => false, coordinator = raftCoordinator) {
     const reads = { scans: 0, markers: 0, deletions: 0 };
-    const counting = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
+    const counting = withCoordinatorHandlers(coordinator, (handle, context, message) => {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
       if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) {
         reads.scans++;

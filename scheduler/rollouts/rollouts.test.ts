@@ -1,11 +1,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
+import type { Message } from '../../runtime/schema/data.js';
 import { parseSource } from '../../service/parsing/source-text.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
 import { readDefinitions } from '../task-files/read-definitions.js';
 import { DEFAULT_ROLL_BACK } from '../model/rollout.js';
 import { formatFault } from '../task-files/source.js';
+import { MAIL, Member } from '../api-actor/member.fixture.js';
 import { intendedVersion } from './choice.js';
 import { newRolloutStatus, resumed, rolledBackByHand, rolledBackIn, VERSIONS_KEPT, withOutcome } from './status.js';
 
@@ -117,4 +119,15 @@ test('any file is either rejected or yields a definition that a node accepts', (
     }),
     { numRuns: 1_000 },
   );
+});
+
+test('an attempt runs the version that it is recorded with', () => {
+  const member = new Member();
+  const executor = { kind: 'function', name: 'mail-v2', input: null };
+  const rollout = { name: MAIL.id, stable: 'v1', versions: [{ name: 'v2', weight: 100, executor }], rollBack: null };
+  member.send('a', { rollout });
+  member.passMs(100, 5);
+  expect(member.node.works).toMatchObject([{ input: { executor: { name: 'mail-v2' } } }]);
+  const shown = member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' } as Message);
+  expect(shown).toMatchObject({ execution: { versions: ['v2'] } });
 });

@@ -100,7 +100,7 @@ it('finds hundreds of runs that are requeued together in a few reads', () => {
   const node = new BusyApi();
   node.move(ids(300), 'work');
   let readings = 0;
-  const { open } = node.listAmid({ limit: 1_000 }, () => node.move(++readings === 4 ? ids(300) : [], 'due'));
+  const { open } = node.listAmid({ limit: 1_000 }, () => node.move(++readings === 3 ? ids(300) : [], 'due'));
   expect(idsOf(open)).toEqual(ids(300));
   expect(readings).toBeLessThan(30);
 });

@@ -295,7 +295,7 @@ test.each(['pause', 'remove', 'retime', 'run once'] as const)(
     else if (change === 'run once') cluster.submit('two', taskOf('beat'));
     else cluster.insist({ type: 'change-schedule', taskId: 'beat', change });
     const { throughMs, endMs } = cluster.schedule('beat').replaced!;
-    expect(Math.abs(endMs - throughMs - params.retentionMs)).toBeLessThan(10_000);
+    expect(Math.abs(endMs - throughMs - DEFAULT_SCHEDULER_OPTIONS.retentionMs)).toBeLessThan(10_000);
   },
 );
 

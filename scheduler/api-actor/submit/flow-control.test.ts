@@ -60,7 +60,7 @@ test('an ordered run goes behind one that a faster clock has written', () => {
 });
 
 test('a cancelled run keeps its order key until its attempt has stopped', () => {
-  const node = new Node(undefined, { abortGraceMs: 500 });
+  const node = new Node({ abortGraceMs: 500 });
   for (const id of ['1', '2']) node.submit(id, { orderKey: 'k', timeoutMs: 60_000 });
   node.passMs(200, 20);
   node.request({ type: 'cancel', executionId: 'a=1' });

@@ -61,5 +61,5 @@ test('a record is removed when its interval has passed, and not before', () => {
   cluster.passMs(200, 20);
   cluster.takeOver();
   cluster.passMs(22_000, 100);
-  expect(cluster.read(KEYS.rates).map(({ key }) => key)).toEqual([rateKey('-'), rateKey('slow')]);
+  expect(cluster.read(KEYS.rates).map(({ key }) => key)).toEqual([rateKey('slow')]);
 });

@@ -6,17 +6,17 @@ import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator
 import { clock } from '../../clock/clock.js';
 import { CLOCK_ACTOR } from '../../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { execution, SingleNode, withCoordinatorHandlers } from '../../single-node.fixture.js';
+import { execution, withCoordinatorHandlers } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { DelayedReads } from '../../delayed-reads.fixture.js';
 import { cancelled, succeeded } from '../../model/execution/execution.js';
-import { KEYS, lastPartOf, workerKey } from '../../store/keys.js';
-import { put } from '../../store/operations.js';
+import { KEYS, lastPartOf } from '../../store/keys.js';
 import { decodePlaced, moveOn, putInPlace, tokenOf } from '../../store/places.js';
 import { dispatcher } from '../dispatcher.js';
+import { WithWorkers } from '../dispatching.fixture.js';
 
 /** A dispatcher with workers that receive runs but report a result only when the test calls `end`. */
-class Cluster extends SingleNode {
+class Cluster extends WithWorkers {
   constructor(params = DEFAULT_SCHEDULER_OPTIONS, coordinator = raftCoordinator) {
     const clockActor = { name: CLOCK_ACTOR, definition: clock, params };
     super(coordinator, clockActor, { name: 'dispatcher', definition: dispatcher, params });
@@ -27,7 +27,7 @@ class Cluster extends SingleNode {
     this.write(putInPlace({ ...plain, task: { ...plain.task, ...task } }, 1, 0));
   }
   openSlots(slots: number): void {
-    this.write([put(workerKey('w'), { session: 's', slots })]);
+    this.announce('w', slots);
     this.passMs(1_000, 20);
   }
   end(executionId: string): void {
@@ -47,7 +47,7 @@ class Cluster extends SingleNode {
     const elections = (): number =>
       this.node.observed.filter(({ observation }) => observation.type === 'dispatcher-active').length;
     const before = elections();
-    this.node.tell('n1/dispatcher', { type: 'resign-now' }, { sequence: 100_000 + before });
+    this.tellDispatcher({ type: 'resign-now' });
     this.passMs(1_000, 20);
     expect(elections()).toBe(before + 1);
   }
@@ -128,15 +128,13 @@ test('a rate limit is enforced in every period, even across a takeover', () => {
   for (let n = 0; n < 20; n++) cluster.submit(`paced=${n}`, 1 + n, { limit });
   cluster.passMs(3_000, 20);
   expect(cluster.given().length).toBeGreaterThan(0);
-  const started: number[] = [];
-  for (let passedMs = 0; passedMs < 30_000; passedMs += 500) {
-    cluster.passMs(500, 20);
-    if (passedMs === 12_000) cluster.takeOver();
-    started.push(cluster.given().length);
-  }
-  const inPeriods = started.slice(20).map((count, index) => count - (started[index] ?? 0));
+  cluster.passMs(12_500, 20);
+  cluster.takeOver();
+  cluster.passMs(17_500, 20);
+  const startsMs = cluster.read(KEYS.work).map((entry) => decodePlaced(entry)!.value.execution.claim!.claimedMs);
+  const inPeriods = startsMs.map((fromMs) => startsMs.filter((ms) => ms >= fromMs && ms < fromMs + limit.perMs).length);
   expect(Math.max(...inPeriods)).toBeLessThanOrEqual(4);
-  expect(started.at(-1)).toBeGreaterThanOrEqual(11);
+  expect(startsMs.length).toBeGreaterThanOrEqual(11);
 });
 
 test('a slot is reused as soon as its attempt ends', () => {
@@ -212,10 +210,9 @@ test('no run stays queued while slots are free, even if pages arrive late or out
     let slots = 0;
     for (const [step, one] of happenings.entries()) {
       if (one.kind === 'cancel') tight.cancel(one.from, one.count);
-      else if (one.kind === 'slots') tight.write([put(workerKey('w'), { session: 's', slots: (slots += one.count) })]);
+      else if (one.kind === 'slots') tight.announce('w', (slots += one.count));
       else if (one.kind === 'answer') readings.release(one.index);
-      else if (one.kind === 'read-all')
-        tight.node.tell('n1/dispatcher', { type: 'watch-queues' }, { sequence: 1e5 + step });
+      else if (one.kind === 'read-all') tight.tellDispatcher({ type: 'watch-queues' });
       else
         for (let n = 0; n < one.count; n++) tight.submit(`a=${step}-${n}`, one.dueMs + n, { priority: 6 + one.queue });
       tight.read(KEYS.work);

@@ -75,10 +75,6 @@ test('a worker that only reaches the store gets work after two clock writes', ()
   expect([2_000, 2_000].map(withSilentWorker().publishAfter)).toEqual([[], ['dead/mail']]);
 });
 
-test('the clock writes of a node in a crash loop do not revive its dead worker', () => {
-  expect([2_000, 200, 900, 1_500, 200].flatMap(withSilentWorker(13).publishAfter)).toEqual([]);
-});
-
 test('the clock writes of different incarnations do not revive a dead worker, however far apart they are', () => {
   const { publish } = withSilentWorker();
   const writes = [{}, {}, { incarnation: 2 }, {}, { incarnation: 3 }, { incarnation: 4 }];

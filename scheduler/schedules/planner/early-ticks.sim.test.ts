@@ -22,7 +22,7 @@ test.each(['replace', 'cancel-running', 'skip'] as const)(
   'with overlap %s, a schedule continues after a clock was ahead by less than its period',
   (overlap) => {
     let aheadMs = 0;
-    const node = new NodeWithCalendar(undefined, { slots: 1 }, (actor) =>
+    const node = new NodeWithCalendar({ slots: 1 }, (actor) =>
       actor.name === 'clock' ? withClockAhead(actor, () => aheadMs) : actor,
     );
     const everyMinute = { kind: 'cron', expression: '0 * * * * *', timeZone: 'UTC' } as const;
