@@ -1,3 +1,4 @@
+// The entry point of `cause/`. That folder is pure, so this file runs its experiments and keeps them within a time budget.
 import { isMainThread } from 'node:worker_threads';
 import type { Cause } from './access/cause.js';
 import { isInputError } from '../loading/input-error.js';

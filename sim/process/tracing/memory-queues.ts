@@ -1,82 +1,107 @@
-import type { Origin, QueueRecord } from '../../races/access/records.js';
+// Finds out which request a task of an in-memory queue, such as p-queue, belongs to.
+//
+// Code inherits the request that started it. That is wrong for the loop of a queue:
+//
+//   const enqueue = (task) => new Promise((resolve) => line.push({ task, resolve }) === 1 && drain());
+//   async function drain() { for (; line.length > 0; line.shift()) line[0].resolve(await line[0].task()); }
+//
+// If request A starts `drain` and request B adds a task, then B's task inherits A.
+//
+// The rule: a task belongs to the request whose promise gets its result. Settling a caller's promise is called a
+// *delivery*, and the statement that created the promise is its *site*. Here the loop delivers to A, runs more code, and
+// delivers to B at the same site. So the code between the two deliveries was B's.
+import type { Delivery, Origin, QueueRecord } from '../../races/access/records.js';
 import { NO_SITE } from '../modules/source-places.js';
 import type { Process } from '../process.js';
 import type { Context } from './context.js';
 
 /** A task's owner can be corrected within its step, until this many later contexts exist. */
 const RECENT_MAX = 256;
-/** In `Origin.delivered`, marks code that has settled only other requests' promises from a site. */
-const OTHERS_ONLY = -1;
 
-/**
- * The loop of a queue in memory inherits the request that started it, whichever request's task it runs. This finds the
- * task's real owner from the promise that gets its result.
- */
 export class MemoryQueues {
-  private readonly recent: Context[] = [];
-  private step = -1;
+  /** The latest contexts of the step `recentStep`, oldest first. */
+  private recent: Context[] = [];
+  private recentStep: number | undefined;
 
   constructor(private readonly system: Process['system']) {}
 
   created(context: Context): void {
+    this.remember(context);
     const { id, creator, awaited, site = NO_SITE } = context;
-    const step = this.system.host.step();
-    if (step !== this.step) [this.step, this.recent.length] = [step, 0];
-    if (this.recent.push(context) === 2 * RECENT_MAX) this.recent.splice(0, RECENT_MAX);
     if (creator === undefined) return;
     creator.firstChild ??= id;
-    if (creator.isPlain && awaited !== undefined && awaited.id > creator.id) this.adopt(awaited, creator.origin);
-    // Code that waits in a line itself is a user of a pool, and not the loop of a queue.
-    if (site !== NO_SITE && creator.origin.delivered?.[site]) creator.origin = withDelivery(creator.origin, site, 0);
+    // After `resolve(task())`, the caller's promise subscribes to the task's promise, which is younger.
+    if (creator.isPlain && awaited !== undefined && awaited.id > creator.id) this.giveTaskTo(creator.origin, awaited);
+    // Code that creates such a promise itself waits in the line. It is a user of a pool, and not the loop of a queue.
+    if (site !== NO_SITE && creator.origin.delivered?.[site] !== undefined)
+      creator.origin = withDelivery(creator.origin, site, undefined);
   }
 
-  /**
-   * A loop settles its own request's promise, runs the next task, and settles another request's promise from the same site.
-   * Code that releases a mutex or a connection only does the latter.
-   */
-  settled({ id, site = NO_SITE, origin: { request } }: Context, settler: Context): void {
+  /** Called when the code of `settler` settles a promise. Applies the rule if that is a delivery. */
+  settled(promise: Context, settler: Context): void {
+    const { id, site = NO_SITE } = promise;
     const { origin, served, firstChild } = settler;
-    const { request: own, after = 0 } = origin;
-    if (request === undefined || own === undefined || id > after) return;
-    const delivered = origin.delivered?.[site] ?? 0;
-    const isBatch = served?.site === site && served.request !== request;
-    // A priority queue may run other tasks before the task of the request that started its loop.
-    const wasOvertaken = request === own && delivered === OTHERS_ONLY;
-    if (site !== NO_SITE && (isBatch || wasOvertaken)) this.narrate({ type: 'process-batch', after, since: id });
-    [settler.served, settler.firstChild] = [{ site, request }, undefined];
-    if (request !== own) {
-      if (delivered === 0 && site !== NO_SITE) settler.origin = withDelivery(origin, site, OTHERS_ONLY);
-      if (delivered <= 0) return;
-      this.narrate({ type: 'process-queued', delivered, request });
+    const { request: starter, after: lastReply = 0 } = origin;
+    const receiver = promise.origin.request;
+    // A promise that is younger than the settler's last reply has not waited for a task with statements.
+    if (receiver === undefined || starter === undefined || id > lastReply) return;
+    const hasSite = site !== NO_SITE;
+    const previous = origin.delivered?.[site];
+    settler.served = { site, request: receiver };
+    settler.firstChild = undefined;
+
+    // The owners stay unknown if one callback delivers to several requests, or if a priority queue served others first.
+    const isBatch = served?.site === site && served.request !== receiver;
+    const wasOvertaken = receiver === starter && previous === 'others-only';
+    if (hasSite && (isBatch || wasOvertaken)) this.narrate({ type: 'process-batch', after: lastReply, since: id });
+
+    if (receiver !== starter) {
+      // Releasing a mutex also settles another request's promise. Unlike a loop, it has not delivered to its own before.
+      if (typeof previous !== 'number') {
+        if (hasSite && previous === undefined) settler.origin = withDelivery(origin, site, 'others-only');
+        return;
+      }
+      this.narrate({ type: 'process-queued', delivered: previous, request: receiver });
     }
     settler.origin = withDelivery(origin, site, id);
-    // The queue may have started its next task already.
-    if (site !== NO_SITE && firstChild !== undefined)
-      this.correct(settler, firstChild, Infinity, (earlier) => withDelivery(earlier, site, firstChild));
+    // In `next(); resolve();`, the next task starts before this delivery. It counts as if it had started afterwards.
+    if (hasSite && firstChild !== undefined)
+      this.correct(settler, firstChild, Infinity, (inherited) => withDelivery(inherited, site, firstChild));
   }
 
-  /** After `resolve(task())`, the caller's promise subscribes to the task's result. */
-  private adopt(result: Context, { request }: Origin): void {
-    const { creator, origin, isPlain } = result;
-    if (request === undefined || request === origin.request || !creator || !this.recent.includes(result)) return;
-    let first = result;
-    while (first.awaited?.creator === creator) first = first.awaited;
-    // An async function creates its promise first. Only the queue's `await` shows where its call has ended.
-    const next = this.recent.findLast((one) => one.creator === creator && one.awaited === result);
-    if (isPlain && next === undefined) return;
-    const lastId = isPlain ? next!.id - 1 : result.id;
-    this.correct(creator, first.id, lastId, (earlier) => ({ ...earlier, request, delivered: {} }));
+  private remember(context: Context): void {
+    const step = this.system.host.step();
+    if (step !== this.recentStep) {
+      this.recentStep = step;
+      this.recent = [];
+    }
+    this.recent.push(context);
+    if (this.recent.length === 2 * RECENT_MAX) this.recent.splice(0, RECENT_MAX);
   }
 
-  private narrate(record: QueueRecord): void {
-    this.system.narrate(record);
+  /** Assigns everything that a task's call has started to the caller's request. `result` is the promise that it returned. */
+  private giveTaskTo({ request }: Origin, result: Context): void {
+    const { creator: loop, origin, isPlain } = result;
+    if (request === undefined || request === origin.request || !loop || !this.recent.includes(result)) return;
+    // A task that returns `query().then(…)` starts with the head of that chain, and ends with its result.
+    let head = result;
+    while (head.awaited?.creator === loop) head = head.awaited;
+    let lastId = result.id;
+    if (isPlain) {
+      // An async function creates its promise first. Only the loop's `await` shows where its call has ended.
+      const loopAwait = this.recent.findLast(({ creator, awaited }) => creator === loop && awaited === result);
+      if (loopAwait === undefined) return;
+      lastId = loopAwait.id - 1;
+    }
+    this.correct(loop, head.id, lastId, (inherited) => ({ ...inherited, request, delivered: {} }));
   }
 
   /** Changes the origin of the contexts that a callback created within a range of ids, and of their descendants. */
-  private correct(creator: Context, firstId: number, lastId: number, change: (origin: Origin) => Origin): void {
+  private correct(creator: Context, firstId: number, lastId: number, change: (inherited: Origin) => Origin): void {
     const corrected = new Set<Context | undefined>();
-    for (const context of this.recent.slice(this.recent.findLastIndex(({ id }) => id < firstId) + 1)) {
-      // A driver may also have sent another caller's statement in that range.
+    const firstIndex = this.recent.findLastIndex(({ id }) => id < firstId) + 1;
+    for (const context of this.recent.slice(firstIndex)) {
+      // The creator matters, because a driver may also have sent another caller's statement in that range.
       const isInRange = context.creator === creator && context.id <= lastId;
       if (!isInRange && !corrected.has(context.creator)) continue;
       corrected.add(context);
@@ -84,8 +109,14 @@ export class MemoryQueues {
       if (context.isReported) this.narrate({ type: 'process-origin', id: context.id, origin: context.origin });
     }
   }
+
+  private narrate(record: QueueRecord): void {
+    this.system.narrate(record);
+  }
 }
 
-function withDelivery(origin: Origin, site: number, id: number): Origin {
-  return { ...origin, delivered: { ...origin.delivered, [site]: id } };
+/** Replaces the last delivery at a site. Undefined forgets it. */
+function withDelivery(origin: Origin, site: number, delivery: Delivery | undefined): Origin {
+  const { [site]: _replaced, ...others } = origin.delivered ?? {};
+  return { ...origin, delivered: delivery === undefined ? others : { ...others, [site]: delivery } };
 }

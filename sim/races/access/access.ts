@@ -67,7 +67,7 @@ export interface Access {
   readonly offset: number;
   /** One line for display, with the parameters. */
   readonly text: string;
-  /** The text without parameters, literals and ids. */
+  /** The text without parameters, literals and ids, such as `SELECT n FROM items WHERE id = ?`. */
   readonly shape: string;
   /** Only known in a narrated run. */
   readonly caller?: Caller;
@@ -108,7 +108,7 @@ export interface Transaction {
   readonly outcome: 'committed' | 'rolled-back' | 'open';
 }
 
-/** Some data that an access may have used. */
+/** Some data that an access may have used. All touches of an access are its *footprint*. */
 export interface Touch {
   /** A `lock` is an advisory lock. `anything` stands for a statement that could not be analysed. */
   readonly kind: 'table' | 'key' | 'channel' | 'lock' | 'setting' | 'anything';

@@ -1,29 +1,42 @@
 // Picks the application's line for a statement from the stack of its call.
+//
+// The rule: show the line that decides which statement is sent. If `orders.js:12` calls a `query(sql)` in `db.js:5` that every
+// route uses, then `db.js:5` is a *wrapper*, and the line is `orders.js:12`.
+import { append } from '../lists.js';
 import type { Caller } from './access.js';
 import type { Stack } from './records.js';
 import type { Owned } from './works.js';
 
+/** A line spells a statement out if it contains this many of its first characters. */
 const QUOTED_LENGTH = 12;
 
 /** A wrapper sends different statements depending on who calls it. Each is given as the inner part of a stack. */
 export function findWrappers(statements: readonly Owned[]): ReadonlySet<string> {
-  const uses = new Map<string, Map<string, Set<string>>>();
-  const calls = new Set<string>();
+  /** For each inner part of a stack: the whole stacks that end in it, and the shapes that each of them sent. */
+  const uses = new Map<string, Map<string, string[]>>();
+  const seenCalls = new Set<string>();
   for (const { call, shape, work } of statements) {
     const { frames = [], step } = call.origin.stack ?? {};
-    const whole = keyOf(frames);
-    // One call of an ORM can send several statements.
-    if (calls.has(`${work.id} ${step} ${whole}`)) continue;
-    calls.add(`${work.id} ${step} ${whole}`);
+    const wholeStack = keyOf(frames);
+    // One call of an ORM can send several statements. Only the first counts.
+    const callKey = `${work.id} ${step} ${wholeStack}`;
+    if (seenCalls.has(callKey)) continue;
+    seenCalls.add(callKey);
     for (let count = 1; count < frames.length; count++) {
-      const inner = keyOf(frames.slice(0, count));
-      const shapes = uses.get(inner) ?? new Map<string, Set<string>>();
-      uses.set(inner, shapes.set(whole, (shapes.get(whole) ?? new Set<string>()).add(shape)));
+      const innerStack = keyOf(frames.slice(0, count));
+      const shapesByCaller = uses.get(innerStack) ?? new Map<string, string[]>();
+      uses.set(innerStack, shapesByCaller);
+      append(shapesByCaller, wholeStack, shape);
     }
   }
-  const differ = ([first, ...others]: Set<string>[]): boolean =>
-    others.some((shapes) => ![...shapes].some((shape) => first!.has(shape)));
-  return new Set([...uses].filter(([, shapes]) => differ([...shapes.values()])).map(([inner]) => inner));
+  const wrappers = [...uses].filter(([, shapesByCaller]) => dependsOnCaller([...shapesByCaller.values()]));
+  return new Set(wrappers.map(([innerStack]) => innerStack));
+}
+
+/** Whether some caller sent none of the shapes that the first caller sent. */
+function dependsOnCaller([first, ...others]: readonly (readonly string[])[]): boolean {
+  const firstShapes = new Set(first);
+  return others.some((shapes) => !shapes.some((shape) => firstShapes.has(shape)));
 }
 
 /** Prefers the line that spells the statement out, and then the innermost line that is not a wrapper. */

@@ -1,3 +1,4 @@
+// The result of `cause/`. The types are here because artifacts and reports use them, and those are in lower layers.
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 
 /** Why a run with a database failed. Finding it takes a server, so an artifact stores it. */

@@ -1,3 +1,5 @@
+// Two accesses conflict if they may touch the same data, and their order may matter. An UPDATE of row 7 conflicts with a
+// SELECT of row 7. It does not conflict with a SELECT of row 8, and two SELECTs never conflict.
 import type { Access, Rows, Touch } from './access.js';
 
 type Footprint = Pick<Access, 'database' | 'touches'>;
@@ -30,18 +32,25 @@ export function isWrite({ touches }: Pick<Access, 'touches'>): boolean {
   return touches.some(changesData);
 }
 
+/** Whether it is the `COMMIT`, `ROLLBACK` or `EXEC` of a transaction. */
+export function endsTransaction({ id, transaction }: Access): boolean {
+  return transaction?.last === id;
+}
+
 export function changesData({ mode }: Touch): boolean {
   return mode === 'write' || mode === 'insert' || mode === 'increment';
 }
 
 export function touchesConflict(a: Touch, b: Touch): boolean {
+  // Two reads, inserts, increments or shared locks commute.
   if (a.mode === b.mode && a.mode !== 'write' && a.mode !== 'lock') return false;
+  // A plain read ignores locks.
   if ((a.mode === 'read' && !changesData(b)) || (b.mode === 'read' && !changesData(a))) return false;
   if (a.kind === 'anything' || b.kind === 'anything') return true;
   if (a.kind !== b.kind || !(covers(a, b) || covers(b, a)) || areDisjoint(a.rows, b.rows)) return false;
   // Two writers of a row wait for each other, whichever columns they change.
   if (![a.mode, b.mode].some((mode) => mode === 'read' || mode === 'share')) return true;
-  return !a.columns || !b.columns || a.columns.some((column) => b.columns!.includes(column));
+  return !a.columns || !b.columns || overlap(a.columns, b.columns);
 }
 
 function covers(a: Touch, b: Touch): boolean {
@@ -49,7 +58,9 @@ function covers(a: Touch, b: Touch): boolean {
 }
 
 function areDisjoint(a: Rows = {}, b: Rows = {}): boolean {
-  return Object.entries(a).some(
-    ([column, values]) => Object.hasOwn(b, column) && !values.some((value) => b[column]!.includes(value)),
-  );
+  return Object.entries(a).some(([column, values]) => Object.hasOwn(b, column) && !overlap(values, b[column]));
+}
+
+function overlap(a: readonly string[], b: readonly string[] = []): boolean {
+  return a.some((item) => b.includes(item));
 }

@@ -1,12 +1,17 @@
+// Builds the access log of a run from its narration records. It collects the traffic of each database connection and the
+// requests that servers received. Then it decodes the statements, gives each an owner, and groups them into transactions.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
+import { firstOf } from '../lists.js';
+import { required } from '../required.js';
 import type { Access, AccessLog, Moment, Work } from './access.js';
 import { callerOf, findWrappers } from './callers.js';
-import { Connection, type Call } from './connection.js';
-import type { AccessRecord, Origin, RequestRecord, SocketEvent } from './records.js';
+import type { Call } from './call.js';
+import { Connection } from './connection.js';
+import { recordKey, type AccessRecord, type Origin, type RequestRecord, type SocketEvent } from './records.js';
 import { addTransactions, type Footprint, type Mutable } from './transactions.js';
 import { findUncertain, type Batch } from './uncertain-owners.js';
-import { displayed, hostsOf } from './wire/exchange.js';
+import { displayed, hostsOf, type Command } from './wire/exchange.js';
 import { Numbering, Works, type Owned } from './works.js';
 
 const SECRET_PARAMETER = /([?&][\w-]{0,40}(?:token|key|secret|pass|auth|sig)[\w-]{0,40}=)[^&]*/gi;
@@ -22,13 +27,13 @@ interface Request {
 
 /** A connection between two processes. */
 interface Inbound {
+  /** The id of the client's first write since the last response. It becomes `Request.issued`. */
   issued?: number | undefined;
   lastIssued?: number;
   /** The request that the server's writes respond to. */
   request?: Request | undefined;
 }
 
-/** Builds the accesses of a run from its narration records. */
 export class AccessRecorder {
   private order = 0;
   private connections: Connection[] = [];
@@ -37,7 +42,7 @@ export class AccessRecorder {
   private readonly sessionCounts = new Map<string, number>();
   private readonly inbound = new Map<string, Inbound>();
   private readonly batches: Batch[] = [];
-  // These four are keyed by a node and the id of its record.
+  // These four are keyed by `recordKey`.
   private readonly requests = new Map<string, Request>();
   private readonly settled = new Map<string, Origin>();
   private readonly queued = new Map<string, number>();
@@ -47,9 +52,10 @@ export class AccessRecorder {
   constructor(private readonly databases: ReadonlySet<string>) {}
 
   /** Takes the records since the last call, and returns their accesses. Ids start afresh with each call. */
-  take(records: readonly ObservedRecord[], footprintOf: (call: Call) => Footprint): AccessLog {
+  take(records: readonly ObservedRecord[], footprintOf: (call: Call, command: Command) => Footprint): AccessLog {
     for (const record of withCorrectedOrigins(records)) this.add(record);
     const requests = this.numberRequests();
+    const workOf = (key: string): Work => required(requests.get(key), 'the work of a request');
     const works = new Works(requests, this.settled, this.queued);
     const calls = this.connections.flatMap((connection) => connection.take());
     const statements: { owned: Owned; footprint: Footprint }[] = [];
@@ -57,13 +63,13 @@ export class AccessRecorder {
       const { command, isRoutine } = call.exchange;
       if (command === undefined || (isRoutine && !call.wait)) works.addRoutine(call);
       else {
-        const footprint = footprintOf(call);
+        const footprint = footprintOf(call, command);
         statements.push({ owned: works.add(call, command.shape, footprint.queue), footprint });
       }
     }
     const sent = statements.map(({ owned }) => owned);
     const wrappers = findWrappers(sent);
-    const responses = new Map([...this.requests].map(([key, { response }]) => [requests.get(key)!, response]));
+    const responses = new Map([...this.requests].map(([key, { response }]) => [workOf(key), response]));
     const uncertain = findUncertain(sent, works, responses, this.batches.splice(0));
     const numbering = new Numbering();
     const entries = statements.map(({ owned, footprint }) => {
@@ -81,7 +87,7 @@ export class AccessRecorder {
         waitsForPool: { since, ...callerOf(node, origin.stack, '', wrappers) },
       }),
     );
-    const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => requests.get(key)!);
+    const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => workOf(key));
     const all = new Set([...served, ...accesses.map(({ work }) => work), ...waiting]);
     const sessions = this.connections.map(({ session: id, database, opened, ended }) => ({
       id,
@@ -104,17 +110,17 @@ export class AccessRecorder {
       case 'process-request':
         return this.addRequest(node, record, now());
       case 'process-response':
-        return void Object.assign(this.requests.get(`${node} ${record.id}`)?.work ?? {}, { ended: now() });
+        return this.endRequest(recordKey(node, record.id), now());
       case 'process-settled':
-        this.settled.set(`${node} ${record.id}`, record.origin);
+        this.settled.set(recordKey(node, record.id), record.origin);
         return client.get(record.connection)?.settle(record);
       case 'process-queued':
-        return void this.queued.set(`${node} ${record.delivered}`, record.request);
+        return void this.queued.set(recordKey(node, record.delivered), record.request);
       case 'process-batch':
         return void this.batches.push({ ...record, node });
       case 'process-pool':
-        if (record.origin === undefined) return void this.poolWaits.delete(`${node} ${record.id}`);
-        return void this.poolWaits.set(`${node} ${record.id}`, { node, origin: record.origin, since: now() });
+        if (record.origin === undefined) return void this.poolWaits.delete(recordKey(node, record.id));
+        return void this.poolWaits.set(recordKey(node, record.id), { node, origin: record.origin, since: now() });
       case 'database-wait':
         return server.get(record.connection)?.startWait();
       case 'database-wait-end':
@@ -126,11 +132,15 @@ export class AccessRecorder {
     const { event, side, connection: name } = record;
     const { open, sessionCounts } = this;
     if (event === 'connect') {
-      sessionCounts.set(node, (sessionCounts.get(node) ?? 0) + 1);
-      open.client.set(name, new Connection(name, `${node}#${sessionCounts.get(node)}`, moment));
-      this.connections.push(open.client.get(name)!);
-    } else if (event !== 'open') open[side].get(name)?.add(record, moment);
-    else if (open.client.has(name)) open[side].set(name, open.client.get(name)!);
+      const number = (sessionCounts.get(node) ?? 0) + 1;
+      sessionCounts.set(node, number);
+      const connection = new Connection(name, `${node}#${number}`, moment);
+      open.client.set(name, connection);
+      this.connections.push(connection);
+    } else if (event === 'open') {
+      const connection = open.client.get(name);
+      if (connection !== undefined) open[side].set(name, connection);
+    } else open[side].get(name)?.add(record, moment);
   }
 
   private addInbound({ event, side, connection, id, origin }: SocketEvent, moment: Moment): void {
@@ -139,14 +149,28 @@ export class AccessRecorder {
     const inbound = this.inbound.get(connection);
     if (event !== 'write' || inbound === undefined) return;
     if (side === 'client') inbound.issued ??= id;
-    else if (inbound.request !== undefined)
-      [inbound.request.work.ended, inbound.request.response, inbound.issued] = [moment, origin, undefined];
+    else if (inbound.request !== undefined) {
+      inbound.request.work.ended = moment;
+      inbound.request.response = origin;
+      inbound.issued = undefined;
+    }
+  }
+
+  private endRequest(key: string, moment: Moment): void {
+    const request = this.requests.get(key);
+    if (request !== undefined) request.work.ended = moment;
   }
 
   private addRequest(node: string, { id, connection, label, isStream }: RequestRecord, started: Moment): void {
     if (connection === undefined) {
-      const work: Work = { id: '', kind: 'job', label: displayed(label!), node, started };
-      return void this.requests.set(`${node} ${id}`, { work, isHttp: false, issued: id });
+      const work: Work = {
+        id: '',
+        kind: 'job',
+        label: displayed(required(label, 'the label of a job')),
+        node,
+        started,
+      };
+      return void this.requests.set(recordKey(node, id), { work, isHttp: false, issued: id });
     }
     const inbound = this.inbound.get(connection) ?? {};
     const shown = displayed(
@@ -154,16 +178,19 @@ export class AccessRecorder {
     );
     const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
     const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
-    [inbound.request, inbound.lastIssued] = [isStream ? undefined : request, request.issued];
-    this.requests.set(`${node} ${id}`, request);
+    inbound.request = isStream ? undefined : request;
+    inbound.lastIssued = request.issued;
+    this.requests.set(recordKey(node, id), request);
   }
 
+  /** Gives each request its id, such as `client POST /orders #2`. Returns copies, which later records do not change. */
   private numberRequests(): ReadonlyMap<string, Work> {
     const numbering = new Numbering();
-    for (const { work } of [...this.requests.values()].sort((a, b) => a.issued - b.issued))
-      work.id = numbering.next(
-        `${hostsOf(work.connection ?? work.node).client} ${withoutIds(work.label.split('?')[0]!)}`,
-      );
+    for (const { work } of [...this.requests.values()].sort((a, b) => a.issued - b.issued)) {
+      const sender = hostsOf(work.connection ?? work.node).client;
+      const route = withoutIds(firstOf(work.label.split('?')));
+      work.id = numbering.next(`${sender} ${route}`);
+    }
     return new Map([...this.requests].map(([key, { work }]) => [key, { ...work }]));
   }
 
@@ -173,21 +200,24 @@ export class AccessRecorder {
     this.poolWaits.clear();
     this.connections = this.connections.filter(({ ended }) => ended === undefined);
     for (const open of Object.values(this.open)) for (const [name, { ended }] of open) if (ended) open.delete(name);
-    for (const [key, request] of this.requests)
-      if (request.work.ended || this.inbound.get(request.work.connection!)?.request !== request)
-        this.requests.delete(key);
+    for (const [key, request] of this.requests) {
+      const { ended, connection } = request.work;
+      const awaitsResponse = !ended && connection !== undefined && this.inbound.get(connection)?.request === request;
+      if (!awaitsResponse) this.requests.delete(key);
+    }
   }
 }
 
+/** Applies each `process-origin` record to the earlier record that it corrects. */
 function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly ObservedRecord[] {
   const origins = new Map<string, Origin>();
   for (const { node, observation } of records) {
     const record = observation as AccessRecord;
-    if (record.type === 'process-origin') origins.set(`${node} ${record.id}`, record.origin);
+    if (record.type === 'process-origin') origins.set(recordKey(node, record.id), record.origin);
   }
   return records.map((record) => {
     const { node, observation } = record;
-    const origin = observation['origin'] && origins.get(`${node} ${observation['id'] as number}`);
+    const origin = observation['origin'] && origins.get(recordKey(node, observation['id'] as number));
     return origin ? { ...record, observation: { ...observation, origin } } : record;
   });
 }
@@ -200,10 +230,19 @@ function accessOf(
 ): Access {
   const { connection, exchange, offset, sent, started, wait, reply } = call;
   const { node, database, session, name } = connection;
-  const { text } = exchange.request!;
+  const { text } = exchange.request;
   const { text: result = '', isEmpty = false, checksum = 0, errorCode } = exchange.reply ?? {};
   return {
-    ...{ id, work, database, session, connection: name, offset, text, shape, sent, touches },
+    id,
+    work,
+    database,
+    session,
+    connection: name,
+    offset,
+    text,
+    shape,
+    sent,
+    touches,
     ...callerOf(node, call.origin.stack, text, wrappers),
     ...(started && { started }),
     ...(wait && { wait: wait.holder === undefined ? {} : { holder: wait.holder } }),

@@ -1,4 +1,5 @@
-// The narration records from which accesses are built. All ids of a node come from one counter, so they also give an order.
+// The narration records from which accesses are built. `sim/process/tracing` emits them while a run goes on. All ids of a node
+// come from one counter that starts at 1, so they also give an order.
 
 /** On whose behalf some code runs. */
 export type Origin = {
@@ -8,14 +9,17 @@ export type Origin = {
   readonly after?: number;
   /** A later reply that other code awaited before it woke this code, as through a pool or a queue. */
   readonly wokenBy?: number;
-  /**
-   * Identifies the last time that the code settled a caller's promise and went on, as the loop of a queue does. The key is
-   * the site that created the promise.
-   */
-  readonly delivered?: Readonly<Record<number, number>>;
+  /** The last time that the code settled a caller's promise and went on, by the site that created the promise. */
+  readonly delivered?: Readonly<Record<number, Delivery>>;
   /** Only in a narrated run. */
   readonly stack?: Stack;
 };
+
+/**
+ * A number identifies a delivery by the loop of a queue. `others-only` marks code that has settled only other requests'
+ * promises, as the release of a mutex does. See `memory-queues.ts`.
+ */
+export type Delivery = number | 'others-only';
 
 /** The application's lines that led to a call, innermost first. */
 export type Stack = {
@@ -78,3 +82,8 @@ export type SocketEvent = Attribution & {
   readonly side: 'client' | 'server';
   readonly bytes?: Uint8Array;
 };
+
+/** Identifies a record among those of all nodes. Without an id, the key matches no record. */
+export function recordKey(node: string, id: number | undefined): string {
+  return `${node} ${id}`;
+}

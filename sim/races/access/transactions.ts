@@ -1,7 +1,12 @@
-// What accesses get from the transactions that they are part of.
+// Groups the accesses of each session into transactions, and moves their touches to the moment at which they take effect.
+//
+// In `BEGIN; UPDATE a; COMMIT`, others see the write only at the commit, so `COMMIT` repeats the touches of `UPDATE`. In
+// Redis's `MULTI; SET k; EXEC`, nothing runs before `EXEC`, so `EXEC` takes the touches of `SET` away.
+import { firstOf } from '../lists.js';
+import { required } from '../required.js';
 import type { Access, Touch, Transaction } from './access.js';
 import { touchesConflict } from './conflicts.js';
-import type { Call } from './connection.js';
+import type { Call } from './call.js';
 
 /** What one statement does by itself. */
 export interface Footprint extends Pick<Access, 'touches' | 'expiry'> {
@@ -16,7 +21,7 @@ export interface Footprint extends Pick<Access, 'touches' | 'expiry'> {
   readonly isCheckedAtCommit?: boolean;
 }
 
-/** Each search reads the whole run, so only the last waits get one. */
+/** `findHolder` reads the whole run, so only this many of the last waits get it. */
 const HOLDER_SEARCHES_MAX = 50;
 
 export type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
@@ -40,6 +45,7 @@ export function addTransactions(entries: readonly Entry[]): void {
     const { session } = access;
     const members = open.get(session) ?? [];
     const isEnd = control === 'commit' || control === 'rollback';
+    // The server's reply says whether a transaction is open. Without one, the statement's text decides.
     const staysOpen = access.reply
       ? call.exchange.isInTransaction
       : control === 'begin' || (members.length > 0 && !isEnd);
@@ -57,37 +63,44 @@ export function addTransactions(entries: readonly Entry[]): void {
   for (const { access } of unexplained.slice(-HOLDER_SEARCHES_MAX)) findHolder(access, entries);
 }
 
+/** @param last The member that ends the transaction, if it has ended. */
 function complete(members: readonly Entry[], last: Entry | undefined): void {
-  const { access: first, call } = members[0]!;
-  const outcome = outcomeOf(last, call);
-  const transaction = { first: first.id, ...(last && { last: last.access.id }), outcome };
-  const isQueued = 'words' in call.exchange.command!;
+  const { access: first, call } = firstOf(members);
+  const transaction = { first: first.id, ...(last && { last: last.access.id }), outcome: outcomeOf(last, call) };
+  for (const { access } of members) access.transaction = transaction;
+  if ('words' in required(call.exchange.command, 'the command of an access')) completeRedis(members, last);
+  else completeSql(members, last);
+}
+
+function completeRedis(members: readonly Entry[], last: Entry | undefined): void {
+  const touches = distinct(members.flatMap(({ access }) => access.touches));
+  const expiry = members.find(({ access }) => access.expiry)?.access.expiry;
   for (const { access } of members) {
-    access.transaction = transaction;
-    // Until the commit, an increment locks its row like any other update.
-    if (!isQueued)
-      access.touches = access.touches.map((one) => (one.mode === 'increment' ? { ...one, mode: 'write' } : one));
+    access.touches = [];
+    delete access.expiry;
   }
+  if (last === undefined || last.footprint.control === 'rollback') return;
+  last.access.touches = touches;
+  if (expiry !== undefined) last.access.expiry = expiry;
+}
+
+function completeSql(members: readonly Entry[], last: Entry | undefined): void {
+  // Until the commit, an increment locks its row like any other update.
+  for (const { access } of members)
+    access.touches = access.touches.map((touch) => (touch.mode === 'increment' ? { ...touch, mode: 'write' } : touch));
   const all = distinct(members.flatMap(({ access }) => access.touches));
-  const isRollback = last?.footprint.control === 'rollback';
-  if (isQueued) {
-    const expiry = members.find(({ access }) => access.expiry)?.access.expiry;
-    for (const { access } of members) {
-      access.touches = [];
-      delete access.expiry;
-    }
-    if (last && !isRollback) Object.assign(last.access, { touches: all }, expiry && { expiry });
-    return;
-  }
+  // With a snapshot, all reads see the data as of the first statement.
   const reader = members.find(({ access }) => access.touches.length > 0)?.access;
   if (reader && members.some(({ footprint }) => footprint.hasSnapshot))
     reader.touches = distinct([...reader.touches, ...all.filter(({ mode }) => mode === 'read')]);
   if (last === undefined) return;
+  const isRollback = last.footprint.control === 'rollback';
   const isChecked = !isRollback && members.some(({ footprint }) => footprint.isCheckedAtCommit);
   const held = all.filter(({ mode, kind }) => isChecked || mode !== 'read' || kind === 'channel');
   last.access.touches = distinct([...last.access.touches, ...(isRollback ? held.flatMap(asLock) : held)]);
 }
 
+/** A rollback changes no data, but others have waited for the locks that it releases. */
 function asLock(touch: Touch, _index: number, all: readonly Touch[]): readonly Touch[] {
   // A new row blocks others only through a unique key.
   const isFree = touch.mode === 'insert' && !all.some(({ name, mode }) => name === touch.name && mode === 'share');
@@ -103,23 +116,25 @@ function outcomeOf(last: Entry | undefined, { connection }: Call): Transaction['
 
 /** The server names the holder only when a wait succeeds. Otherwise it is known if just one session can have had the lock. */
 function findHolder(waiter: Mutable<Access>, entries: readonly Entry[]): void {
-  const until = waiter.reply?.sent.order ?? Infinity;
+  const waitEnd = waiter.reply?.sent.order ?? Infinity;
+  /** The sessions that have a conflicting lock, and whether it lasts for their transaction or for the whole session. */
   const holders = new Map<string, 'transaction' | 'session'>();
   for (const { access, call, footprint } of entries) {
     const { session, database, transaction, reply, touches, id } = access;
-    if (session === waiter.session || database !== waiter.database || (reply?.sent.order ?? Infinity) >= until)
+    if (session === waiter.session || database !== waiter.database || (reply?.sent.order ?? Infinity) >= waitEnd)
       continue;
     if ((call.connection.ended?.order ?? Infinity) < waiter.sent.order) continue;
     const locks = touches.filter(
       (one) => one.mode !== 'read' && waiter.touches.some((own) => touchesConflict(one, own)),
     );
+    // An advisory lock lasts until it is released, and any other lock until the end of its transaction.
     if (footprint.lacksLock && locks.some(({ kind }) => kind === 'lock')) holders.delete(session);
     else if (transaction?.last === id) {
       if (holders.get(session) === 'transaction') holders.delete(session);
     } else if (transaction && locks.length > 0) holders.set(session, holders.get(session) ?? 'transaction');
     else if (locks.some(({ kind }) => kind === 'lock')) holders.set(session, 'session');
   }
-  if (holders.size === 1) waiter.wait = { holder: [...holders.keys()][0]! };
+  if (holders.size === 1) waiter.wait = { holder: firstOf([...holders.keys()]) };
 }
 
 export function distinct(touches: readonly Touch[]): readonly Touch[] {

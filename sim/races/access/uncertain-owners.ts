@@ -1,4 +1,7 @@
-// A queue that returns nothing looks like any other work that a request starts and does not await.
+// Marks the statements whose owner may be wrong, so that a report says "work started by POST /a" and not "POST /a".
+//
+// The rule: a statement is certainly a request's own if the response waited for it. Otherwise, if another request has run on
+// the same node, it may be that request's task in a queue. A queue that returns nothing leaves no other trace.
 import type { Work } from './access.js';
 import type { Origin } from './records.js';
 import type { Owned, Works } from './works.js';
@@ -20,7 +23,9 @@ export function findUncertain(
   responses: ReadonlyMap<Work, Origin | undefined>,
   batches: readonly Batch[],
 ): ReadonlySet<Owned> {
-  const [awaited, uncertain] = [new Set<Owned>(), new Set<Owned>()];
+  const awaited = new Set<Owned>();
+  const uncertain = new Set<Owned>();
+  // Each statement links to the one that its code awaited before, so these loops follow a chain backwards.
   for (const [work, origin = {}] of responses)
     for (let one = works.awaitedBy(work.node, origin); one?.work === work; one = one.awaited) awaited.add(one);
   for (const { node, after, since } of batches) {
@@ -32,8 +37,8 @@ export function findUncertain(
     const { work, call, isDelivered } = one;
     // A transaction does not change hands, even if a lost connection hides who awaited its statement.
     if (one.awaited?.call.exchange.isInTransaction && awaited.has(one.awaited)) awaited.add(one);
-    const isAside = responses.get(work) ? !awaited.has(one) : call.sent.order > (work.ended?.order ?? Infinity);
-    if (isAside && !isDelivered && call.sent.order > (aloneUntil.get(work) ?? Infinity)) uncertain.add(one);
+    const isUnawaited = responses.get(work) ? !awaited.has(one) : call.sent.order > (work.ended?.order ?? Infinity);
+    if (isUnawaited && !isDelivered && call.sent.order > (aloneUntil.get(work) ?? Infinity)) uncertain.add(one);
   }
   return uncertain;
 }

@@ -1,6 +1,11 @@
+// Decides which work (a request, a job or background work) each statement belongs to.
+//
+// The rule: a statement belongs to the request that started its code. Without a request, it continues the work of the
+// statement that its code awaited last. So a poller's `SELECT; UPDATE; SELECT` is one piece of background work. A statement
+// that takes something from a queue, such as `BRPOP`, starts a job, which lasts until the loop asks the queue again.
 import type { Moment, Work } from './access.js';
-import type { Call } from './connection.js';
-import type { Origin } from './records.js';
+import type { Call } from './call.js';
+import { recordKey, type Origin } from './records.js';
 
 /** A statement, while its owner is being decided. */
 export interface Owned {
@@ -25,18 +30,26 @@ export class Numbering {
   }
 }
 
-/** Assigns statements to requests, jobs and background work. Maps are keyed by a node and the id of one of its records. */
+/** Maps with a string as their key are keyed by `recordKey`, unless stated otherwise. */
 export class Works {
   private readonly numbering = new Numbering();
+  /** The statement that each reply answered. */
   private readonly replies = new Map<string, Owned>();
   /** The replies to a driver's routine requests, with the origin that they stand for. */
   private readonly routine = new Map<string, Origin>();
+  /** The last statement of each work so far. */
   private readonly latest = new Map<Work, Owned>();
   /** The loop that took each job. */
   private readonly workers = new Map<Work, Work>();
+  /** The shapes that each request has sent after its response, as `request shape`. */
   private readonly afterResponse = new Set<string>();
+  /** By session: the work whose transaction is open. */
   private readonly transactions = new Map<string, Work | undefined>();
 
+  /**
+   * @param settled The origin of each promise that a driver settled.
+   * @param queued For each delivery of an in-memory queue, the request whose task ran next.
+   */
   constructor(
     private readonly requests: ReadonlyMap<string, Work>,
     private readonly settled: ReadonlyMap<string, Origin>,
@@ -44,19 +57,17 @@ export class Works {
   ) {}
 
   addRoutine({ connection: { node }, origin, replyIds }: Call): void {
-    for (const id of replyIds) this.routine.set(`${node} ${id}`, this.resolved(node, origin));
+    for (const id of replyIds) this.routine.set(recordKey(node, id), this.resolved(node, origin));
   }
 
   /** Call this in the order of sending. A later call can move a statement into the job that it took. */
   add(call: Call, shape: string, queue: string | undefined): Owned {
     const { node, session } = call.connection;
     call.origin = this.resolved(node, call.origin);
-    const [awaited, isDelivered] = [
-      this.awaitedBy(node, call.origin),
-      this.receiverOf(node, call.origin) !== undefined,
-    ];
+    const awaited = this.awaitedBy(node, call.origin);
+    const isDelivered = this.receiverOf(node, call.origin) !== undefined;
     const owned = { call, shape, queue, awaited, isDelivered, work: this.ownerOf(call, shape, queue) };
-    for (const id of call.replyIds) this.replies.set(`${node} ${id}`, owned);
+    for (const id of call.replyIds) this.replies.set(recordKey(node, id), owned);
     this.latest.set(owned.work, owned);
     this.transactions.set(session, call.exchange.isInTransaction ? owned.work : undefined);
     return owned;
@@ -65,31 +76,36 @@ export class Works {
   /** The work of code that has not sent its statement yet. */
   waiting(node: string, origin: Origin, since: Moment): Work {
     const resolved = this.resolved(node, origin);
-    const known = this.requests.get(`${node} ${resolved.request}`) ?? this.previous(node, resolved)?.work;
+    const known = this.requests.get(recordKey(node, resolved.request)) ?? this.previous(node, resolved)?.work;
     return known ?? this.start('background', 'background work', node, 'pool', since);
   }
 
   awaitedBy(node: string, origin: Origin): Owned | undefined {
-    return this.replies.get(`${node} ${this.resolved(node, origin).after}`);
+    return this.replies.get(recordKey(node, this.resolved(node, origin).after));
   }
 
   /** The request to which a queue passed the result of this code. With nested queues, the innermost one decides. */
   private receiverOf(node: string, { delivered = {} }: Origin): number | undefined {
-    const ids = Object.values(delivered).filter((id) => this.queued.has(`${node} ${id}`));
-    return this.queued.get(`${node} ${Math.max(...ids)}`);
+    const ids = Object.values(delivered)
+      .filter((delivery) => delivery !== 'others-only')
+      .filter((id) => this.queued.has(recordKey(node, id)));
+    return ids.length === 0 ? undefined : this.queued.get(recordKey(node, Math.max(...ids)));
   }
 
+  /** Skips the driver's own replies, such as that to a login, so that `after` names the reply to a statement. */
   private resolved(node: string, origin: Origin): Origin {
     for (;;) {
-      const key = `${node} ${origin.after}`;
+      const key = recordKey(node, origin.after);
       const earlier = this.replies.has(key) ? undefined : (this.routine.get(key) ?? this.settled.get(key));
       if (earlier === undefined) return origin;
       origin = { ...earlier, ...origin, after: earlier.after ?? 0 };
     }
   }
 
+  /** The statement whose work this code continues. That is the one that it awaited, with one exception. */
   private previous(node: string, { after = 0, wokenBy = 0 }: Origin): Owned | undefined {
-    const [awaited, waker] = [this.replies.get(`${node} ${after}`), this.replies.get(`${node} ${wokenBy}`)];
+    const awaited = this.replies.get(recordKey(node, after));
+    const waker = this.replies.get(recordKey(node, wokenBy));
     // A worker may pass a job to its handler through a queue in memory.
     const isIdle = awaited?.work.kind !== 'job' || awaited.queue !== undefined;
     return isIdle && wokenBy > after && waker?.queue !== undefined ? waker : awaited;
@@ -100,19 +116,20 @@ export class Works {
     const previous = this.previous(node, origin);
     const inherited = previous?.work.kind === 'request' ? previous.work : undefined;
     const requestId = this.receiverOf(node, origin) ?? origin.request;
-    const request = this.requests.get(`${node} ${requestId}`) ?? inherited;
+    const request = this.requests.get(recordKey(node, requestId)) ?? inherited;
     const transaction = this.transactions.get(session);
-    const background = (): Work => this.start('background', 'background work', node, shape, sent);
+    const newBackground = (): Work => this.start('background', 'background work', node, shape, sent);
     if (request !== undefined) {
       if (transaction === request || (request.ended?.order ?? Infinity) > sent.order) return request;
       // A request can start a worker or a periodic task that outlives it.
       const isLoop = queue !== undefined || this.afterResponse.has(`${request.id} ${shape}`);
       this.afterResponse.add(`${request.id} ${shape}`);
-      if (inherited ?? !previous) return isLoop ? background() : request;
+      if (inherited !== undefined || previous === undefined) return isLoop ? newBackground() : request;
     }
     if (transaction !== undefined) return transaction;
-    if (previous === undefined) return background();
+    if (previous === undefined) return newBackground();
     const worker = this.workers.get(previous.work);
+    // A job has ended when its loop asks the queue again.
     if (queue !== undefined && worker !== undefined) return worker;
     if (queue === undefined && hasTakenJob(previous)) {
       const job = this.start('job', `job from ${previous.queue}`, node, previous.shape, previous.call.sent);
@@ -121,7 +138,9 @@ export class Works {
       if (worker === undefined) previous.work = job;
       return job;
     }
-    return worker !== undefined || this.latest.get(previous.work) === previous ? previous.work : background();
+    // Background work that forks, as with `Promise.all`, goes on in its first branch. A job keeps all its branches.
+    const isFirstBranch = this.latest.get(previous.work) === previous;
+    return worker !== undefined || isFirstBranch ? previous.work : newBackground();
   }
 
   private start(kind: Work['kind'], label: string, node: string, shape: string, started: Moment): Work {

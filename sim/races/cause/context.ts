@@ -1,5 +1,8 @@
+// A cause names two or three *key statements*. This file chooses the other rows of its table, such as the SELECT whose result
+// the key UPDATE wrote back. The table has room for few rows, so the steps go from the most helpful to the least.
 import type { Access } from '../access/access.js';
-import { conflicts, isWrite } from '../access/conflicts.js';
+import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
+import { firstOf, uniqueBy } from '../lists.js';
 import type { Order } from './order.js';
 import type { Table } from './table.js';
 
@@ -9,55 +12,58 @@ const SAME_DATA_MAX = 6;
 const OTHER_WRITES_MAX = 4;
 const LAST_STATEMENTS = 6;
 
-/**
- * Fills a table with the statements that help to read its key statements, most helpful first.
- * @param showsWrites Also shows the works' writes to other data, which a fault may have left half done.
- */
+/** @param showsWrites Also shows the works' writes to other data, which a fault may have left half done. */
 export function addContext(table: Table, order: Order, showsWrites = false): void {
   const { accesses } = order.log;
   const keys = [...table.keys].filter((key) => order.find(key) === key);
-  const specific = accesses.filter((one) => !order.isRoutine(one));
-  if (keys.length === 0) return table.add(...(specific.length > 0 ? specific : accesses).slice(-LAST_STATEMENTS));
-  const isEnd = ({ id, transaction }: Access): boolean => transaction?.last === id;
-  const statements = keys.every(isEnd) ? keys : keys.filter((key) => !isEnd(key));
-  const names = new Set(statements.flatMap(({ touches }) => touches.map(({ name }) => name)));
-  const timeOf = ({ started, sent }: Access): number => (started ?? sent).order;
-  const [from, to] = [Math.min(...keys.map((key) => timeOf(order.bodyOf(key)[0]!))), Math.max(...keys.map(timeOf))];
-  const own = nearestFirst(table, order, keys);
-  const others = accesses.filter(
-    (one) => !table.has(one.work) && !isEnd(one) && statements.some((key) => conflicts(one, key)),
+  if (keys.length === 0) {
+    const specific = accesses.filter((one) => !order.isRoutine(one));
+    return table.add(...(specific.length > 0 ? specific : accesses).slice(-LAST_STATEMENTS));
+  }
+  // A COMMIT repeats the touches of its whole transaction, so it says little about the data in question.
+  const dataKeys = keys.every(endsTransaction) ? keys : keys.filter((key) => !endsTransaction(key));
+  const dataNames = new Set(dataKeys.flatMap(({ touches }) => touches.map(({ name }) => name)));
+  const raceStart = Math.min(...keys.map((key) => timeOf(firstOf(order.bodyOf(key)))));
+  const raceEnd = Math.max(...keys.map(timeOf));
+  const ofShownWorks = nearestFirst(table, order, keys);
+  const ofOtherWorks = accesses.filter(
+    (one) => !table.has(one.work) && !endsTransaction(one) && dataKeys.some((key) => conflicts(one, key)),
   );
-  table.add(
-    ...own.filter((one) => !isEnd(one) && one.touches.some(({ name }) => names.has(name))).slice(0, SAME_DATA_MAX),
+
+  const sameData = ofShownWorks.filter(
+    (one) => !endsTransaction(one) && one.touches.some(({ name }) => dataNames.has(name)),
   );
-  table.add(
-    ...keys
-      .filter(({ database }) => order.isRedis(database))
-      .flatMap((key) => order.bodyOf(key).slice(0, SAME_DATA_MAX)),
+  table.add(...sameData.slice(0, SAME_DATA_MAX));
+  const redisKeys = keys.filter(({ database }) => order.isRedis(database));
+  table.add(...redisKeys.flatMap((key) => order.bodyOf(key).slice(0, SAME_DATA_MAX)));
+  table.add(...dataKeys.filter((key) => !isWrite(key)).flatMap((read) => writeAfter(read, order) ?? []));
+  const writesInBetween = ofOtherWorks.filter(
+    (one) => isWrite(one) && timeOf(order.commitOf(one) ?? one) > raceStart && timeOf(one) < raceEnd,
   );
-  // The write that follows a read usually acts on its result.
-  for (const key of statements.filter((one) => !isWrite(one)))
-    table.add(
-      ...order
-        .accessesOf(key.work)
-        .filter((one) => one.sent.order > key.sent.order && isWrite(one) && fileOf(one) === fileOf(key))
-        .slice(0, 1),
-    );
-  table.add(
-    ...others.filter((one) => isWrite(one) && timeOf(order.commitOf(one) ?? one) > from && timeOf(one) < to).slice(-2),
-  );
-  table.add(...keys.flatMap((key) => (key.transaction ? [order.commitOf(key) ?? key, order.bodyOf(key)[0]!] : [])));
-  const isNearby = (one: Access): boolean =>
-    statements.some((key) => fileOf(key) === fileOf(one) && Math.abs(lineOf(key) - lineOf(one)) <= NEARBY_LINES);
-  const rest = own.filter((one) => !order.isRoutine(one));
+  table.add(...writesInBetween.slice(-2));
+  for (const key of keys) if (key.transaction) table.add(order.commitOf(key) ?? key, firstOf(order.bodyOf(key)));
+
+  const notRoutine = ofShownWorks.filter((one) => !order.isRoutine(one));
   // Routes that share a helper make its statements look routine.
-  const isShared = !showsWrites && statements.some((key) => order.isRoutine(key));
-  table.add(
-    ...(isShared ? own : rest).filter(isNearby),
-    ...rest.filter((one) => isWrite(one) && showsWrites).slice(0, OTHER_WRITES_MAX),
-  );
+  const isInHelper = !showsWrites && dataKeys.some((key) => order.isRoutine(key));
+  table.add(...(isInHelper ? ofShownWorks : notRoutine).filter((one) => dataKeys.some((key) => areNearby(key, one))));
+  if (showsWrites) table.add(...notRoutine.filter(isWrite).slice(0, OTHER_WRITES_MAX));
   // The last reader usually shows the damage.
-  table.add(...others.filter((one) => !isWrite(one) && timeOf(one) > to && one.work.kind === 'request').slice(-1));
+  const laterReads = ofOtherWorks.filter(
+    (one) => !isWrite(one) && timeOf(one) > raceEnd && one.work.kind === 'request',
+  );
+  table.add(...laterReads.slice(-1));
+}
+
+function timeOf({ started, sent }: Access): number {
+  return (started ?? sent).order;
+}
+
+/** The next write from the same file, which usually acts on the result of the read. */
+function writeAfter(read: Access, order: Order): Access | undefined {
+  return order
+    .accessesOf(read.work)
+    .find((one) => one.sent.order > read.sent.order && isWrite(one) && fileOf(one) === fileOf(read));
 }
 
 /** The other accesses of the table's works, by their distance from a key statement. A poll that repeats counts once. */
@@ -70,18 +76,18 @@ function nearestFirst(table: Table, order: Order, keys: readonly Access[]): read
       distance: Math.min(accesses.length, ...places.map((place) => Math.abs(place - index))),
     }));
   });
-  const seen = new Set<string>();
-  return placed
-    .sort((a, b) => a.distance - b.distance)
-    .map(({ access }) => access)
-    .filter(({ work, text, reply }) => seen.size < seen.add(`${work.id} ${text} ${reply?.text}`).size)
-    .filter((access) => !keys.includes(access));
+  const sorted = placed.sort((a, b) => a.distance - b.distance).map(({ access }) => access);
+  return uniqueBy(sorted, ({ work, text, reply }) => `${work.id} ${text} ${reply?.text}`).filter(
+    (access) => !keys.includes(access),
+  );
 }
 
 function fileOf({ caller }: Access): string | undefined {
   return caller?.place.replace(/:\d+$/, '');
 }
 
-function lineOf({ caller }: Access): number {
-  return Number(caller?.place.split(':').at(-1));
+function areNearby(a: Access, b: Access): boolean {
+  if (a.caller === undefined || b.caller === undefined || fileOf(a) !== fileOf(b)) return false;
+  const lineOf = (place: string): number => Number(place.split(':').at(-1));
+  return Math.abs(lineOf(a.caller.place) - lineOf(b.caller.place)) <= NEARBY_LINES;
 }

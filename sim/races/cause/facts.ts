@@ -1,35 +1,41 @@
 // Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
 import type { Access, Moment } from '../access/access.js';
-import { isWrite, sharedNames } from '../access/conflicts.js';
+import { endsTransaction, isWrite, sharedNames } from '../access/conflicts.js';
+import { firstOf, lastOf } from '../lists.js';
 import { hasCommitted } from './faults.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
 import type { Trial } from './trials.js';
 import { isRetried } from './waits.js';
 
+/** An access that its server has read. */
+type Started = Access & { readonly started: Moment };
+
+/** A notification that a listening node never read. */
 interface Unheard {
   readonly notify: Access;
   readonly sent: Moment;
   readonly node: string;
   /** All of the node's subscriptions to the channel. */
-  readonly listeners: readonly Access[];
+  readonly listeners: readonly Started[];
 }
 
 /** A notification that was sent within this time of the end may still have been in flight. */
 const IN_FLIGHT_US = 50_000;
+/** These commands change a key, but leave its lifetime as it is. */
 const KEEPS_LIFETIME = /^([HZ]?INCR|DECR|APPEND|HM?SET|[LR]PUSH|[SZ]ADD)/i;
 const ERRORS_MAX = 2;
 /** These follow from an earlier error, or are part of a driver's routine. */
-const ROUTINE_ERRORS: readonly string[] = ['25P02', 'NOSCRIPT'];
+const ROUTINE_ERRORS: readonly (string | undefined)[] = ['25P02', 'NOSCRIPT'];
 
 /** The last errors that were not retried successfully, and that the passing run does not have. */
 export function describeErrors(order: Order, passing: Order | undefined, table: Table): readonly string[] {
   const codeOf = (access: Access | undefined): string | undefined => access?.reply?.errorCode;
   return order.log.accesses
-    .filter((access) => codeOf(access) !== undefined && !ROUTINE_ERRORS.includes(codeOf(access)!))
+    .filter((access) => codeOf(access) !== undefined && !ROUTINE_ERRORS.includes(codeOf(access)))
     .filter((access) => codeOf(passing?.find(access)) !== codeOf(access) && !isRetried(order, access))
     .slice(-ERRORS_MAX)
-    .map((access) => `${table.mention(access)} failed with ${access.reply!.text}`);
+    .map((access) => `${table.mention(access)} failed with ${access.reply?.text}`);
 }
 
 /** The first statement that ran in another request's transaction, as happens after `pool.query('BEGIN')`. */
@@ -73,15 +79,16 @@ export function describeTimestamps(order: Order, table: Table): readonly string[
         hasCommitted(one) &&
         isWrite(one) &&
         /\b(now\(\)|current_timestamp)/i.test(one.text) &&
-        [...table.keys].some((key) => key.transaction?.first === one.transaction!.first),
+        [...table.keys].some((key) => key.transaction?.first === one.transaction?.first),
     );
-  const startOf = (access: Access | undefined): number => access?.started?.order ?? NaN;
+  const startedBefore = (a: Access | undefined, b: Access | undefined): boolean =>
+    a?.started !== undefined && b?.started !== undefined && a.started.order < b.started.order;
   for (const older of writes) {
     const newer = writes.find(
       (one) =>
         one.shape === older.shape &&
-        startOf(order.commitOf(one)) < startOf(older) &&
-        startOf(order.bodyOf(one)[0]) > startOf(order.bodyOf(older)[0]),
+        startedBefore(order.commitOf(one), older) &&
+        startedBefore(order.bodyOf(older)[0], order.bodyOf(one)[0]),
     );
     if (newer !== undefined)
       return [
@@ -97,22 +104,24 @@ export function describeExpiry(order: Order, table: Table): readonly string[] {
     const { expiry, started, work, reply, database } = access;
     if (!expiry || !started || reply?.isEmpty !== false) continue;
     const expiredUs = started.atUs + expiry.afterMs * 1000;
-    const uses = order.log.accesses.filter(
-      (one) =>
-        one.database === database &&
-        one.started &&
-        one.started.order > started.order &&
-        one.touches.some(({ name }) => name === expiry.key),
-    );
-    const isChange = (one: Access): boolean =>
+    const uses = order.log.accesses
+      .filter(hasStarted)
+      .filter(
+        (one) =>
+          one.database === database &&
+          one.started.order > started.order &&
+          one.touches.some(({ name }) => name === expiry.key),
+      );
+    const endsLifetime = (one: Access): boolean =>
       one.reply?.isEmpty === false &&
       !KEEPS_LIFETIME.test(one.text) &&
       one.touches.some(({ mode }) => mode === 'write');
-    const next = uses.find((one) => one.started!.atUs >= expiredUs || isChange(one));
-    const endUs = order.accessesOf(work).at(-1)!.reply?.sent.atUs ?? Infinity;
-    if (next === undefined || next.started!.atUs < expiredUs) continue;
-    if (!table.has(work) || next.started!.atUs > endUs) {
-      const before = uses.findLast((one) => one.work.id === next.work.id && one.started!.atUs < expiredUs);
+    const next = uses.find((one) => one.started.atUs >= expiredUs || endsLifetime(one));
+    // The key did not expire if it was deleted or replaced in time.
+    if (next === undefined || next.started.atUs < expiredUs) continue;
+    const workEndUs = lastOf(order.accessesOf(work)).reply?.sent.atUs ?? Infinity;
+    if (!table.has(work) || next.started.atUs > workEndUs) {
+      const before = uses.findLast((one) => one.work.id === next.work.id && one.started.atUs < expiredUs);
       if (before === undefined || (table.works.length > 0 && !table.has(next.work))) continue;
       table.add(access);
       return [`The key ${expiry.key} expired between ${table.mention(before)} and ${table.mention(next)}.`];
@@ -130,19 +139,23 @@ export function describeUnheard(trial: Trial, passing: Trial | undefined, table:
   const found = unheard(trial).findLast(({ notify, node }) => !usual.has(`${node} ${notify.id}`));
   if (found === undefined) return [];
   const { notify, node, listeners, sent } = found;
-  const before = listeners.findLast(({ started }) => started!.order < sent.order);
-  const after = listeners.find(({ started }) => started!.order >= sent.order);
-  const channel = sharedNames(onChannels(notify, 'write'), listeners[0]!).join(', ');
+  const before = listeners.findLast(({ started }) => started.order < sent.order);
+  const after = listeners.find(({ started }) => started.order >= sent.order);
+  const channel = sharedNames(onChannels(notify, 'write'), firstOf(listeners)).join(', ');
   const head = `${node} never heard the notification on ${channel} from ${table.mention(notify)}`;
   const hasEnded = trial.order.log.sessions.some(({ id, ended }) => id === before?.session && ended !== undefined);
   if (after !== undefined) table.mark(after);
   const reasons = [
     before && `the connection of ${table.mention(before)} ${hasEnded ? 'was lost' : 'received nothing more'}`,
     after
-      ? `${before ? 'the next one' : table.mention(after)} came ${durationText(after.started!.atUs - sent.atUs)} too late`
+      ? `${before ? 'the next one' : table.mention(after)} came ${durationText(after.started.atUs - sent.atUs)} too late`
       : 'it did not listen again',
   ];
   return [`${head}: ${reasons.filter(Boolean).join(', and ')}.`];
+}
+
+function hasStarted(access: Access): access is Started {
+  return access.started !== undefined;
 }
 
 function onChannels({ database, touches }: Access, mode: 'read' | 'write'): Pick<Access, 'database' | 'touches'> {
@@ -151,23 +164,18 @@ function onChannels({ database, touches }: Access, mode: 'read' | 'write'): Pick
 
 function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
   const { accesses } = order.log;
-  const listening = accesses.filter((access) => access.started && onChannels(access, 'read').touches.length > 0);
+  const listening = accesses.filter(hasStarted).filter((access) => onChannels(access, 'read').touches.length > 0);
   return accesses.flatMap((notify) => {
     const sent = order.commitOf(notify)?.reply?.sent;
-    if (
-      sent === undefined ||
-      sent.atUs + IN_FLIGHT_US > endUs ||
-      !hasCommitted(notify) ||
-      notify.transaction?.last === notify.id
-    )
+    if (sent === undefined || sent.atUs + IN_FLIGHT_US > endUs || !hasCommitted(notify) || endsTransaction(notify))
       return [];
     // A trigger does not fire for a statement that changes no row.
-    if (notify.reply!.isEmpty && notify.touches.some(({ kind }) => kind === 'table')) return [];
+    if (notify.reply?.isEmpty && notify.touches.some(({ kind }) => kind === 'table')) return [];
     const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
     return [...new Set(all.map(({ work }) => work.node))].flatMap((node) => {
       const listeners = all.filter(({ work }) => work.node === node);
       const isHeard = listeners.some(
-        ({ started, connection }) => started!.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,
+        ({ started, connection }) => started.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,
       );
       return isHeard ? [] : { notify, sent, node, listeners };
     });

@@ -1,12 +1,15 @@
+// Finds out which injected faults a failure needs, by rerunning without each, and describes what they did to the statements.
+// An example is "A's INSERT took effect, but the connection was lost before the reply arrived."
 import type { Access } from '../access/access.js';
-import { isWrite } from '../access/conflicts.js';
+import { endsTransaction, isWrite } from '../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { describeTarget } from '../../trace/trace-lines.js';
 import { cut } from '../../explanation/format/short-value.js';
 import { describeTrigger } from '../../explanation/format/story-lines.js';
+import { groupBy } from '../lists.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
-import type { Trial, Trials } from './trials.js';
+import { periodOf, type Trial, type Trials } from './trials.js';
 
 /** If a failure seems to need more faults than this, it needs their timing. */
 const FAULTS_MAX = 3;
@@ -42,9 +45,9 @@ export function areSufficient(trials: Trials, faults: readonly PlannedFault[]): 
   );
 }
 
-export function describeFault(planned: PlannedFault, { faults }: Trial): string {
+export function describeFault(planned: PlannedFault, trial: Trial): string {
   const { name, fault, at } = planned;
-  const { startUs, endUs } = faults.get(name)!;
+  const { startUs, endUs } = periodOf(trial, name);
   const node = ('on' in at ? at.node : undefined) ?? 'a node';
   const when = 'ms' in at ? `at ${durationText(startUs)}` : `when ${node} ${describeTrigger(at)}`;
   const lasting = planned.forMs === 1 ? '' : ` for ${durationText(endUs - startUs)}`;
@@ -79,15 +82,12 @@ export function describeLosses(order: Order, table: Table): readonly string[] {
 }
 
 /** The last access of each work that was running when a fault started, or whose response was in flight. */
-export function interruptedAccesses(
-  { order, faults }: Trial,
-  needed: readonly PlannedFault[],
-  usualUs: number,
-): readonly Access[] {
+export function interruptedAccesses(trial: Trial, needed: readonly PlannedFault[], usualUs: number): readonly Access[] {
+  const { order } = trial;
   const lost = lostAccesses(order);
   if (lost.length > 0) return lost;
   return needed.flatMap(({ name }) => {
-    const { startUs } = faults.get(name)!;
+    const { startUs } = periodOf(trial, name);
     return order.log.works.flatMap((work) => {
       const last = order.accessesOf(work).findLast(({ sent }) => sent.atUs <= startUs);
       const endUs = work.kind === 'request' ? work.ended?.atUs : last?.reply?.sent.atUs;
@@ -103,10 +103,24 @@ export function describeOtherWrites(
   interrupted: readonly Access[],
   table: Table,
 ): readonly string[] {
-  const [own, usual] = [writesByShape(failing), writesByShape(passing)];
-  const isInterrupted = (write: Access): boolean => interrupted.some(({ work }) => work.id === write.work.id);
-  const repeated = [...own]
-    .filter(([shape, writes]) => writes.length > (usual.get(shape)?.length ?? Infinity))
+  const repeated = findRepeatedWrites(failing, passing, interrupted)
+    .slice(0, MENTIONS_MAX)
+    .map(({ first, again }) => `${table.mention(first)} was committed, and ${table.mention(again)} repeated it.`);
+  const missing = findMissingWrites(failing, passing, interrupted)
+    .slice(0, MENTIONS_MAX)
+    .map(({ text }) => `Only the passing run commits ${cut(text, STATEMENT_LENGTH_MAX)}`);
+  return [...repeated, ...missing];
+}
+
+/** The writes that an interrupted work had committed, and that a later attempt committed again. Routine ones come last. */
+function findRepeatedWrites(
+  failing: Order,
+  passing: Order,
+  interrupted: readonly Access[],
+): readonly { readonly first: Access; readonly again: Access }[] {
+  const passingWrites = writesByShape(passing);
+  return [...writesByShape(failing)]
+    .filter(([shape, writes]) => writes.length > (passingWrites.get(shape)?.length ?? Infinity))
     .flatMap(([, writes]) => {
       const first = writes.findLast((write) =>
         interrupted.some(({ work, sent }) => work.id === write.work.id && write.sent.order <= sent.order),
@@ -122,29 +136,29 @@ export function describeOtherWrites(
       (a, b) =>
         Number(failing.isRoutine(a.first)) - Number(failing.isRoutine(b.first)) ||
         b.first.sent.order - a.first.sent.order,
-    )
-    .slice(0, MENTIONS_MAX)
-    .map(({ first, again }) => `${table.mention(first)} was committed, and ${table.mention(again)} repeated it.`);
-  const missing = [...usual]
-    .filter(([shape, writes]) => writes.length > (own.get(shape)?.length ?? 0))
+    );
+}
+
+/** The writes of interrupted requests and of background work that only the passing run committed. */
+function findMissingWrites(failing: Order, passing: Order, interrupted: readonly Access[]): readonly Access[] {
+  const failingWrites = writesByShape(failing);
+  const isInterrupted = (write: Access): boolean => interrupted.some(({ work }) => work.id === write.work.id);
+  return [...writesByShape(passing)]
+    .filter(([shape, writes]) => writes.length > (failingWrites.get(shape)?.length ?? 0))
     .flatMap(([shape, writes]) => {
       // Jobs are numbered as they come, so their text identifies them better than their id.
-      const texts = new Set(own.get(shape)?.map(({ text }) => text));
+      const texts = new Set(failingWrites.get(shape)?.map(({ text }) => text));
       const absent = writes.filter(({ text }) => !texts.has(text));
       return absent.length === 1 ? absent : (writes.find((write) => !hasCommitted(failing.find(write))) ?? []);
     })
     .filter((write) => !passing.isRoutine(write) && (isInterrupted(write) || write.work.kind !== 'request'))
-    .sort((a, b) => a.sent.order - b.sent.order)
-    .slice(0, MENTIONS_MAX)
-    .map(({ text }) => `Only the passing run commits ${cut(text, STATEMENT_LENGTH_MAX)}`);
-  return [...repeated, ...missing];
+    .sort((a, b) => a.sent.order - b.sent.order);
 }
 
 /** Shows a write that was sent again after the application had stopped waiting for its reply, as it does on a timeout. */
 export function describeResentWrite(order: Order, table: Table): readonly string[] {
-  for (const first of lostAccesses(order).filter(
-    (access) => isWrite(access) && access.started && !access.transaction,
-  )) {
+  const lostWrites = lostAccesses(order).filter((access) => isWrite(access) && access.started && !access.transaction);
+  for (const first of lostWrites) {
     const again = order.log.accesses.find(
       (one) => one !== first && one.text === first.text && one.sent.order > first.sent.order && hasCommitted(one),
     );
@@ -161,13 +175,10 @@ export function hasCommitted(access: Access | undefined): boolean {
   return access.transaction === undefined || access.transaction.outcome === 'committed';
 }
 
+/** The committed writes that changed something. */
 function writesByShape({ log }: Order): ReadonlyMap<string, readonly Access[]> {
-  const writes = new Map<string, Access[]>();
-  for (const access of log.accesses) {
-    if (!isWrite(access) || !hasCommitted(access) || access.reply!.isEmpty || access.transaction?.last === access.id)
-      continue;
-    if (!writes.has(access.shape)) writes.set(access.shape, []);
-    writes.get(access.shape)!.push(access);
-  }
-  return writes;
+  const writes = log.accesses.filter(
+    (access) => isWrite(access) && hasCommitted(access) && !access.reply?.isEmpty && !endsTransaction(access),
+  );
+  return groupBy(writes, ({ shape }) => shape);
 }

@@ -1,3 +1,7 @@
+// Finds out why a run with a database failed, by repeating it with fewer faults and in other orders. See decision 0099.
+//
+// The first of these that holds is the cause: a deadlock or another wait that never ends (`waits.ts`), a race
+// (`race-search.ts`), or an injected fault (`faults.ts`). Otherwise the result lists facts, and says that nothing was proven.
 import type { Access } from '../access/access.js';
 import { conflicts, isWrite, sharedNames } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
@@ -8,6 +12,8 @@ import type { Scenario } from '../../scenario.js';
 import { describeUnreadSchema } from '../../usage/coverage.js';
 import { cutAtDifference } from '../../explanation/format/short-value.js';
 import type { ExecuteRun } from '../../explanation/what-if/no-return.js';
+import { firstOf } from '../lists.js';
+import { required } from '../required.js';
 import { addContext } from './context.js';
 import {
   describeErrors,
@@ -42,10 +48,7 @@ const FEW_RUNS = 12;
 const NAMES_MAX = 3;
 const RESULT_LENGTH_MAX = 120;
 
-/**
- * Finds out why a run with a database failed, by repeating it with fewer faults and in other orders. Returns undefined if the
- * run does not fail, or sent no statement.
- */
+/** Returns undefined if the run does not fail, or sent no statement. */
 export function findCause(
   scenario: Scenario,
   runCase: RunCase,
@@ -73,7 +76,7 @@ export function findCause(
 function investigate(trials: Trials, original: Trial, table: Table): Finding {
   const { order } = original;
   const faults = findNeededFaults(trials, original);
-  const usual = trials.which('passes')[0] ?? findSerialPass(trials, original);
+  const passing = trials.which('passes')[0] ?? findSerialPass(trials, original);
   const faultList = listFaults(faults, original);
   const alsoFaults = (): readonly string[] =>
     faults.length === 0 ? [] : [`This run also needs a fault: ${faultList}.`, ...describeLosses(order, table)];
@@ -87,18 +90,19 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
 
   const isFaultEnough = faults.length > 0 && areSufficient(trials, faults);
   const hasRequests = order.log.works.some(({ kind }) => kind === 'request');
-  if ((usual === undefined && hasRequests) || isFaultEnough) trials.limitTo(FEW_RUNS);
+  if ((passing === undefined && hasRequests) || isFaultEnough) trials.limitTo(FEW_RUNS);
   const search = new RaceSearch(trials, original);
   const proof = search.findProof();
   if (proof === undefined) {
     if (faults.length > 0) {
-      const [first, ...notes] = describeFaults(trials, faults, usual!, table);
-      if (isFaultEnough) return { kind: 'fault', summary: `Cause: an injected fault. ${first}`, notes };
+      const sentences = describeFaults(trials, faults, required(passing, 'the run without a needed fault'), table);
+      if (isFaultEnough)
+        return { kind: 'fault', summary: `Cause: an injected fault. ${firstOf(sentences)}`, notes: sentences.slice(1) };
       const summary =
         'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
-      return { kind: 'fault', summary, notes: [first!, ...notes] };
+      return { kind: 'fault', summary, notes: sentences };
     }
-    return openFinding(trials, search.remainingPairs(), usual, table);
+    return unprovenFinding(trials, search.remainingPairs(), passing, table);
   }
   const summary = describePair(order, proof.pair, table);
   const notes = [
@@ -120,6 +124,7 @@ function describeFacts(original: Trial, passing: Trial | undefined, table: Table
   ];
 }
 
+/** Returns the most telling sentence first. */
 function describeFaults(
   { original, settleMs }: Trials,
   faults: readonly PlannedFault[],
@@ -131,15 +136,15 @@ function describeFaults(
   const direct = [...describeLosses(order, table), ...describeUnheard(original, passing, table)];
   const needs = describeNeed(faults, original);
   // A fault that ends several connections also hits statements that do not matter.
-  const isExact = direct.length === 1 && faults.length === 1 && faults[0]!.fault === resetConnection.name;
+  const isExact = direct.length === 1 && faults.length === 1 && faults[0]?.fault === resetConnection.name;
   // If the fault hit a routine statement, such as logging, any other statement would probably have served as well.
   const routine = lostAccesses(order).find((access) => access.transaction === undefined && order.isRoutine(access));
   const general = routine
     ? [`${table.nameOf(routine.work)} lost its connection to ${routine.database} partway through.`]
     : [];
-  const [first, ...rest] = isExact ? [...general, ...direct, needs] : [needs, ...direct];
+  const leading = isExact ? [...general, ...direct, needs] : [needs, ...direct];
   const notes = [
-    ...rest,
+    ...leading.slice(1),
     ...describeErrors(order, passing.order, table),
     ...describeOtherWrites(order, passing.order, interrupted, table),
     ...describeExpiry(order, table),
@@ -148,27 +153,32 @@ function describeFaults(
   ];
   if (table.keys.size === 0 && interrupted.length > 0)
     notes.unshift(`The fault came after ${listed(interrupted, (access) => table.mention(access))}.`);
-  return [first!, ...notes];
+  return [firstOf(leading), ...notes];
 }
 
-function openFinding(trials: Trials, remaining: readonly Pair[], usual: Trial | undefined, table: Table): Finding {
+function unprovenFinding(
+  trials: Trials,
+  remaining: readonly Pair[],
+  passing: Trial | undefined,
+  table: Table,
+): Finding {
   const { original } = trials;
   const { order } = original;
   // The facts are about the work that these sentences put into the table.
   const experiments = [...describeControls(trials, original, table), ...describeRemaining(order, remaining, table)];
-  const facts = [...describeFacts(original, usual, table), ...describeResentWrite(order, table)];
+  const facts = [...describeFacts(original, passing, table), ...describeResentWrite(order, table)];
   // If no run passes, nothing suggests that a fact matters.
-  const lead = usual === undefined ? undefined : facts.shift();
+  const lead = passing === undefined ? undefined : facts.shift();
   const summary = lead === undefined ? 'No cause was proven.' : `Possible cause (not proven): ${lead}`;
   const notes = [
     ...facts,
     ...experiments,
     ...(trials.isExhausted ? ['Not every order of the conflicting statements was tried.'] : []),
-    ...(usual === undefined || remaining.length > 0
+    ...(passing === undefined || remaining.length > 0
       ? []
-      : describeOtherWrites(order, usual.order, [...table.keys], table)),
+      : describeOtherWrites(order, passing.order, [...table.keys], table)),
     ...describeIdleTransactions(original, table),
-    ...(usual === undefined ? [] : describeRepeatedValues(trials.narrate(original), trials.narrate(usual))),
+    ...(passing === undefined ? [] : describeRepeatedValues(trials.narrate(original), trials.narrate(passing))),
   ];
   return { kind: 'unknown', summary, notes };
 }
@@ -206,7 +216,7 @@ function describeControls({ all }: Trials, original: Trial, table: Table): reado
     return [describeNeed(started, original)];
   }
   const serial = all.filter(({ plan }) => plan.faults.length === 0 && plan.processes?.order !== undefined);
-  if (serial.length === 0 || !serial[0]!.order.log.works.some(({ kind }) => kind === 'request')) return [];
+  if (!serial[0]?.order.log.works.some(({ kind }) => kind === 'request')) return [];
   const has = (outcome: Trial['outcome']): boolean => serial.some((trial) => trial.outcome === outcome);
   if (has('fails'))
     return [
@@ -222,29 +232,37 @@ function statementBehind(order: Order, access: Access, other: Access): Access {
   return order.bodyOf(own).find((one) => isWrite(one) && conflicts(one, other)) ?? own;
 }
 
+/** For example `Cause: a race on items. A's SELECT (api.js:5) ran before B's UPDATE (api.js:6).` */
 function describePair(order: Order, pair: Pair, table: Table): string {
-  const [access, commit] = [order.find(pair.access)!, order.find(pair.commit) ?? pair.commit];
+  const access = order.get(pair.access);
+  const commit = order.find(pair.commit) ?? pair.commit;
   const write = statementBehind(order, commit, access);
   const names = sharedNames(access, commit);
   const firstUse = ({ work }: Access): number =>
     order.accessesOf(work).find(({ touches }) => touches.some(({ name }) => names.includes(name)))?.sent.order ??
     Infinity;
+  // The work that used the data first is called A.
   for (const { work } of [access, commit].sort((a, b) => firstUse(a) - firstUse(b))) table.nameOf(work);
   table.mark(commit, statementBehind(order, access, commit));
   const hasStarted =
-    (order.find(write)?.started?.order ?? Infinity) < access.started!.order && !order.isRedis(write.database);
+    (order.find(write)?.started?.order ?? Infinity) <
+      required(access.started, 'the start of an access in a pair').order && !order.isRedis(write.database);
   const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
   const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;
   const committed = write !== commit || (hasStarted && !pair.sees) ? ' was committed' : '';
-  return `Cause: a race on ${access.touches.some(({ kind }) => kind === 'key') ? 'the key ' : ''}${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
+  const prefix = access.touches.some(({ kind }) => kind === 'key') ? 'the key ' : '';
+  return `Cause: a race on ${prefix}${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
 }
 
 function describeProof(original: Trial, { pair: { access }, passing }: Proof, table: Table): string {
   const proof = 'With only these two in the other order, the failure goes away';
   if (!hasOtherReply(access, original, passing)) return `${proof}.`;
-  const [own = '', other = ''] = [original, passing].map(({ order }) => order.find(access)!.reply?.text);
-  const [before, after] = cutAtDifference(own, other, RESULT_LENGTH_MAX);
-  const result = own === other ? 'a different result' : before === own ? after : `${after} instead of ${before}`;
+  const failingText = original.order.get(access).reply?.text ?? '';
+  const passingText = passing.order.get(access).reply?.text ?? '';
+  const [failingPart, passingPart] = cutAtDifference(failingText, passingText, RESULT_LENGTH_MAX);
+  // The table already shows the failing result, unless it is cut before the difference.
+  const difference = failingPart === failingText ? passingPart : `${passingPart} instead of ${failingPart}`;
+  const result = failingText === passingText ? 'a different result' : difference;
   return `${proof}, and ${table.nameOf(access.work)}'s ${verbOf(access)} returns ${result}.`;
 }
 

@@ -1,6 +1,10 @@
+// Describes the order of a run as *pairs*, so that two runs can be compared. In a lost update, one pair is A's SELECT and B's
+// UPDATE. In the failing run, the SELECT does not see the UPDATE. In a passing run, it does.
 import type { Access, AccessLog, Work } from '../access/access.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
+import { append, groupBy } from '../lists.js';
+import { required } from '../required.js';
 
 /** Two conflicting accesses of different works, and their order in one run. */
 export interface Pair {
@@ -13,6 +17,8 @@ export interface Pair {
   readonly sees: boolean;
 }
 
+/** A statement is routine if the kinds of work that send it exceed this share of those that send the most widespread one. */
+const ROUTINE_SHARE = 0.7;
 const KEEPS_SNAPSHOT = /^(begin|start|set) .*\b(repeatable read|serializable)\b/i;
 
 /** The order in which the conflicting accesses of one run took effect. */
@@ -26,20 +32,22 @@ export class Order {
 
   constructor(readonly log: AccessLog) {
     this.byId = new Map(log.accesses.map((access) => [access.id, access]));
+    /** For each transaction that keeps a snapshot: the statement that took it, once there is one. */
     const snapshots = new Map<string | undefined, Access | undefined>();
     for (const access of log.accesses) {
       const { work, transaction, touches, connection, sent, text } = access;
-      if (!this.byWork.has(work.id)) this.byWork.set(work.id, []);
+
       const previous = this.accessesOf(work).at(-1);
-      this.byWork.get(work.id)!.push(access);
+      append(this.byWork, work.id, access);
       if (touches.some(({ kind }) => kind === 'key')) this.redisNodes.add(access.database);
       if (previous?.connection === connection && previous.sent.step === sent.step)
         this.leaders.set(access, this.leaderOf(previous));
       if (transaction === undefined || transaction.last === access.id) continue;
       if (KEEPS_SNAPSHOT.test(text)) snapshots.set(transaction.first, undefined);
       else if (snapshots.has(transaction.first)) {
-        snapshots.set(transaction.first, snapshots.get(transaction.first) ?? access);
-        this.leaders.set(access, snapshots.get(transaction.first)!);
+        const taker = snapshots.get(transaction.first) ?? access;
+        snapshots.set(transaction.first, taker);
+        this.leaders.set(access, taker);
       }
     }
   }
@@ -47,6 +55,11 @@ export class Order {
   /** This run's counterpart of an access of any run. */
   find({ id }: Access): Access | undefined {
     return this.byId.get(id);
+  }
+
+  /** Like `find`, for an access that this run is known to have. */
+  get(access: Access): Access {
+    return required(this.find(access), 'the counterpart of an access');
   }
 
   accessesOf({ id }: Work): readonly Access[] {
@@ -82,7 +95,8 @@ export class Order {
 
   /** The order that a pair of any run has in this run. Undefined if this run took a path without the pair. */
   sees(pair: Pick<Pair, 'access' | 'commit'>): boolean | undefined {
-    const [access, commit] = [this.find(pair.access), this.find(pair.commit)];
+    const access = this.find(pair.access);
+    const commit = this.find(pair.commit);
     const started = access?.started && this.leaderOf(access).started;
     if (access === undefined || started === undefined) return undefined;
     if (commit === undefined) return this.isUnfinished(pair.commit.work) ? false : undefined;
@@ -119,7 +133,7 @@ export class Order {
     const unreached = other.pairs((pair) => pair.sees && !this.find(pair.commit) && this.sees(pair) === false);
     return [
       ...this.pairs((pair) => other.sees(pair) === !pair.sees),
-      ...unreached.map((pair) => ({ ...pair, access: this.find(pair.access)!, sees: false })),
+      ...unreached.map((pair) => ({ ...pair, access: this.get(pair.access), sees: false })),
     ];
   }
 
@@ -129,6 +143,7 @@ export class Order {
       a !== undefined && this.leaderOf(this.find(a) ?? a).id === this.leaderOf(this.find(b) ?? b).id;
     if (isSame(pair.access, other.access) && isSame(pair.commit, other.commit)) return true;
     if (!isWrite(pair.access)) return false;
+    // Two writes form up to four pairs: each write, and each commit, with the other's commit.
     const ownCommit = this.commitOf(pair.access);
     if (isSame(ownCommit, other.access) && isSame(pair.commit, other.commit)) return true;
     const isMirror = isSame(ownCommit, other.commit) && isSame(this.commitOf(other.access), pair.commit);
@@ -143,10 +158,13 @@ export class Order {
 }
 
 function routineShapes({ accesses }: AccessLog): ReadonlySet<string> {
-  const users = new Map<string, Set<string>>();
-  for (const { shape, work } of accesses) users.set(shape, (users.get(shape) ?? new Set()).add(withoutIds(work.label)));
-  const most = [...users.values()].reduce((count, { size }) => Math.max(count, size), 2);
-  return new Set([...users].flatMap(([shape, { size }]) => (size > 0.7 * most ? shape : [])));
+  const byShape = groupBy(accesses, ({ shape }) => shape);
+  const userCounts = [...byShape].map(([shape, uses]) => ({
+    shape,
+    count: new Set(uses.map(({ work }) => withoutIds(work.label))).size,
+  }));
+  const most = userCounts.reduce((largest, { count }) => Math.max(largest, count), 2);
+  return new Set(userCounts.filter(({ count }) => count > ROUTINE_SHARE * most).map(({ shape }) => shape));
 }
 
 /** The two accesses of a pair, the earlier one first. */

@@ -1,9 +1,17 @@
+// Proves that one race causes a failure. See decision 0099.
+//
+// The rule: a pair is the cause if a failing and a passing run differ only in its order. To test "A's SELECT missed B's
+// UPDATE", an experiment holds the SELECT until the UPDATE has run. If that run still fails, the pair is *cleared*. If it
+// passes, further holds *repair* any other pair that has moved too. Finally a *control* delays only the SELECT's reply. If
+// that alone makes the run pass, the delay was what mattered, and not the order.
 import type { Access } from '../access/access.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
+import { lastOf, uniqueBy } from '../lists.js';
+import { required } from '../required.js';
 import { lostAccesses } from './faults.js';
 import { inOrder, type Pair } from './order.js';
 import { delayReply, requestOf, reverse } from './reverse.js';
-import type { Trial, Trials } from './trials.js';
+import { violationOf, type Trial, type Trials } from './trials.js';
 
 /** A failing and a passing run that differ in the order of one conflict. */
 export interface Proof {
@@ -19,12 +27,13 @@ const REPAIRS_MAX = 8;
 /** Background work counts as concurrent with a request for this many statement times around each of its statements. */
 const REACH = 4;
 
-/** Reverses the conflicts of a failing run until one makes the failure go away. See decision 0099. */
 export class RaceSearch {
   /** The failing run that the next experiment changes. It moves on, so that a race among three is reduced to two. */
   private base: Trial;
+  /** By pair id: a control that failed. */
   private readonly controls = new Map<string, Trial>();
   private readonly tried = new Set<string>();
+  /** The cache of `reversed`. */
   private readonly differences = new Map<string, readonly Pair[]>();
 
   constructor(
@@ -36,7 +45,10 @@ export class RaceSearch {
 
   findProof(): Proof | undefined {
     const { original, trials } = this;
-    if (original.order.log.accesses.length > ACCESSES_MAX) return void trials.limitTo(0);
+    if (original.order.log.accesses.length > ACCESSES_MAX) {
+      trials.limitTo(0);
+      return undefined;
+    }
     const concurrent = this.concurrentPairs();
     while (!trials.isExhausted) {
       const pair = this.nextPair(concurrent);
@@ -57,11 +69,12 @@ export class RaceSearch {
           (pair) => !this.isCleared(pair) && hasEffect({ pair, failing: this.original, passing }),
         ),
       );
+    const fewest = lists.sort((a, b) => a.length - b.length)[0] ?? [];
     // Whether a work sees a commit is best shown by its first statement that could.
-    const seen = new Set<string>();
-    return (lists.sort((a, b) => a.length - b.length)[0] ?? [])
-      .sort((a, b) => a.access.sent.order - b.access.sent.order)
-      .filter(({ access, commit }) => seen.size < seen.add(`${access.work.id} ${commit.id}`).size);
+    return uniqueBy(
+      fewest.sort((a, b) => a.access.sent.order - b.access.sent.order),
+      ({ access, commit }) => `${access.work.id} ${commit.id}`,
+    );
   }
 
   /** The order of experiments decides their cost, and which cause is named if there are several. It proves nothing. */
@@ -83,6 +96,7 @@ export class RaceSearch {
     return open.sort((a, b) => startOf(b) - startOf(a))[0];
   }
 
+  /** Reverses a pair, and repairs the others until it is the only difference. */
   private test(pair: Pair): Proof | undefined {
     const { trials } = this;
     this.tried.add(pair.id);
@@ -94,8 +108,10 @@ export class RaceSearch {
       // The control moves everything but the pair, so it often differs from the passing run in nothing else.
       if (repairs === 0 && this.proofFrom(pair, trial) === undefined) {
         const control = delayReply(trials, this.base, pair);
-        if (control?.outcome === 'fails' && control.order.sees(pair) === pair.sees)
-          this.controls.set(pair.id, (this.base = control));
+        if (control?.outcome === 'fails' && control.order.sees(pair) === pair.sees) {
+          this.base = control;
+          this.controls.set(pair.id, control);
+        }
       }
       const proof = this.proofFrom(pair, trial);
       if (proof !== undefined) return this.confirm(proof);
@@ -115,6 +131,7 @@ export class RaceSearch {
     return undefined;
   }
 
+  /** Looks for a failing run that differs from the passing one only in this pair. */
   private proofFrom(pair: Pair, passing: Trial): Proof | undefined {
     if (passing.order.sees(pair) !== !pair.sees) return undefined;
     const failing = this.trials
@@ -137,16 +154,19 @@ export class RaceSearch {
     return isRefuted || this.isCleared(pair) ? undefined : { pair, failing, passing };
   }
 
+  /** Whether a pair of the failing run still needs a test. */
   private isOpen(pair: Pair): boolean {
     return !this.tried.has(pair.id) && this.original.order.sees(pair) === pair.sees && !this.isCleared(pair);
   }
 
+  /** Whether the failure also happens with this pair reversed. */
   private isCleared(pair: Pair): boolean {
     return this.trials.which('fails').some(({ order }) => order.sees(pair) === !pair.sees);
   }
 
   private isInside(inner: Pair, outer: Pair): boolean {
-    const [[first, second], [outerFirst, outerSecond]] = [inOrder(inner), inOrder(outer)];
+    const [first, second] = inOrder(inner);
+    const [outerFirst, outerSecond] = inOrder(outer);
     const sent = (access: Access): number => this.base.order.find(access)?.sent.order ?? Infinity;
     const isSameWorks = first.work.id === outerFirst.work.id && second.work.id === outerSecond.work.id;
     return isSameWorks && sent(first) >= sent(outerFirst) && sent(second) <= sent(outerSecond);
@@ -158,8 +178,9 @@ export class RaceSearch {
 
   private reversed(from: Trial, to: Trial): readonly Pair[] {
     const key = [from, to].map((trial) => this.trials.all.indexOf(trial)).join();
-    if (!this.differences.has(key)) this.differences.set(key, from.order.reversedIn(to.order));
-    return this.differences.get(key)!;
+    const pairs = this.differences.get(key) ?? from.order.reversedIn(to.order);
+    this.differences.set(key, pairs);
+    return pairs;
   }
 
   /** Delaying a write until after the test's final check would hide any failure, so only concurrent work is reordered. */
@@ -170,14 +191,12 @@ export class RaceSearch {
     const endedUs = new Map(original.order.log.sessions.map(({ id, ended }) => [id, ended?.atUs]));
     const doneUsOf = ({ reply, session }: Access): number =>
       (reply?.received ?? reply?.sent)?.atUs ?? endedUs.get(session) ?? Infinity;
-    const spanOf = (access: Access): readonly [number, number] => {
+    const spanOf = (access: Access): { readonly fromUs: number; readonly untilUs: number } => {
       const { work, sent } = access;
       const doneUs = doneUsOf(access);
-      if (work.kind !== 'request') return [sent.atUs - reachUs, doneUs + reachUs];
-      return [
-        sentUs.get(work.id) ?? work.started.atUs,
-        Math.max(work.ended?.atUs ?? doneUsOf(original.order.accessesOf(work).at(-1)!) + reachUs, doneUs),
-      ];
+      if (work.kind !== 'request') return { fromUs: sent.atUs - reachUs, untilUs: doneUs + reachUs };
+      const responseUs = work.ended?.atUs ?? doneUsOf(lastOf(original.order.accessesOf(work))) + reachUs;
+      return { fromUs: sentUs.get(work.id) ?? work.started.atUs, untilUs: Math.max(responseUs, doneUs) };
     };
     return original.order.pairs((pair) => {
       const [first, second] = inOrder(pair);
@@ -188,13 +207,13 @@ export class RaceSearch {
         original.order
           .accessesOf(first.work)
           .some((one) => one.sent.order > first.sent.order && isWrite(one) && conflicts(one, second));
-      return spanOf(second)[0] <= spanOf(first)[1] || isInterleaved;
+      return spanOf(second).fromUs <= spanOf(first).untilUs || isInterleaved;
     });
   }
 }
 
 function startOf(pair: Pair): number {
-  return inOrder(pair)[0].started!.order;
+  return required(inOrder(pair)[0].started, 'the start of the earlier access of a pair').order;
 }
 
 /** A delay can make a fault miss its statement, and then the order is not what made the run pass. */
@@ -206,7 +225,8 @@ function lossesOf({ order }: Trial): string {
 }
 
 export function hasOtherReply(access: Access, one: Trial, other: Trial): boolean {
-  const [a, b] = [one.order.find(access)?.reply, other.order.find(access)?.reply];
+  const a = one.order.find(access)?.reply;
+  const b = other.order.find(access)?.reply;
   return a !== undefined && b !== undefined && a.checksum !== b.checksum;
 }
 
@@ -214,9 +234,10 @@ export function hasOtherReply(access: Access, one: Trial, other: Trial): boolean
 function hasEffect({ pair: { access, commit }, failing, passing }: Proof): boolean {
   if (hasOtherReply(access, failing, passing) || access.touches.some(({ kind }) => kind === 'channel')) return true;
   if (!isWrite(access)) return false;
-  const { kind, foundAtEnd } = failing.violation!;
+  // A property that runs at the end can query the data.
+  const { kind, foundAtEnd } = violationOf(failing);
   if (foundAtEnd !== undefined && kind === 'always') return true;
-  const fromOrder = failing.order.find(access)!.sent.order;
+  const fromOrder = failing.order.get(access).sent.order;
   return failing.order.log.accesses.some(
     (later) =>
       later.reply &&

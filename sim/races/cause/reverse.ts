@@ -1,7 +1,11 @@
+// Builds the experiments of `race-search.ts`. To reverse "A's SELECT ran before B's UPDATE", it repeats the run with one more
+// fault, which holds the SELECT on the wire until the UPDATE has its reply.
 import type { Access, Work } from '../access/access.js';
 import { holdMessage, slowStatement } from '../../faults/kinds/database.js';
 import { holdFault, type HoldParams, type Message } from '../ordering/messages.js';
 import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
+import { firstOf } from '../lists.js';
+import { required } from '../required.js';
 import { inOrder, type Pair } from './order.js';
 import type { Trial, Trials } from './trials.js';
 
@@ -19,13 +23,14 @@ export function reverse(trials: Trials, trial: Trial, pair: Pair): Trial | undef
   const sees = trial.order.sees(pair);
   if (sees === undefined) return undefined;
   const [earlier, later] = inOrder({ ...pair, sees });
-  const first = trial.order.leaderOf(trial.order.find(earlier)!);
+  const first = trial.order.leaderOf(trial.order.get(earlier));
   for (const delivery of deliveriesBefore(trial, first, later.work)) {
     for (const hold of holdsUntil(trials, trial, delivery, [first, later])) {
       const next = trials.run(withHold(trial, hold, delivery));
       if (next === undefined || next.order.sees(pair) === !sees) return next;
       const held = next.faults.get(hold.name);
-      if (held === undefined || held.endUs - held.startUs >= hold.forMs! * 1000) break;
+      // The next way to hold helps only if this hold ended early.
+      if (held === undefined || held.endUs - held.startUs >= required(hold.forMs, 'the length of a hold') * 1000) break;
     }
   }
   return undefined;
@@ -34,11 +39,11 @@ export function reverse(trials: Trials, trial: Trial, pair: Pair): Trial | undef
 /** The control for `reverse`. It delays only the reply, so the application waits as long, but the pair keeps its order. */
 export function delayReply(trials: Trials, trial: Trial, pair: Pair): Trial | undefined {
   const [earlier, later] = inOrder(pair);
-  const first = trial.order.leaderOf(trial.order.find(earlier)!);
+  const first = trial.order.leaderOf(trial.order.get(earlier));
   const delivery = replyTo(trial, first);
   if (delivery === undefined) return undefined;
-  const [hold] = holdsUntil(trials, trial, delivery, [first, later], Math.ceil(trials.settleMs / 4));
-  return trials.run(withHold(trial, hold!, delivery));
+  const holds = holdsUntil(trials, trial, delivery, [first, later], Math.ceil(trials.settleMs / 4));
+  return trials.run(withHold(trial, firstOf(holds), delivery));
 }
 
 /** Ways to hold a message of the first access's work until the second has run: by its reply, or else by the clock. */
@@ -59,16 +64,15 @@ function holdsUntil(
   const marginUs = (2 + Math.sqrt(between.length)) * settleUs;
   const forMs = Math.ceil((Math.max(0, doneUs - message.atUs) + marginUs) / 1000);
   // Where requests take turns, a hold would otherwise let a third one in.
-  const alone = others[0]!.work.started.atUs <= message.atUs && { aloneMs: forMs };
+  const alone = firstOf(others).work.started.atUs <= message.atUs && { aloneMs: forMs };
   const until = second && replyTrigger(trial, second, first.work, delivery);
-  return (until === undefined ? [{}] : [{ until, ...(lingerMs > 0 && { lingerMs }) }, {}]).map((params) =>
-    holdFault(`experiment-${trials.all.length}`, message, forMs, { ...alone, ...params }),
-  );
+  const endings: HoldParams[] = until === undefined ? [{}] : [{ until, ...(lingerMs > 0 && { lingerMs }) }, {}];
+  return endings.map((params) => holdFault(`experiment-${trials.all.length}`, message, forMs, { ...alone, ...params }));
 }
 
 function replyTo(trial: Trial, { connection, reply }: Access): Delivery | undefined {
   const message = reply && lastMessage(trial, 'socket:response', connection, reply.sent.atUs);
-  return message && { message, readUs: reply!.received?.atUs ?? trial.endUs };
+  return message && { message, readUs: reply.received?.atUs ?? trial.endUs };
 }
 
 /** The message that started a request. */
@@ -101,7 +105,8 @@ function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly D
     .findLast((one) => one.connection !== connection && (one.reply?.received?.order ?? Infinity) <= sent.order);
   const earlier = previous ? replyTo(trial, previous) : { message: requestOf(trial, work), readUs: work.started.atUs };
   // Redis clients pipeline, while SQL clients usually take another connection from their pool.
-  const choices = !isShared ? [own] : trial.order.isRedis(database) ? [earlier, own] : [own, earlier];
+  const ifShared = trial.order.isRedis(database) ? [earlier, own] : [own, earlier];
+  const choices = isShared ? ifShared : [own];
   return choices.filter((choice): choice is Delivery => choice?.message !== undefined);
 }
 
@@ -118,7 +123,9 @@ function replyTrigger(trial: Trial, access: Access, delayed: Work, { readUs }: D
     .filter(({ connection, atUs }) =>
       postponed.some(
         (one) =>
-          one.connection === connection && one.started!.atUs <= atUs && atUs <= (one.reply?.sent.atUs ?? Infinity),
+          one.connection === connection &&
+          (one.started?.atUs ?? Infinity) <= atUs &&
+          atUs <= (one.reply?.sent.atUs ?? Infinity),
       ),
     );
   return { ...awaited.at, occurrence: awaited.at.occurrence - overtaken.length };

@@ -1,6 +1,7 @@
+// The table under a cause: one column for each work, and a few statements in the order in which the servers ran them.
 import type { Access, AccessLog, Moment, Work } from '../access/access.js';
 import type { StatementRow, StatementTable } from '../access/cause.js';
-import { changesData } from '../access/conflicts.js';
+import { changesData, endsTransaction } from '../access/conflicts.js';
 import { cut } from '../../explanation/format/short-value.js';
 
 const HIDDEN_TABLES_MAX = 3;
@@ -112,36 +113,42 @@ export class Table {
   }
 
   private linesOf(access: Access): StatementRow['lines'] {
-    const { caller, session, text, wait, started, reply, transaction, database } = access;
-    const [delayUs, replyDelayUs] = delaysUsOf(access);
-    const opener = transaction && this.log.accesses.find(({ id }) => id === transaction.first);
-    const hidden = access.touches.filter(
-      (touch) => touch.kind === 'table' && changesData(touch) && !text.toLowerCase().includes(touch.name.toLowerCase()),
-    );
-    const isCommit = /^(commit|end)\b/i.test(text);
-    const waits = [
-      this.keys.has(access) &&
-        !isCommit &&
-        hidden.length > 0 &&
-        `may also write ${[...new Set(hidden.map(({ name }) => name))].slice(0, HIDDEN_TABLES_MAX).join(', ')} through a trigger, function or cascade`,
-      isCommit && reply && (opener ?? access) === access && 'no transaction was open on this connection',
-      delayUs > this.usualUs && `delayed ${durationText(delayUs)}`,
-      wait !== undefined && 'waits for a lock',
-      replyDelayUs > this.usualUs && `reply delayed ${durationText(replyDelayUs)}`,
-      opener &&
-        opener.work.id !== access.work.id &&
-        `in a transaction that ${this.has(opener.work) ? this.nameOf(opener.work) : 'other work'} opened on this connection`,
-      !transaction && this.hasOpenTransaction(access) && 'on another connection, outside the transaction',
-    ];
+    const { caller, session, text, started, reply, database } = access;
     const isOpen = this.log.sessions.some(({ id, ended }) => id === session && ended === undefined);
     const missing = started ? '(no reply)' : isOpen ? '(still in flight)' : `(never reached ${database})`;
     const result = reply === undefined ? missing : `${reply.text}${reply.received ? '' : ' (reply not received)'}`;
     return [
       { kind: 'origin', text: caller?.place ?? `session ${session}` },
       { kind: 'statement', text },
-      ...waits.flatMap((remark) => (remark ? { kind: 'wait' as const, text: remark } : [])),
+      ...this.remarksOn(access).map((remark) => ({ kind: 'wait' as const, text: remark })),
       { kind: reply?.received && reply.errorCode === undefined ? 'result' : 'error', text: `→ ${result}` },
     ];
+  }
+
+  /** What the text of a statement and its result do not show. */
+  private remarksOn(access: Access): readonly string[] {
+    const { text, wait, reply, transaction, touches, work } = access;
+    const [delayUs, replyDelayUs] = delaysUsOf(access);
+    const opener = transaction && this.log.accesses.find(({ id }) => id === transaction.first);
+    const isCommit = /^(commit|end)\b/i.test(text);
+    const hiddenWrites = touches.filter(
+      (touch) => touch.kind === 'table' && changesData(touch) && !text.toLowerCase().includes(touch.name.toLowerCase()),
+    );
+    const remarks: string[] = [];
+    if (this.keys.has(access) && !isCommit && hiddenWrites.length > 0) {
+      const tables = [...new Set(hiddenWrites.map(({ name }) => name))].slice(0, HIDDEN_TABLES_MAX);
+      remarks.push(`may also write ${tables.join(', ')} through a trigger, function or cascade`);
+    }
+    if (isCommit && reply && (opener ?? access) === access) remarks.push('no transaction was open on this connection');
+    if (delayUs > this.usualUs) remarks.push(`delayed ${durationText(delayUs)}`);
+    if (wait !== undefined) remarks.push('waits for a lock');
+    if (replyDelayUs > this.usualUs) remarks.push(`reply delayed ${durationText(replyDelayUs)}`);
+    if (opener && opener.work.id !== work.id) {
+      const name = this.has(opener.work) ? this.nameOf(opener.work) : 'other work';
+      remarks.push(`in a transaction that ${name} opened on this connection`);
+    }
+    if (!transaction && this.hasOpenTransaction(access)) remarks.push('on another connection, outside the transaction');
+    return remarks;
   }
 
   private hasOpenTransaction({ work, database, sent }: Access): boolean {
@@ -149,6 +156,6 @@ export class Table {
       (one) => one.work.id === work.id && one.database === database && one.sent.order < sent.order && one.transaction,
     );
     const ended = this.log.sessions.find(({ id }) => id === last?.session)?.ended;
-    return last !== undefined && last.transaction!.last !== last.id && (ended?.order ?? Infinity) > sent.order;
+    return last !== undefined && !endsTransaction(last) && (ended?.order ?? Infinity) > sent.order;
   }
 }

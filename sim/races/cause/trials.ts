@@ -1,3 +1,5 @@
+// Runs the experiments for a cause. Each *trial* repeats the failing run with another fault plan, and either fails in the same
+// way, passes, or is inconclusive.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import { isMessage, logActivities, settleMsOf, type Message } from '../ordering/messages.js';
@@ -8,6 +10,8 @@ import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { placeOfFailure } from '../../trace/failure-group.js';
 import type { ExecuteRun } from '../../explanation/what-if/no-return.js';
+import { firstOf } from '../lists.js';
+import { required } from '../required.js';
 import { Order } from './order.js';
 
 /** The failing run, or an experiment with it. */
@@ -21,14 +25,29 @@ export interface Trial {
   /** When the client of each connection last read from it. */
   readonly lastReadUs: ReadonlyMap<string | undefined, number>;
   /** When each fault that started was active. */
-  readonly faults: ReadonlyMap<string, { readonly startUs: number; readonly endUs: number }>;
+  readonly faults: ReadonlyMap<string, Period>;
+  readonly endUs: number;
+}
+
+interface Period {
+  readonly startUs: number;
   readonly endUs: number;
 }
 
 const RUNS_MAX = 60;
 const STEPS_MAX = 1_000_000;
 
-/** Repeats a failing run with other plans, and remembers the results. */
+/** Asserts that the trial failed. */
+export function violationOf({ violation }: Trial): Violation {
+  return required(violation, 'the violation of a failing trial');
+}
+
+/** Asserts that the fault started in this trial, and returns when it was active. */
+export function periodOf({ faults }: Trial, name: string): Period {
+  return required(faults.get(name), 'the period of a fault');
+}
+
+/** Remembers all trials, and limits their number and their steps. */
 export class Trials {
   readonly all: Trial[] = [];
   /** The longest time from one statement of a busy request to the next. */
@@ -37,6 +56,7 @@ export class Trials {
   isCutShort = false;
   private runsLeft = RUNS_MAX;
   private stepsLeft = STEPS_MAX;
+  /** The line at which the original run threw, if it did. */
   private place: string | undefined;
 
   constructor(
@@ -49,7 +69,7 @@ export class Trials {
   }
 
   get original(): Trial {
-    return this.all[0]!;
+    return firstOf(this.all);
   }
 
   get isExhausted(): boolean {
@@ -80,7 +100,10 @@ export class Trials {
     const options = { keepAccesses: true, keepTrace: true, narrate: isOriginal, onActivity };
     const result = isOriginal ? this.execute(this.runCase, options) : this.runUntilDecided(plan, options, activities);
     this.isCutShort ||= result === undefined;
-    if (result?.accessLog === undefined) return void this.limitTo(0);
+    if (result?.accessLog === undefined) {
+      this.limitTo(0);
+      return undefined;
+    }
     this.runsLeft--;
     this.stepsLeft -= result.steps;
     // All uncaught errors violate the same property, so only the line tells them apart.
@@ -90,7 +113,7 @@ export class Trials {
     const isSkipped = this.target.kind === 'eventually' && result.progressNotOwed !== undefined;
     const outcome = violation ? 'fails' : result.verdict === 'passed' && !isSkipped ? 'passes' : 'inconclusive';
     const endUs = Math.round(result.simulatedMs * 1000);
-    const faults = new Map<string, { startUs: number; endUs: number }>();
+    const faults = new Map<string, Period>();
     for (const record of result.trace ?? []) {
       if (record.kind !== 'fault') continue;
       const startUs = faults.get(record.name)?.startUs ?? record.atUs;
@@ -112,14 +135,17 @@ export class Trials {
     return this.all.at(-1);
   }
 
-  /** A server's timers can keep a passing run busy for long, but a process that has exited cannot throw any more. */
+  /**
+   * An experiment runs to the end. As a shortcut, one whose client threw first runs only as far as the original did. If the
+   * client has exited by then, it cannot throw any more, and the servers' timers need not be simulated.
+   */
   private runUntilDecided(
     plan: FaultPlan,
     options: Parameters<ExecuteRun>[1],
     activities: PlacedActivity[],
   ): RunResult | undefined {
     const client = this.runCase.setup.nodes.find(
-      ({ id, role }) => role === 'client' && this.original.violation!.step.startsWith(`${id}:`),
+      ({ id, role }) => role === 'client' && violationOf(this.original).step.startsWith(`${id}:`),
     );
     if (this.runCase.cutAtMs !== undefined && this.place !== undefined && client !== undefined) {
       const result = this.execute({ ...this.runCase, plan }, options);

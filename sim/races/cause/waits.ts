@@ -1,10 +1,11 @@
-// Who waits for whom. These are observations of the failing run, so they need no experiment.
+// Finds a deadlock, a lock that is never released or an exhausted pool, and says who waits for whom. A wait shows in the failing
+// run itself, so it needs no experiment. It is the cause if every failing run has such a wait, and no passing run has this one.
 import type { Access, Work } from '../access/access.js';
-import { conflicts } from '../access/conflicts.js';
+import { conflicts, endsTransaction } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
-import type { Trial, Trials } from './trials.js';
+import { violationOf, type Trial, type Trials } from './trials.js';
 
 interface Wait {
   /** The same for the same wait in another run. */
@@ -23,11 +24,12 @@ const MENTIONS_MAX = 3;
 
 /** Finds a wait that goes with the failure. Background work may rightly wait forever, as a standby does for the leader's lock. */
 export function findWait(trials: Trials): Wait | undefined {
-  const [passing, failing] = [trials.which('passes').map(waitsOf), trials.which('fails').map(waitsOf)];
+  const passing = trials.which('passes').map(waitsOf);
+  const failing = trials.which('fails').map(waitsOf);
   const { setup } = trials.runCase;
   const isAwaited = ({ kind, node }: Work): boolean =>
     kind !== 'background' ||
-    (trials.original.violation!.kind === 'eventually' &&
+    (violationOf(trials.original).kind === 'eventually' &&
       setup.nodes.some(({ id, role }) => id === node && role === 'client'));
   return waitsOf(trials.original).find(
     ({ id, kind, waiter }) =>
@@ -78,22 +80,20 @@ function describeChain(order: Order, start: Access, table: Table): string {
   const parts: string[] = [];
   for (let waiter = start; parts.length < MENTIONS_MAX;) {
     const name = table.mention(waiter);
-    const ofHolder = past.filter(({ session }) => session === waiter.wait!.holder);
+    const ofHolder = past.filter(({ session }) => session === waiter.wait?.holder);
     const last = ofHolder.at(-1);
     if (last === undefined) return [...parts, `${name} waits for a lock`].join(', and ');
     const isLocking = (one: Access): boolean =>
       conflicts(waiter, { ...one, touches: one.touches.filter(({ mode }) => mode !== 'read') });
-    const locker = order.bodyOf(last).find(isLocking) ?? ofHolder.findLast(isLocking);
-    const holder = table.nameOf((locker ?? last).work);
-    const isOwn = (locker ?? last).work.id === waiter.work.id;
+    const locker = order.bodyOf(last).find(isLocking) ?? ofHolder.findLast(isLocking) ?? last;
+    const holder = table.nameOf(locker.work);
+    const isOwn = locker.work.id === waiter.work.id;
     parts.push(`${name} waits for a lock that ${holder}${isOwn ? ' itself holds on another connection' : ' holds'}`);
-    table.mark(locker ?? last);
+    table.mark(locker);
     if (last === start) break;
-    if (
-      last.wait === undefined ||
-      (last.reply !== undefined && last.reply.sent.atUs < (start.reply?.sent.atUs ?? Infinity))
-    ) {
-      if (((locker ?? last).work.ended?.order ?? Infinity) < untilOrder)
+    const hasFinished = last.reply !== undefined && last.reply.sent.atUs < (start.reply?.sent.atUs ?? Infinity);
+    if (last.wait === undefined || hasFinished) {
+      if ((locker.work.ended?.order ?? Infinity) < untilOrder)
         parts.push(`${holder} has responded without releasing it`);
       break;
     }
@@ -106,15 +106,15 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
   const { works, sessions, accesses } = order.log;
   const waiters = works.filter(({ waitsForPool }) => waitsForPool && endUs - waitsForPool.since.atUs >= STUCK_US);
   const [first] = waiters;
-  if (first === undefined) return undefined;
-  const atUs = first.waitsForPool!.since.atUs + STUCK_US;
+  if (first?.waitsForPool === undefined) return undefined;
+  const atUs = first.waitsForPool.since.atUs + STUCK_US;
   const lastUses = sessions
     .filter(({ ended }) => (ended?.atUs ?? Infinity) > atUs)
     .flatMap(({ id }) => accesses.findLast(({ session, sent }) => session === id && sent.atUs < atUs) ?? [])
     .filter(({ work, database }) => work.node === first.node && !order.isRedis(database));
   const describe = (table: Table): string => {
     const names = waiters.slice(0, MENTIONS_MAX).map((work) => {
-      const place = work.waitsForPool!.caller?.place;
+      const place = work.waitsForPool?.caller?.place;
       return `${table.nameOf(work)}${place === undefined ? '' : ` (${place})`}`;
     });
     const uses = lastUses.slice(0, MENTIONS_MAX).map((last) => {
@@ -122,12 +122,10 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
       table.mark(last);
       const name = table.nameOf(work);
       if (reply === undefined) return wait ? describeChain(order, last, table) : `${name} is running a statement`;
-      const state = waiters.some(({ id }) => id === work.id)
-        ? ' and waits for another'
-        : work.ended && work.ended.atUs < atUs
-          ? ' and has already responded'
-          : '';
-      const isOpen = transaction !== undefined && transaction.last !== last.id;
+      let state = '';
+      if (waiters.some(({ id }) => id === work.id)) state = ' and waits for another';
+      else if (work.ended && work.ended.atUs < atUs) state = ' and has already responded';
+      const isOpen = transaction !== undefined && !endsTransaction(last);
       return `${name} ${isOpen ? 'holds one in an open transaction' : 'was the last to use one'}${state}`;
     });
     const open = `${first.node} has ${lastUses.length} open${uses.length === 0 ? '' : `: ${uses.join('; ')}`}`;
@@ -139,30 +137,34 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
 /** Only the pool of `pg` reports its waiters. An exhausted pool of another library shows as transactions that stay idle. */
 export function describeIdleTransactions({ order, endUs }: Trial, table: Table): readonly string[] {
   const { accesses, sessions } = order.log;
+  /** When each session was next used. The loop goes backwards, so it starts with the session's end. */
   const nextUs = new Map(sessions.map(({ id, ended }) => [id, ended?.atUs ?? endUs]));
   const idle = accesses.toReversed().flatMap((access) => {
     const { id, session, transaction, reply, sent } = access;
-    const idleUs = nextUs.get(session)! - (reply?.received?.atUs ?? Infinity);
+    const idleUs = (nextUs.get(session) ?? endUs) - (reply?.received?.atUs ?? Infinity);
     nextUs.set(session, sent.atUs);
     return transaction !== undefined && transaction.last !== id && idleUs >= STUCK_US ? { access, idleUs } : [];
   });
-  const { work, database } = idle[0]?.access ?? {};
-  const own = new Set(
-    accesses.filter((one) => one.work.node === work?.node && one.database === database).map(({ session }) => session),
+  const latest = idle[0]?.access;
+  if (latest === undefined) return [];
+  const notes = idle
+    .slice(-MENTIONS_MAX)
+    .reverse()
+    .map(
+      ({ access, idleUs }) =>
+        `After ${table.mention(access)}, its transaction stayed open and idle for ${durationText(idleUs)}.`,
+    );
+  const {
+    work: { node },
+    database,
+  } = latest;
+  const idleSessions = new Set(idle.map(({ access }) => access.session));
+  const areAllIdle = accesses.every(
+    (one) => one.work.node !== node || one.database !== database || idleSessions.has(one.session),
   );
-  const isAll = own.size > 0 && [...own].every((id) => idle.some(({ access }) => access.session === id));
-  return [
-    ...idle
-      .slice(-MENTIONS_MAX)
-      .reverse()
-      .map(
-        ({ access, idleUs }) =>
-          `After ${table.mention(access)}, its transaction stayed open and idle for ${durationText(idleUs)}.`,
-      ),
-    ...(isAll
-      ? [
-          `${work!.node} opened no other connection to ${database}. If its pool is full, every further statement waits for these.`,
-        ]
-      : []),
-  ];
+  if (areAllIdle)
+    notes.push(
+      `${node} opened no other connection to ${database}. If its pool is full, every further statement waits for these.`,
+    );
+  return notes;
 }

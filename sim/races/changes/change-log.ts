@@ -1,3 +1,5 @@
+// A test with `operations` runs many trials on the same servers. A change log tells it what each trial changed in a database,
+// and undoes that before the next one.
 import type { Buffer } from 'node:buffer';
 
 /** A row that was added or removed. An update is one of each. */
@@ -35,7 +37,7 @@ export interface ChangeLog {
   notify?(received: Buffer): number;
 }
 
-/** Keeps a number that JavaScript would round as a string. */
+/** Like `JSON.parse`, but a number with so many digits that JavaScript would round it stays a string. */
 export function parseJson(text: string): unknown {
   if (!/[\d.]{16}/.test(text)) return JSON.parse(text);
   const quoted = (token: string): string => (token.length < 16 || token.startsWith('"') ? token : `"${token}"`);

@@ -1,7 +1,10 @@
+// Connects a `ChangeLog` to its database node. The test sends the node a `ChangeRequest`, the log's calls go to the server on
+// sessions that bypass the simulated network, and the result is observed as a `ChangeReport`.
 import { Buffer } from 'node:buffer';
 import type { OperatingSystem } from '../../process/process.js';
 import type { DatabaseParams } from '../../database/params.js';
 import { ServerError } from '../../database/server/server.js';
+import { firstOf } from '../lists.js';
 import type { Call, Calls, ChangeLog } from './change-log.js';
 import { PostgresLog } from './postgres-log.js';
 import { RedisLog } from './redis-log.js';
@@ -19,6 +22,7 @@ type Connect = (onOutput: (bytes: string) => void) => (bytes: string) => void;
 export class ChangeTracker {
   private readonly log: ChangeLog;
   private readonly sessions = new Map<string, ReturnType<Connect>>();
+  /** The requests in the order of arrival. The first one is running, and waits for the reply to `call`. */
   private readonly queue: Calls<unknown>[] = [];
   private call: Call | undefined;
 
@@ -34,15 +38,18 @@ export class ChangeTracker {
   receive(value: unknown): void {
     const { changes, skippedIds = 0 } = (value ?? {}) as ChangeRequest;
     if (!['start', 'read', 'undo'].includes(changes)) return;
-    if (this.queue.push(this.log[changes](Number(skippedIds))) === 1) this.proceed(undefined);
+    this.queue.push(this.log[changes](Number(skippedIds)));
+    if (this.queue.length === 1) this.proceed(undefined);
   }
 
+  /** Passes a reply to the running request, and sends its next call. */
   private proceed(reply: unknown): void {
-    const { done, value } = this.queue[0]!.next(reply);
+    const { done, value } = firstOf(this.queue).next(reply);
     if (done) return this.finish(value === undefined ? {} : { rows: JSON.stringify(value) });
     this.call = value;
-    if (!this.sessions.has(value.session)) this.sessions.set(value.session, this.open(value.session));
-    this.sessions.get(value.session)!(value.bytes.toString('latin1'));
+    const send = this.sessions.get(value.session) ?? this.open(value.session);
+    this.sessions.set(value.session, send);
+    send(value.bytes.toString('latin1'));
   }
 
   private finish(result: Omit<ChangeReport, 'type'>): void {
@@ -58,10 +65,11 @@ export class ChangeTracker {
       const received = Buffer.from(unread + bytes, 'latin1');
       unread = '';
       try {
-        const isAwaited = this.call?.session === session;
-        const reply = isAwaited ? this.call!.parse(received) : undefined;
-        if (reply !== undefined) this.proceed(reply.value);
-        else unread = received.toString('latin1', isAwaited ? 0 : this.log.notify?.(received));
+        const call = this.call?.session === session ? this.call : undefined;
+        const reply = call?.parse(received);
+        if (reply !== undefined) return this.proceed(reply.value);
+        const usedBytes = call === undefined ? this.log.notify?.(received) : 0;
+        unread = received.toString('latin1', usedBytes);
       } catch (error) {
         if (!(error instanceof ServerError)) throw error;
         this.finish({ error: error.message });

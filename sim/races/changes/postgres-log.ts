@@ -1,3 +1,5 @@
+// The change log of PostgreSQL. A trigger on every table copies each old row into `orrery.log` with the sign -1, and each new
+// row with +1. Summing the signs gives a trial's changes. Undoing deletes the added rows, and inserts the removed ones again.
 import { message, repliesIn, resultOf, startUp } from '../../database/engines/postgres-client.js';
 import type { DatabaseParams } from '../../database/params.js';
 import { parseJson, type Calls, type ChangeLog, type Row } from './change-log.js';

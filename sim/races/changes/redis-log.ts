@@ -1,9 +1,14 @@
+// The change log of Redis. It saves all keys at the start, and learns from client-side caching which keys are written later,
+// also by scripts. A trial's changes are the differences in those keys, and undoing restores their saved dumps.
 // Keys and values are Latin-1 strings, because they may be binary.
 import { Buffer, isUtf8 } from 'node:buffer';
 import { parseReply, encodeCommand } from '../../database/engines/redis-client.js';
 import type { DatabaseParams } from '../../database/params.js';
+import { append, itemAt } from '../lists.js';
+import { required } from '../required.js';
 import type { Calls, ChangeLog, Row } from './change-log.js';
 
+/** A key as `READ` returns it. `ttlMs` comes from `PTTL`, so it is negative if the key does not expire. */
 type Entry = readonly [key: string, database: number, ttlMs: number, dump: string, type: string, contents: unknown];
 
 /** Returns the entries of the given keys, or of all keys, in every database that has any. */
@@ -35,7 +40,6 @@ const WRITE = `
 /** `undo` also renews the keys that are about to expire, so that every trial finds them. */
 const RENEWAL_MS = 30_000;
 
-/** Learns the changed keys from client-side caching, which also reports the writes of scripts. */
 export class RedisLog implements ChangeLog {
   private readonly saved = new Map<string, Entry[]>();
   /** When each changed key was last written. */
@@ -51,13 +55,14 @@ export class RedisLog implements ChangeLog {
 
   *start(): Calls {
     const password = this.params.settings['requirepass'];
-    for (const session of password ? ['data', 'events'] : [])
-      yield* command(['AUTH', Buffer.from(password!).toString('latin1')], session);
+    if (password)
+      for (const session of ['data', 'events'])
+        yield* command(['AUTH', Buffer.from(password).toString('latin1')], session);
     const listener = yield* command(['CLIENT', 'ID'], 'events');
     yield* command(['SUBSCRIBE', '__redis__:invalidate'], 'events');
     yield* command(['CLIENT', 'TRACKING', 'ON', 'BCAST', 'REDIRECT', String(listener)]);
     const entries = (yield* command(['EVAL', READ, '0'])) as Entry[];
-    for (const entry of entries) this.saved.set(entry[0], [...(this.saved.get(entry[0]) ?? []), entry]);
+    for (const entry of entries) append(this.saved, entry[0], entry);
     this.noteExpiries(entries);
   }
 
@@ -74,7 +79,10 @@ export class RedisLog implements ChangeLog {
   *read(): Calls<readonly Row[]> {
     const current = yield* this.current();
     const present = new Set(current.map(([key]) => key));
-    const hasExpired = (key: string): boolean => !present.has(key) && this.expiries.get(key)! <= this.changed.get(key)!;
+    const writtenMsOf = (key: string): number => required(this.changed.get(key), 'the time of a changed key');
+    // A key that expired by itself is no change of the trial.
+    const hasExpired = (key: string): boolean =>
+      !present.has(key) && (this.expiries.get(key) ?? Infinity) <= writtenMsOf(key);
     const before = this.savedEntries().filter(([key]) => !hasExpired(key));
     const rows = new Map<string, Row>();
     for (const [index, [key, database, ttlMs, , type, contents]] of [...before, ...current].entries()) {
@@ -83,7 +91,7 @@ export class RedisLog implements ChangeLog {
         const value = { ...member, ...(ttlMs >= 0 && { '(expires)': true }) };
         const id = JSON.stringify([name, value]);
         const count = (rows.get(id)?.count ?? 0) + (index < before.length ? -1 : 1);
-        const writtenMs = this.changed.get(key)!;
+        const writtenMs = writtenMsOf(key);
         rows.set(id, { kind: 'key', name, value, count, writtenMs, ...(ttlMs >= 0 && { ttlMs }) });
       }
     }
@@ -146,7 +154,7 @@ function membersOf(type: string, contents: unknown): readonly object[] {
 
 function pairsOf(contents: unknown): readonly (readonly [string, string])[] {
   const words = (contents as string[]).map(decoded);
-  return words.flatMap((word, index) => (index % 2 === 0 ? [[word, words[index + 1]!] as const] : []));
+  return words.flatMap((word, index) => (index % 2 === 0 ? [[word, itemAt(words, index + 1)] as const] : []));
 }
 
 function decoded(text: string): string {

@@ -1,4 +1,7 @@
-// What a PostgreSQL server says about the application's schema.
+// What a PostgreSQL server says about the application's schema. The text of a statement does not show the views, triggers,
+// functions and constraints that it sets off, so `CATALOG_QUERY` reads them after the run.
+import { append, firstOf } from '../lists.js';
+import { required } from '../required.js';
 
 export interface Catalog {
   readonly database: string;
@@ -110,25 +113,32 @@ export interface Table {
 
 /** Looks up names. One without a schema stands for that name in all schemas, because a session can change its search path. */
 export class Schema {
-  readonly tables = new Map<string, Table>();
+  private readonly tables = new Map<string, Table>();
   private readonly byName = new Map<string, Table[]>();
 
   constructor(readonly catalog: Catalog) {
     const families = new Map(catalog.relations.map((relation) => [relation.id, [relation]]));
+    const familyOf = (id: string): Relation[] => required(families.get(id), 'the family of a relation');
+    // Each relation starts alone, and then its family joins that of each parent.
     for (const { id, parents } of catalog.relations) {
-      for (const family of parents.map((parent) => families.get(parent))) {
-        const joining = family === undefined || family === families.get(id) ? [] : families.get(id)!;
-        for (const member of joining) families.set(member.id, family!);
-        family?.push(...joining);
+      for (const parentFamily of parents.map((parent) => families.get(parent))) {
+        const joining = familyOf(id);
+        if (parentFamily === undefined || parentFamily === joining) continue;
+        for (const member of joining) families.set(member.id, parentFamily);
+        parentFamily.push(...joining);
       }
     }
     for (const relation of catalog.relations) {
-      const family = families.get(relation.id)!;
-      const { schema, name } = family[0]!;
+      const family = familyOf(relation.id);
+      const { schema, name } = firstOf(family);
       const table = { name: schema === 'public' ? name : `${schema}.${name}`, relation, family };
       this.tables.set(relation.id, table);
-      this.byName.set(relation.name, [...(this.byName.get(relation.name) ?? []), table]);
+      append(this.byName, relation.name, table);
     }
+  }
+
+  tableWithId(id: string): Table {
+    return required(this.tables.get(id), 'a table that the catalog refers to');
   }
 
   tablesNamed(name: string, schema: string | undefined): readonly Table[] {
@@ -141,7 +151,7 @@ export class Schema {
 
   /** The foreign keys that point to a table. */
   referencesTo({ relation }: Table): readonly { readonly child: Table; readonly key: ForeignKey }[] {
-    const { family } = this.tables.get(relation.id)!;
+    const { family } = this.tableWithId(relation.id);
     return [...this.tables.values()].flatMap((child) =>
       child.relation.foreignKeys
         .filter(({ target }) => this.tables.get(target)?.family === family)

@@ -1,6 +1,13 @@
+// Collects what one statement may read and write, from its syntax tree and the server's catalog.
+//
+// Each query gets a `Scope`, with one `Source` for each table in its FROM clause. Conditions narrow a source to rows, and
+// references to columns mark those as read. So `SELECT name FROM users WHERE id = 7` reads `name` and `id` in the rows whose
+// `id` is 7. Writes go through `addChange`. Views and functions are analysed as if they were written out.
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
 import type { SqlCommand } from '../access/wire/exchange.js';
+import { firstOf } from '../lists.js';
+import { required } from '../required.js';
 import type { Routine, Schema, Table } from './catalog.js';
 import { builtInTouches, named, setting } from './sql-built-ins.js';
 import { addChange, anything, hasSideEffects, keyColumns, touchOf, type Analysis } from './sql-changes.js';
@@ -18,13 +25,14 @@ export interface Result {
 /** These statements touch only what the statements and expressions inside them touch. */
 const TRANSPARENT =
   /^(Transaction|ConstraintsSet|Explain|DeclareCursor|Fetch|ClosePortal|Deallocate|Return|Vacuum|CheckPoint)Stmt$/;
+/** A default that gives each row a new value, such as `nextval('ids')`. */
 const FRESH_DEFAULT = /^\(*(\w+\.)?(nextval|gen_random_uuid|uuid_generate_v[14]|uuidv[47])\([^()]*\)+(::\w+)?$/;
 /** A statement that leads to more changes and calls than this counts as touching anything. */
 const VISITS_MAX = 1000;
+/** The only mode of `LOCK TABLE` that blocks plain reads. */
 const ACCESS_EXCLUSIVE = 8;
 const NOTHING: Bindings = new Map();
 
-/** Collects what one statement may read and write, from its syntax tree and the server's catalog. */
 export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
   isCheckedAtCommit = false;
@@ -49,13 +57,19 @@ export class SqlAnalysis implements Analysis {
   }
 
   isNew(...key: unknown[]): boolean {
-    if (this.visited.size < VISITS_MAX) return this.visited.size < this.visited.add(JSON.stringify(key)).size;
-    this.add(anything('write'));
-    return false;
+    if (this.visited.size >= VISITS_MAX) {
+      this.add(anything('write'));
+      return false;
+    }
+    const text = JSON.stringify(key);
+    if (this.visited.has(text)) return false;
+    this.visited.add(text);
+    return true;
   }
 
   expressions(table: Table, list: string): readonly string[] {
-    const [scope, source] = [new Scope(NOTHING), new Source(table.relation.name, table)];
+    const scope = new Scope(NOTHING);
+    const source = new Source(table.relation.name, table);
     scope.sources.push(source);
     if (list === '*') source.readAll();
     else if (list !== '') this.text(`SELECT ${list}`, scope);
@@ -66,7 +80,7 @@ export class SqlAnalysis implements Analysis {
     if (!this.isNew(routine.definition, [...given])) return;
     const body = bodyOf(routine);
     if (body === undefined) return this.add(anything(routine.isVolatile ? 'write' : 'read'));
-    const variables = new Map([...given].filter(([name]) => !body.assigned.has(name.split('.')[0]!)));
+    const variables = new Map([...given].filter(([name]) => !body.assigned.has(firstOf(name.split('.')))));
     let isPositional = true;
     for (const [index, { name = '', mode, defexpr }] of body.parameters.entries()) {
       isPositional &&= mode === 'FUNC_PARAM_DEFAULT' || mode === 'FUNC_PARAM_IN';
@@ -100,7 +114,7 @@ export class SqlAnalysis implements Analysis {
     else if ('UpdateStmt' in node) this.modify(node.UpdateStmt, scope);
     else if ('DeleteStmt' in node) this.modify(node.DeleteStmt, scope);
     else if ('MergeStmt' in node) this.merge(node.MergeStmt, scope);
-    else if ('CallStmt' in node) this.call(node.CallStmt.funccall!, scope);
+    else if ('CallStmt' in node) this.call(required(node.CallStmt.funccall, 'the procedure of a CALL'), scope);
     else if ('NotifyStmt' in node) this.add(...named('channel', 'write', fromWire(node.NotifyStmt.conditionname)));
     else if ('ListenStmt' in node) this.add(...named('channel', 'read', fromWire(node.ListenStmt.conditionname)));
     else if ('UnlistenStmt' in node) this.add(...named('channel', 'read', fromWire(node.UnlistenStmt.conditionname)));
@@ -109,7 +123,8 @@ export class SqlAnalysis implements Analysis {
     else if ('VariableSetStmt' in node)
       this.add(...setting('write', node.VariableSetStmt.is_local ? [] : fromWire(node.VariableSetStmt.name)));
     else if ('DoStmt' in node) {
-      const [source = '', language = 'plpgsql'] = ['as', 'language'].map((name) => optionOf(node.DoStmt.args, name));
+      const source = optionOf(node.DoStmt.args, 'as') ?? '';
+      const language = optionOf(node.DoStmt.args, 'language') ?? 'plpgsql';
       this.run({ language, definition: `DO '${source.replaceAll("'", "''")}'`, isVolatile: true }, NOTHING);
     } else if ('LockStmt' in node) {
       const mode = node.LockStmt.mode === ACCESS_EXCLUSIVE ? 'write' : 'lock';
@@ -122,7 +137,8 @@ export class SqlAnalysis implements Analysis {
   private select(node: Sql.SelectStmt, outer: Scope): readonly Values[] {
     const { withClause, fromClause, larg, rarg, lockingClause = [], targetList = [], ...rest } = node;
     const scope = this.scopeWith(withClause, outer);
-    const [outerLocks, locks] = [this.locks, [...this.locks, ...lockingClause]];
+    const outerLocks = this.locks;
+    const locks = [...outerLocks, ...lockingClause];
     this.locks = locks;
     this.from(fromClause, node.whereClause, scope);
     this.locks = outerLocks;
@@ -133,7 +149,7 @@ export class SqlAnalysis implements Analysis {
     const targets = targetsOf(targetList);
     if (this.result?.statement === node && isPlain(node) && scope.sources.length === 1) {
       // The conditions read all candidates, but the other columns are read only in the rows that were returned.
-      const source = scope.sources[0]!;
+      const source = firstOf(scope.sources);
       const isSortedByResult = JSON.stringify(node.sortClause ?? []).includes('"A_Const"');
       const sorted = new Set<unknown>();
       walk(node.sortClause, (_name, value) => void sorted.add(value));
@@ -147,22 +163,19 @@ export class SqlAnalysis implements Analysis {
     }
     this.visit(targets, scope);
     this.finish(scope);
-    const rows = node.valuesLists?.map((row) => ('List' in row ? row.List.items! : [])) ?? [
-      targets.map(({ val }) => val!),
-    ];
+    const rows = valueRowsOf(node) ?? [targets.flatMap(({ val }) => val ?? [])];
     if (node.groupClause || rows.some((row) => row.some(isStar))) return [];
-    return rows[0]!.map((_, index) => union(rows.map((row) => scope.valuesOf(row[index]))));
+    return firstOf(rows).map((_, index) => union(rows.map((row) => scope.valuesOf(row[index]))));
   }
 
   private lock(clauses: readonly Sql.Node[], { sources }: Scope): void {
-    for (const {
-      LockingClause: { strength, waitPolicy },
-    } of clauses as { LockingClause: Sql.LockingClause }[]) {
+    for (const clause of clauses as { LockingClause: Sql.LockingClause }[]) {
+      const { strength, waitPolicy } = clause.LockingClause;
       for (const { table, values } of sources) {
         if (table === undefined) continue;
         if (waitPolicy === 'LockWaitSkip') this.queue ??= table.name;
         const columns = strength === 'LCS_FORKEYSHARE' ? keyColumns(table) : undefined;
-        this.add(touchOf(table, strength!.endsWith('SHARE') ? 'share' : 'lock', values, columns));
+        this.add(touchOf(table, strength?.endsWith('SHARE') ? 'share' : 'lock', values, columns));
       }
     }
   }
@@ -173,30 +186,33 @@ export class SqlAnalysis implements Analysis {
     const around = this.scopeWith(withClause, outer);
     const query = selectStmt && 'SelectStmt' in selectStmt ? selectStmt.SelectStmt : undefined;
     const given = query ? this.select(query, around) : [];
-    const rows = query?.valuesLists?.map((row) => ('List' in row ? row.List.items! : []));
-    for (const table of this.tables(relation!, 'write')) {
+    const rows = query && valueRowsOf(query);
+    for (const table of this.tables(relation, 'write')) {
       const { columns } = table.relation;
       const names = query ? (cols ? targetsOf(cols) : columns).map(({ name }) => name) : [];
       const assigned = new Map<string, Values>();
       const fresh: string[] = [];
       for (const column of columns) {
-        const index = node.override === 'OVERRIDING_USER_VALUE' && column.default ? -1 : names.indexOf(column.name);
-        const isDefault = index < 0 || rows?.every((row) => row[index] && 'SetToDefault' in row[index]);
-        const fallback = given[index] ?? this.defaultOf(column.default ?? (column.type ? 'NULL' : ''));
-        assigned.set(column.name, isDefault ? fallback : given[index]);
+        const isOverridden = node.override === 'OVERRIDING_USER_VALUE' && Boolean(column.default);
+        const index = names.indexOf(column.name);
+        const isListed = index >= 0 && !isOverridden;
+        const isDefault = !isListed || rows?.every((row) => row[index] && 'SetToDefault' in row[index]);
+        const listed = isListed ? given[index] : undefined;
+        const fallback = listed ?? this.defaultOf(column.default ?? (column.type ? 'NULL' : ''));
+        assigned.set(column.name, isDefault ? fallback : listed);
         if (isDefault && FRESH_DEFAULT.test(column.default ?? '')) fresh.push(column.name);
       }
       if (!conflict) for (const [name, values] of this.returnedKeys(node, table)) assigned.set(name, values);
       addChange(this, { table, kind: 'insert', before: NOTHING, assigned, fresh });
       const scope = new Scope(around.variables, around);
-      const target = this.addSource(scope, relation!, table);
+      const target = this.addSource(scope, relation, table);
       scope.sources.push(new Source('excluded'));
       this.visit([rest, conflict?.whereClause], scope);
       if (conflict?.action !== 'ONCONFLICT_UPDATE') continue;
-      for (const {
-        IndexElem: { name },
-      } of (conflict.infer?.indexElems ?? []) as { IndexElem: Sql.IndexElem }[])
+      for (const element of (conflict.infer?.indexElems ?? []) as { IndexElem: Sql.IndexElem }[]) {
+        const { name } = element.IndexElem;
         if (name !== undefined && !hasSideEffects(table)) target.values.set(name, assigned.get(name));
+      }
       addChange(this, {
         table,
         kind: 'update',
@@ -216,9 +232,9 @@ export class SqlAnalysis implements Analysis {
 
   private modify(node: Sql.UpdateStmt & Sql.DeleteStmt, outer: Scope): void {
     const { relation, withClause, targetList, fromClause, usingClause, ...rest } = node;
-    for (const table of this.tables(relation!, 'write')) {
+    for (const table of this.tables(relation, 'write')) {
       const scope = this.scopeWith(withClause, outer);
-      const target = this.addSource(scope, relation!, table);
+      const target = this.addSource(scope, relation, table);
       this.from(fromClause ?? usingClause, node.whereClause, scope);
       this.visit(rest, scope);
       const assignments = this.assignments(targetList, scope);
@@ -229,10 +245,10 @@ export class SqlAnalysis implements Analysis {
   }
 
   private merge({ relation, withClause, sourceRelation, ...rest }: Sql.MergeStmt, outer: Scope): void {
-    for (const table of this.tables(relation!, 'write')) {
+    for (const table of this.tables(relation, 'write')) {
       const scope = this.scopeWith(withClause, outer);
-      this.addSource(scope, relation!, table).readAll();
-      this.from([sourceRelation!], undefined, scope);
+      this.addSource(scope, relation, table).readAll();
+      this.from(sourceRelation && [sourceRelation], undefined, scope);
       this.visit(rest, scope);
       this.finish(scope);
       for (const column of table.relation.columns) this.defaultOf(column.default ?? '');
@@ -250,7 +266,7 @@ export class SqlAnalysis implements Analysis {
     const isIncrement = scope.sources.length === 1 && targets.every(addsConstant);
     if (!isIncrement) this.visit(targets, scope);
     const entries = targets.map(
-      ({ name, val, indirection }) => [name!, indirection ? undefined : scope.valuesOf(val)] as const,
+      ({ name = '', val, indirection }) => [name, indirection ? undefined : scope.valuesOf(val)] as const,
     );
     return { assigned: new Map(entries), isIncrement };
   }
@@ -258,10 +274,10 @@ export class SqlAnalysis implements Analysis {
   private scopeWith(clause: Sql.WithClause | undefined, outer: Scope): Scope {
     const scope = new Scope(outer.variables, outer);
     const tables = (clause?.ctes ?? []).flatMap((node) => ('CommonTableExpr' in node ? node.CommonTableExpr : []));
-    if (clause?.recursive) for (const { ctename } of tables) scope.commonTables.add(ctename!);
-    for (const { ctename, ctequery } of tables) {
+    if (clause?.recursive) for (const { ctename = '' } of tables) scope.commonTables.add(ctename);
+    for (const { ctename = '', ctequery } of tables) {
       this.visit(ctequery, scope);
-      scope.commonTables.add(ctename!);
+      scope.commonTables.add(ctename);
     }
     return scope;
   }
@@ -269,18 +285,19 @@ export class SqlAnalysis implements Analysis {
   private from(items: readonly Sql.Node[] = [], where: Sql.Node | undefined, scope: Scope): void {
     const { sources } = scope;
     const conditions: [Sql.Node | undefined, readonly Source[]][] = [[where, sources]];
-    const add = (item: Sql.Node): void => {
+    const add = (item: Sql.Node | undefined): void => {
+      if (item === undefined) return;
       if ('RangeVar' in item) return this.relation(item.RangeVar, scope);
-      if ('RangeTableSample' in item) return add(item.RangeTableSample.relation!);
+      if ('RangeTableSample' in item) return add(item.RangeTableSample.relation);
       if (!('JoinExpr' in item)) {
         this.visit(item, scope);
         return void sources.push(new Source((Object.values(item)[0] as Sql.RangeSubselect).alias?.aliasname));
       }
       const { larg, rarg, quals, jointype, usingClause, isNatural, alias } = item.JoinExpr;
       const first = sources.length;
-      add(larg!);
+      add(larg);
       const firstRight = sources.length;
-      add(rarg!);
+      add(rarg);
       this.visit(quals, scope);
       for (const name of namesOf(usingClause)) scope.read([name]);
       if (isNatural || alias) for (const source of sources.slice(first)) source.readAll();
@@ -294,7 +311,7 @@ export class SqlAnalysis implements Analysis {
   }
 
   private relation(range: Sql.RangeVar, scope: Scope): void {
-    const isCommon = range.schemaname === undefined && scope.commonTables.has(range.relname!);
+    const isCommon = range.schemaname === undefined && scope.commonTables.has(range.relname ?? '');
     const count = scope.sources.length;
     for (const table of isCommon ? [] : this.tables(range, 'read')) {
       const { query } = table.relation;
@@ -302,13 +319,13 @@ export class SqlAnalysis implements Analysis {
       else if (this.isNew(query, this.locks)) this.text(query, new Scope(NOTHING));
     }
     // With other names for the columns, conditions say nothing about the table's own.
-    for (const { table } of range.alias?.colnames ? scope.sources.splice(count) : [])
-      this.add(touchOf(table!, 'read', NOTHING));
+    const renamed = range.alias?.colnames ? scope.sources.splice(count) : [];
+    for (const { table } of renamed) if (table) this.add(touchOf(table, 'read', NOTHING));
     if (scope.sources.length === count) scope.sources.push(new Source(range.alias?.aliasname ?? range.relname));
   }
 
-  private addSource(scope: Scope, { alias, relname }: Sql.RangeVar, table: Table): Source {
-    const source = new Source(alias?.aliasname ?? relname, table);
+  private addSource(scope: Scope, range: Sql.RangeVar | undefined, table: Table): Source {
+    const source = new Source(range?.alias?.aliasname ?? range?.relname, table);
     for (const policy of table.relation.policies) {
       source.readAll();
       if (this.isNew(table.name, policy)) this.expressions(table, policy);
@@ -317,24 +334,30 @@ export class SqlAnalysis implements Analysis {
     return source;
   }
 
-  private tables({ relname = '', schemaname }: Sql.RangeVar, mode: 'read' | 'write'): readonly Table[] {
+  /** The tables that a name may mean. An unknown name touches anything. */
+  private tables(range: Sql.RangeVar | undefined, mode: 'read' | 'write'): readonly Table[] {
+    const { relname = '', schemaname } = range ?? {};
     const tables = this.schema.tablesNamed(relname, schemaname);
     const isSystem = schemaname === 'information_schema' || relname.startsWith('pg_');
     if (tables.length === 0) this.add(isSystem ? { kind: 'table', name: relname, mode } : anything(mode));
     return tables;
   }
 
+  /** Adds the reads of a scope's sources. */
   private finish({ sources }: Scope): void {
     for (const { table, values, columns } of sources) if (table) this.add(touchOf(table, 'read', values, columns));
   }
 
+  /** The values of a table's key columns in the statement's result. */
   private returnedKeys(statement: unknown, table: Table): Bindings {
     const returned = this.result?.statement === statement ? this.result?.returned : undefined;
     const keys = keyColumns(table);
-    const known = table.relation.columns.filter(
-      ({ name, number }) => keys.includes(name) && returned?.get(number)?.length,
-    );
-    return new Map(known.map(({ name, number }) => [name, union(returned!.get(number)!.map(fromWire))]));
+    const known = new Map<string, Values>();
+    for (const { name, number } of table.relation.columns) {
+      const values = returned?.get(number) ?? [];
+      if (keys.includes(name) && values.length > 0) known.set(name, union(values.map(fromWire)));
+    }
+    return known;
   }
 
   private call({ funcname, args = [], ...rest }: Sql.FuncCall, scope: Scope): void {
@@ -351,21 +374,30 @@ function targetsOf(list: readonly Sql.Node[] = []): readonly Sql.ResTarget[] {
   return list.flatMap((node) => ('ResTarget' in node ? node.ResTarget : []));
 }
 
+/** The rows of a `VALUES` list. */
+function valueRowsOf({ valuesLists }: Sql.SelectStmt): readonly (readonly Sql.Node[])[] | undefined {
+  return valuesLists?.map((row) => ('List' in row ? (row.List.items ?? []) : []));
+}
+
 /** Whether each row of the result is a row of the query's source. */
 function isPlain({ targetList, groupClause, distinctClause, havingClause }: Sql.SelectStmt): boolean {
   return (
-    !groupClause && !distinctClause && !havingClause && targetsOf(targetList).every(({ val }) => 'ColumnRef' in val!)
+    !groupClause &&
+    !distinctClause &&
+    !havingClause &&
+    targetsOf(targetList).every(({ val }) => val && 'ColumnRef' in val)
   );
 }
 
 function isStar(node: Sql.Node): boolean {
   const path =
     'ColumnRef' in node ? node.ColumnRef.fields : 'A_Indirection' in node ? node.A_Indirection.indirection : [];
-  return path!.some((part) => 'A_Star' in part);
+  return path?.some((part) => 'A_Star' in part) === true;
 }
 
+/** Whether an assignment has the form `n = n + 1`. */
 function addsConstant({ name, val, indirection }: Sql.ResTarget): boolean {
-  const { name: operator, lexpr, rexpr } = 'A_Expr' in val! ? val.A_Expr : ({} as Sql.A_Expr);
+  const { name: operator, lexpr, rexpr } = val && 'A_Expr' in val ? val.A_Expr : ({} as Sql.A_Expr);
   if (indirection || !lexpr || !rexpr || !['+', '-'].includes(namesOf(operator).join())) return false;
   return (
     'ColumnRef' in lexpr &&

@@ -1,6 +1,7 @@
 // What built-in functions and commands touch besides tables.
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
+import { lastOf } from '../lists.js';
 import { anything } from './sql-changes.js';
 import { namesOf } from './sql-parser.js';
 import { canonical, NULL, type Scope, type Values } from './sql-scope.js';
@@ -32,6 +33,7 @@ export function setting(mode: Touch['mode'], names: Values): readonly Touch[] {
   return named('setting', mode, shared);
 }
 
+/** One touch for each name. If the names are unknown, one touch that covers all. */
 export function named(kind: Touch['kind'], mode: Touch['mode'], names: Values): readonly Touch[] {
   if (names === undefined) return [{ kind, name: kind === 'lock' ? 'advisory lock' : '', isPrefix: true, mode }];
   return names.filter((name) => name !== NULL).map((name) => ({ kind, name, mode }));
@@ -40,10 +42,12 @@ export function named(kind: Touch['kind'], mode: Touch['mode'], names: Values): 
 /** The text of the key of an advisory lock, if it is a constant or the hash of one. */
 function lockKey(args: readonly Sql.Node[], scope: Scope): string | undefined {
   const parts = args.map((arg) => {
-    const name = 'FuncCall' in arg ? namesOf(arg.FuncCall.funcname).at(-1)! : '';
-    const inner =
-      'FuncCall' in arg && name.startsWith('hashtext') ? lockKey(arg.FuncCall.args ?? [], scope) : undefined;
-    const values = inner === undefined ? scope.valuesOf(arg)?.map(canonical) : [`${name}(${inner})`];
+    if ('FuncCall' in arg) {
+      const name = lastOf(namesOf(arg.FuncCall.funcname));
+      const hashed = name.startsWith('hashtext') ? lockKey(arg.FuncCall.args ?? [], scope) : undefined;
+      return hashed === undefined ? undefined : `${name}(${hashed})`;
+    }
+    const values = scope.valuesOf(arg)?.map(canonical);
     return values?.length === 1 ? values[0] : undefined;
   });
   return parts.includes(undefined) ? undefined : parts.join(', ');

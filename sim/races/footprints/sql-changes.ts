@@ -1,5 +1,7 @@
-// What follows from changing the rows of a table: checks of constraints, cascades and triggers.
+// What follows from changing the rows of a table: checks of constraints, cascades and triggers. For example,
+// `DELETE FROM users WHERE id = 7` writes that row. With ON DELETE CASCADE, it also writes the orders whose `user_id` is 7.
 import type { Touch } from '../access/access.js';
+import { itemAt } from '../lists.js';
 import { columnNames, type Relation, type Routine, type Schema, type Table } from './catalog.js';
 import { bodyOf } from './sql-routines.js';
 import { NULL, rowsOf, storedValues, type Bindings, type Values } from './sql-scope.js';
@@ -30,6 +32,7 @@ export interface Analysis {
   run(routine: Routine, variables: Bindings): void;
 }
 
+/** The bits of `pg_trigger.tgtype`. */
 const TRIGGER_BITS = { row: 1, before: 2, insert: 4, delete: 8, update: 16 };
 
 export function anything(mode: 'read' | 'write'): Touch {
@@ -48,6 +51,7 @@ export function hasSideEffects({ family }: Table): boolean {
   );
 }
 
+/** Adds the touches of a change, and of all that it sets off. */
 export function addChange(analysis: Analysis, asked: Change): void {
   const { table, kind, before } = asked;
   if (!analysis.isNew(table.name, kind, [...before], [...asked.assigned], asked.isIncrement)) return;
@@ -90,10 +94,9 @@ function addTriggers(analysis: Analysis, { table, kind, before }: Change, assign
     analysis.isCheckedAtCommit ||= isDeferrable;
     if (!(type & row && type & TRIGGER_BITS.before)) continue;
     const body = routines[index] && bodyOf(routines[index]);
-    const changed = body?.assigned;
+    const mayReplaceRow = body === undefined || body.assigned.has('new') || body.returnsOther;
     for (const { name } of table.relation.columns)
-      if (!changed || changed.has('new') || body!.returnsOther || changed.has(`new.${name}`))
-        assigned.set(name, undefined);
+      if (mayReplaceRow || body.assigned.has(`new.${name}`)) assigned.set(name, undefined);
   }
   const fields = (record: string, values: Bindings): (readonly [string, Values])[] =>
     [...values].map(([name, value]) => [`${record}.${name}`, value]);
@@ -119,23 +122,25 @@ function addConstraints(analysis: Analysis, change: Change, member: Relation, af
     analysis.add(touchOf(table, 'share', renamed(after, equal, equal), analysis.mayClash ? undefined : columns));
   }
   for (const key of member.foreignKeys) {
-    const [columns, parent] = [columnNames(member, key.columns), analysis.schema.tables.get(key.target)!];
+    const columns = columnNames(member, key.columns);
+    const parent = analysis.schema.tableWithId(key.target);
     if (!isChanged(columns) || columns.some((name) => after.get(name)?.every((value) => value === NULL))) continue;
     const rows = renamed(after, columns, columnNames(parent.relation, key.targetColumns));
     analysis.add(touchOf(parent, 'share', rows, keyColumns(parent)));
   }
 }
 
+/** Follows the foreign keys that point to the changed rows. */
 function addReferences(analysis: Analysis, { table, kind, before, assigned }: Change): void {
   for (const { child, key } of analysis.schema.referencesTo(table)) {
-    const targets = columnNames(analysis.schema.tables.get(key.target)!.relation, key.targetColumns);
+    const targets = columnNames(analysis.schema.tableWithId(key.target).relation, key.targetColumns);
     if (kind === 'update' && !targets.some((name) => assigned.has(name))) continue;
     const columns = columnNames(child.relation, key.columns);
     const rows = renamed(before, targets, columns);
     const action = kind === 'delete' ? key.onDelete : key.onUpdate;
     analysis.isCheckedAtCommit ||= key.isDeferrable;
     analysis.add(touchOf(child, 'share', rows, columns));
-    // These stand for NO ACTION and RESTRICT.
+    // The letters stand for NO ACTION, RESTRICT and CASCADE. The other actions set the child's columns.
     if (action === 'a' || action === 'r') continue;
     const unknown = new Map(columns.map((name) => [name, undefined]));
     addChange(analysis, { table: child, kind: action === 'c' ? kind : 'update', before: rows, assigned: unknown });
@@ -148,5 +153,5 @@ export function keyColumns({ relation }: Table): readonly string[] {
 }
 
 function renamed(values: Bindings, from: readonly string[], to: readonly string[]): Bindings {
-  return new Map(from.map((name, index) => [to[index]!, values.get(name)]));
+  return new Map(from.map((name, index) => [itemAt(to, index), values.get(name)]));
 }

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Node, ParseResult } from 'libpg-query';
+import { required } from '../required.js';
 
 interface Wasm {
   readonly HEAPU8: Uint8Array;
@@ -35,7 +36,7 @@ export function parseSql(sql: string): readonly Node[] | undefined {
     const result = wasm._wasm_parse_query_raw(text);
     const json = wasm.getValue(result + ERROR_OFFSET, 'i32') ? '{}' : wasm.UTF8ToString(wasm.getValue(result, 'i32'));
     wasm._wasm_free_parse_result(result);
-    return (JSON.parse(json) as ParseResult).stmts?.map(({ stmt }) => stmt!);
+    return (JSON.parse(json) as ParseResult).stmts?.map(({ stmt }) => required(stmt, 'a parsed statement'));
   });
 }
 
@@ -57,12 +58,13 @@ export function walk(tree: unknown, visit: (name: string, value: unknown) => boo
 
 /** The parts of a qualified name. */
 export function namesOf(nodes: readonly Node[] = []): string[] {
-  return nodes.map((node) => ('String' in node ? node.String.sval! : '*'));
+  return nodes.map((node) => ('String' in node ? (node.String.sval ?? '') : '*'));
 }
 
 function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: number) => Tree): Tree | undefined {
   if (trees.has(key) || text.length > SQL_LENGTH_MAX) return trees.get(key) as Tree | undefined;
-  if ((cachedLength += text.length) > CACHED_LENGTH_MAX) {
+  cachedLength += text.length;
+  if (cachedLength > CACHED_LENGTH_MAX) {
     trees.clear();
     cachedLength = text.length;
   }
@@ -76,7 +78,8 @@ function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: numbe
     wasm._free(pointer);
   } catch {
     // A deeply nested statement overflows the stack, which leaves the instance unusable.
-    [instance, process.exitCode] = [undefined, exitCode];
+    instance = undefined;
+    process.exitCode = exitCode;
     trees.set(key, undefined);
   }
   return trees.get(key) as Tree | undefined;

@@ -1,5 +1,6 @@
 // Finds the statements inside functions, procedures and `DO` blocks. All branches count.
 import type { CreateFunctionStmt, DefElem, FunctionParameter, Node } from 'libpg-query';
+import { required } from '../required.js';
 import type { Routine } from './catalog.js';
 import { parsePlpgsql, parseSql, walk } from './sql-parser.js';
 
@@ -12,6 +13,7 @@ export interface Body {
   readonly returnsOther?: boolean;
 }
 
+/** A variable of PL/pgSQL, or a field of one. Statements refer to it by its index. */
 interface Datum {
   readonly refname?: string;
   readonly fieldname?: string;
@@ -20,7 +22,9 @@ interface Datum {
 }
 
 /** PostgreSQL's `RawParseMode`. The modes after these are assignments. */
-const [STATEMENT, EXPRESSION] = [0, 2];
+const STATEMENT = 0;
+const EXPRESSION = 2;
+/** The nodes of `EXECUTE`, whose statement is only known at run time. */
 const DYNAMIC = /^(PLpgSQL_stmt_dyn|dynquery$)/;
 
 /** Returns undefined if the statements cannot be known. */
@@ -32,7 +36,9 @@ export function bodyOf({ language, definition }: Pick<Routine, 'language' | 'def
   );
   if (language === 'plpgsql') return plpgsqlBody(definition, parameters);
   if (language !== 'sql' || node === undefined) return undefined;
-  const statements = header.sql_body ? [header.sql_body] : parseSql(optionOf(header.options, 'as')!);
+  const statements = header.sql_body
+    ? [header.sql_body]
+    : parseSql(required(optionOf(header.options, 'as'), 'the body of a function'));
   return statements && { statements, parameters, assigned: new Set() };
 }
 
@@ -48,7 +54,9 @@ export function optionOf(options: readonly Node[] | undefined, wanted: string): 
 
 function plpgsqlBody(definition: string, parameters: Body['parameters']): Body | undefined {
   const tree = parsePlpgsql(definition);
-  const parts: (readonly Node[] | undefined)[] = tree ? [] : [undefined];
+  if (tree === undefined) return undefined;
+  const statements: Node[] = [];
+  let hasUnknownStatement = false;
   const assigned = new Set<string>();
   let returnsOther = false;
   let datums: readonly Datum[] = [];
@@ -64,8 +72,13 @@ function plpgsqlBody(definition: string, parameters: Body['parameters']): Body |
       expr?: { PLpgSQL_expr: { query: string } };
     };
     if (name === 'datums') datums = (value as Record<string, Datum>[]).flatMap(Object.values);
-    if (DYNAMIC.test(name)) parts.push(undefined);
-    if (name === 'PLpgSQL_expr') parts.push(parseSql(asStatement(fields.query, fields.parseMode)));
+    if (DYNAMIC.test(name)) hasUnknownStatement = true;
+    if (name === 'PLpgSQL_expr') {
+      const parsed = parseSql(asStatement(fields.query, fields.parseMode));
+      if (parsed === undefined) hasUnknownStatement = true;
+      else statements.push(...parsed);
+    }
+    // A variable is assigned by `:=`, by `SELECT … INTO`, or by a loop.
     if (name === 'PLpgSQL_stmt_assign' || name === 'PLpgSQL_stmt_foreach_a') assigned.add(nameOf(fields.varno));
     if (name === 'fields') for (const { varno } of value as (typeof fields)[]) assigned.add(nameOf(varno));
     if (name === 'target' && typeof value === 'number') assigned.add(nameOf(value));
@@ -76,12 +89,12 @@ function plpgsqlBody(definition: string, parameters: Body['parameters']): Body |
     if (name === 'PLpgSQL_stmt_return' && !/^(new|null)$/i.test(fields.expr?.PLpgSQL_expr.query ?? 'new'))
       returnsOther = true;
   });
+  // Local variables have a line number, and parameters have none.
   for (const { refname, lineno } of datums) if (refname !== undefined && lineno !== undefined) assigned.add(refname);
-  return parts.includes(undefined)
-    ? undefined
-    : { statements: parts.flat() as Node[], parameters, assigned, returnsOther };
+  return hasUnknownStatement ? undefined : { statements, parameters, assigned, returnsOther };
 }
 
+/** Makes an expression parsable: `a + 1` becomes `SELECT a + 1`, and `a := b` becomes `SELECT a , b`. */
 function asStatement(query: string, mode = STATEMENT): string {
   if (mode === STATEMENT) return query;
   return `SELECT ${mode === EXPRESSION ? query : query.replace(/:?=/, ',')}`;

@@ -1,7 +1,9 @@
-// Resolves the names in a query, and finds the values that its conditions allow for each column.
+// Resolves the names in a query, and finds the values that its conditions allow for each column. For example,
+// `WHERE id IN (1, 2) AND n > 0` restricts `id` to 1 and 2, and leaves `n` open. Only equality restricts a column.
 import type { A_Const, A_Expr, Node, TypeCast } from 'libpg-query';
 import type { Rows } from '../access/access.js';
 import type { SqlValue } from '../access/wire/exchange.js';
+import { firstOf, lastOf } from '../lists.js';
 import type { Table } from './catalog.js';
 import { namesOf } from './sql-parser.js';
 
@@ -10,7 +12,7 @@ export type Values = readonly string[] | undefined;
 /** By column, or by the name of a variable such as `$1`, `amount` or `new.id`. */
 export type Bindings = ReadonlyMap<string, Values>;
 
-/** No string in PostgreSQL contains this character. */
+/** SQL's NULL among `Values`. It is a string because rows are compared as strings, and no string in PostgreSQL can equal it. */
 export const NULL = '\0';
 /** A longer list counts as any value, which keeps comparisons cheap. */
 const VALUES_MAX = 200;
@@ -38,7 +40,12 @@ export class Source {
   }
 }
 
-type Constraint = readonly [source: Source, column: string, values: readonly string[]];
+/** In each row that a query uses, this column has one of these values. */
+interface Constraint {
+  readonly source: Source;
+  readonly column: string;
+  readonly values: readonly string[];
+}
 
 /** One level of a query. */
 export class Scope {
@@ -56,7 +63,8 @@ export class Scope {
 
   /** Marks all that a reference can mean as read. */
   read(names: readonly string[]): void {
-    const [column, alias] = [names.at(-1)!, names.at(-2)];
+    const column = lastOf(names);
+    const alias = names.at(-2);
     const sources = this.sources.filter((source) => source.alias === (alias ?? source.alias));
     const owners = sources.filter((source) => source.has(column));
     for (const owner of owners) owner.columns.add(column);
@@ -68,7 +76,7 @@ export class Scope {
 
   /** Applies a condition that each used row of these sources must meet. */
   restrict(condition: Node | undefined, sources: readonly Source[] = this.sources): void {
-    for (const [source, column, values] of condition ? this.constraintsOf(condition) : [])
+    for (const { source, column, values } of condition ? this.constraintsOf(condition) : [])
       if (sources.includes(source) && !source.values.has(column)) source.values.set(column, values);
   }
 
@@ -81,7 +89,7 @@ export class Scope {
     const names = namesOf(node.ColumnRef.fields);
     const [source, ...others] = this.candidates(names);
     if (source === undefined) return this.variables.get(names.join('.'));
-    const values = others.length > 0 ? undefined : source.values.get(names.at(-1)!);
+    const values = others.length > 0 ? undefined : source.values.get(lastOf(names));
     return values && this.mayBeNull() ? [...values, NULL] : values;
   }
 
@@ -89,8 +97,10 @@ export class Scope {
     return this.hasOuterJoin || this.outer?.mayBeNull() === true;
   }
 
+  /** The sources that a reference to a column may mean. */
   private candidates(names: readonly string[]): readonly Source[] {
-    const [column, alias] = [names.at(-1)!, names.at(-2)];
+    const column = lastOf(names);
+    const alias = names.at(-2);
     const found = this.sources.filter((source) => (alias === undefined ? source.has(column) : source.alias === alias));
     if (found.length === 0 && alias === undefined) found.push(...this.sources.filter(({ table }) => !table));
     if (found.length === 0) return this.outer?.candidates(names) ?? [];
@@ -103,11 +113,14 @@ export class Scope {
     if ('NullTest' in node && node.NullTest.nulltesttype === 'IS_NULL' && !this.hasOuterJoin)
       return this.constraint(node.NullTest.arg, [NULL]);
     if (!('BoolExpr' in node) || node.BoolExpr.boolop === 'NOT_EXPR') return [];
-    const parts = node.BoolExpr.args!.map((part) => this.constraintsOf(part));
+    const parts = (node.BoolExpr.args ?? []).map((part) => this.constraintsOf(part));
     if (node.BoolExpr.boolop === 'AND_EXPR') return parts.flat();
-    return parts[0]!.flatMap(([source, column]) => {
-      const values = union(parts.map((part) => part.find((other) => other[0] === source && other[1] === column)?.[2]));
-      return values ? [[source, column, values] as const] : [];
+    // OR restricts a column only if each of its parts does.
+    return firstOf(parts).flatMap(({ source, column }) => {
+      const values = union(
+        parts.map((part) => part.find((other) => other.source === source && other.column === column)?.values),
+      );
+      return values ? [{ source, column, values }] : [];
     });
   }
 
@@ -119,11 +132,12 @@ export class Scope {
         values?.filter((value) => value !== NULL),
       );
     if (kind === 'AEXPR_OP') return [...equals(lexpr, this.valuesOf(rexpr)), ...equals(rexpr, this.valuesOf(lexpr))];
-    return kind === 'AEXPR_IN' || kind === 'AEXPR_OP_ANY' ? equals(lexpr, this.elementsOf(rexpr!)) : [];
+    return kind === 'AEXPR_IN' || kind === 'AEXPR_OP_ANY' ? equals(lexpr, this.elementsOf(rexpr)) : [];
   }
 
-  private elementsOf(node: Node): Values {
-    if ('TypeCast' in node) return cast(this.elementsOf(node.TypeCast.arg!), node.TypeCast);
+  private elementsOf(node: Node | undefined): Values {
+    if (node === undefined) return undefined;
+    if ('TypeCast' in node) return cast(this.elementsOf(node.TypeCast.arg), node.TypeCast);
     const items = 'List' in node ? node.List.items : 'A_ArrayExpr' in node ? node.A_ArrayExpr.elements : undefined;
     if (items !== undefined) return union(items.map((item) => this.valuesOf(item)));
     const arrays = this.valuesOf(node);
@@ -134,8 +148,8 @@ export class Scope {
     if (node === undefined || values === undefined || !('ColumnRef' in node)) return [];
     const names = namesOf(node.ColumnRef.fields);
     const [source, ...others] = this.candidates(names);
-    const stored = others.length === 0 && source?.table && storedValues(source.table, names.at(-1)!, values);
-    return stored ? [[source, names.at(-1)!, stored]] : [];
+    const stored = others.length === 0 && source?.table && storedValues(source.table, lastOf(names), values);
+    return stored ? [{ source, column: lastOf(names), values: stored }] : [];
   }
 }
 
@@ -177,7 +191,7 @@ function converted(value: string, type: string | null | undefined): Values {
 }
 
 function cast(values: Values, { typeName }: TypeCast): Values {
-  const name = namesOf(typeName?.names).at(-1)!;
+  const name = lastOf(namesOf(typeName?.names));
   if (values === undefined || typeName?.typmods || !EXACT_CAST.test(name)) return undefined;
   const type = name === 'bool' ? 'boolean' : name.startsWith('int') ? 'integer' : 'string';
   return union(values.map((value) => converted(value, type)));
@@ -187,12 +201,12 @@ function constantOf({ isnull, ival, fval, sval, boolval }: A_Const): Values {
   if (isnull) return [NULL];
   if (ival) return [String(ival.ival ?? 0)];
   if (boolval) return [String(boolval.boolval ?? false)];
-  if (fval) return converted(fval.fval!, 'integer');
+  if (fval) return converted(fval.fval ?? '', 'integer');
   return sval && [sval.sval ?? ''];
 }
 
 /** The elements of an array literal that has one dimension and no escapes. */
 function simpleArray(text: string): Values {
-  const items = /^\{(.*)\}$/.exec(text)?.[1]!.split(',');
+  const items = /^\{(.*)\}$/.exec(text)?.[1]?.split(',');
   return items && union(items.map((item) => /^("?)([^"\\{}]*)\1$/.exec(item)?.slice(2)));
 }

@@ -1,7 +1,12 @@
+// Learns what the servers do without concurrency, so that a later difference can be blamed on a race. It watches the idle
+// servers for polls and periodic jobs. Then it runs each operation alone, more than once: whatever differs between those runs
+// is noise, such as a new id. All trials go through `run`, which goes on learning.
 import { withoutIds } from '../../faults/aiming/activity.js';
+import { firstOf, itemAt, lastOf, type NonEmpty } from '../lists.js';
+import { required } from '../required.js';
 import { AcceptList } from './outcome/accept-list.js';
 import { allRows } from './outcome/collector.js';
-import { Comparison } from './outcome/comparison.js';
+import { Comparison, type Difference } from './outcome/comparison.js';
 import { Noise } from './outcome/noise.js';
 import { byName, entriesFor } from './outcome/problems.js';
 import { EPOCH_MS } from './scenario.js';
@@ -12,7 +17,7 @@ import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
 
 /** The runs of one serial order. */
 export interface Repetition {
-  readonly runs: readonly TrialRun[];
+  readonly runs: Readonly<NonEmpty<TrialRun>>;
   /** Whether the order gives another outcome when the servers remember an earlier trial. */
   readonly needsFreshBoots: boolean;
   /** The data that differs then. */
@@ -25,7 +30,6 @@ export interface Repetition {
 const IDLE_MS = 61_000;
 const IDLE_ROUNDS_MAX = 3;
 
-/** Learns what the servers do without concurrency, and which parts of that are noise. */
 export class Baseline {
   readonly accepted: AcceptList;
   readonly comparison: Comparison;
@@ -33,7 +37,8 @@ export class Baseline {
   readonly polls = new Set<string>();
   /** The tables and columns that idle servers change. A rare change has its table as the value. */
   readonly periodic = new Map<string, string | undefined>();
-  readonly alone = new Map<string, Repetition>();
+  /** The runs of each operation by itself. */
+  private readonly alone = new Map<string, Repetition>();
   /** The operations that have succeeded in some trial. */
   readonly succeeded = new Set<string>();
   /** Why the connections of each refused operation may have failed. */
@@ -55,7 +60,8 @@ export class Baseline {
     const { operations, isAcross = false, isVaried = false, isOnTime } = trial;
     const key =
       kind === 'fresh' && isSerial(trial) ? JSON.stringify([operations, isAcross, isVaried, isOnTime]) : undefined;
-    if (key !== undefined && freshRuns.has(key)) return freshRuns.get(key)!;
+    const known = key === undefined ? undefined : freshRuns.get(key);
+    if (known !== undefined) return known;
     this.beforeTrial();
     const run = await lab.run(trial, kind);
     if (key !== undefined) freshRuns.set(key, run);
@@ -63,6 +69,11 @@ export class Baseline {
     for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
     if (isSerial(trial) && trial.timing === undefined) this.noteWrites(run);
     return run;
+  }
+
+  /** Asserts that `watchAlone` has run for the operation. */
+  aloneOf(name: string): Repetition {
+    return required(this.alone.get(name), 'the run of an operation by itself');
   }
 
   private noteWrites(run: TrialRun): void {
@@ -83,19 +94,15 @@ export class Baseline {
     lab.period.startMs = 0;
     lab.retire();
     const trial = { operations: [], waitsFully: true };
-    const runs = [await this.run(trial, 'used')];
+    const first = await this.run(trial, 'used');
+    const runs = [first];
     let quiet = { startMs: 0, isCertain: false };
-    while (!quiet.isCertain && runs.length <= IDLE_ROUNDS_MAX && runs.at(-1)!.failure === undefined) {
+    while (!quiet.isCertain && runs.length <= IDLE_ROUNDS_MAX && lastOf(runs).failure === undefined) {
       runs.push(await this.run({ ...trial, leastMs: Math.max(IDLE_MS, 2 * lengthMs) }, 'used'));
-      quiet = quietPeriod(
-        runs.flatMap(eventsOf),
-        runs[0]!.startMs,
-        Math.max(...runs.map(({ endMs }) => endMs)),
-        lengthMs,
-      );
+      quiet = quietPeriod(runs.flatMap(eventsOf), first.startMs, Math.max(...runs.map(({ endMs }) => endMs)), lengthMs);
     }
-    if (runs.at(-1)!.failure !== undefined) return runs.at(-1);
-    if (quiet.startMs > runs[0]!.startMs) lab.period.startMs = quiet.startMs;
+    if (lastOf(runs).failure !== undefined) return runs.at(-1);
+    if (quiet.startMs > first.startMs) lab.period.startMs = quiet.startMs;
     this.learnIdleWork(runs, quiet.startMs);
     return undefined;
   }
@@ -107,12 +114,14 @@ export class Baseline {
       if (sent.atUs >= startMs * 1000) this.polls.add(shape);
     for (const entry of periodic.keys()) accepted.delete(entry);
     periodic.clear();
-    comparison.noise.learn(runs[0]!.rows, runs[1]!.rows, true);
-    const frequent = new Set(runs[0]!.rows.map(({ name }) => name));
+    comparison.noise.learn(firstOf(runs).rows, itemAt(runs, 1).rows, true);
+    // The first run is the shortest, so what changes in it changes often.
+    const frequent = new Set(firstOf(runs).rows.map(({ name }) => name));
     for (const [name, rows] of runs.slice(1).flatMap((run) => [...byName(comparison.differences(run.rows, []))])) {
-      // Neither a sweeper nor a key without a prefix may exempt other data.
-      if (rows.every(({ count, row }) => count < 0 || row.writtenMs! < EPOCH_MS + startMs) || name.startsWith('<'))
-        continue;
+      // Neither a sweeper, which only deletes, nor a key without a prefix may exempt other data.
+      const isHarmless = ({ count, row: { writtenMs = Infinity } }: Difference): boolean =>
+        count < 0 || writtenMs < EPOCH_MS + startMs;
+      if (rows.every(isHarmless) || name.startsWith('<')) continue;
       for (const entry of entriesFor(rows)) {
         periodic.set(entry, frequent.has(name) ? undefined : name);
         accepted.add(entry);
@@ -133,7 +142,7 @@ export class Baseline {
     // A rare job must not hide the races of a table that the operations write.
     const endMs = EPOCH_MS + (first.spans[0]?.endMs ?? 0);
     for (const [entry, table] of this.periodic) {
-      if (!first.rows.some((row) => row.name === table && row.writtenMs! <= endMs)) continue;
+      if (!first.rows.some((row) => row.name === table && (row.writtenMs ?? Infinity) <= endMs)) continue;
       this.periodic.delete(entry);
       this.accepted.delete(entry);
     }
@@ -148,7 +157,7 @@ export class Baseline {
     const { runs, unstable } = repetition;
     this.lab.forgetWrites(name);
     for (const run of runs) this.noteWrites(run);
-    if ((await this.repeats(runs[0]!)) && (await this.repeats(runs[0]!)))
+    if ((await this.repeats(runs[0])) && (await this.repeats(runs[0])))
       return { runs, unstable, needsFreshBoots: false };
     this.lab.retire();
     return repetition;
@@ -163,17 +172,20 @@ export class Baseline {
     return serial.flatMap((run) => this.jobsLast.get(run) ?? []);
   }
 
-  /** Runs a serial order again, and learns from the differences. */
+  /**
+   * Runs a serial order again, and learns the noise from the differences. If a difference remains on a used boot, it may come
+   * from the servers' memory, so two fresh boots decide.
+   */
   async repeat(first: TrialRun, kind: BootKind): Promise<Repetition> {
     if (first.failure !== undefined) return { runs: [first], needsFreshBoots: false, unstable: [] };
     const { noise } = this.comparison;
     const varied = { ...first.trial, isVaried: true, waitsFully: true };
-    const used = [first];
+    const used: NonEmpty<TrialRun> = [first];
     if (kind === 'used') {
-      const second = await this.run(varied, kind);
+      used.push(await this.run(varied, kind));
       // A new boot repeats the random values of the previous one, which would then look like constants.
-      used.push(second, ...(this.lab.trialsOfBoot === 1 ? [await this.run(varied, kind)] : []));
-      if (this.lab.trialsOfBoot > 1) noise.learn(allRows(used.at(-2)!), allRows(used.at(-1)!), true);
+      if (this.lab.trialsOfBoot === 1) used.push(await this.run(varied, kind));
+      if (this.lab.trialsOfBoot > 1) noise.learn(allRows(itemAt(used, used.length - 2)), allRows(lastOf(used)), true);
       if (used.every((run) => this.areSame(first, run))) return { runs: used, needsFreshBoots: false, unstable: [] };
     }
     const runs: [TrialRun, TrialRun] = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')];
@@ -193,7 +205,7 @@ export class Baseline {
 
   /** Whether these operations still do on the current boot what they did at first. */
   async stillRepeat(names: readonly string[]): Promise<boolean> {
-    for (const name of new Set(names)) if (!(await this.repeats(this.alone.get(name)!.runs[0]!))) return false;
+    for (const name of new Set(names)) if (!(await this.repeats(this.aloneOf(name).runs[0]))) return false;
     return true;
   }
 
@@ -218,6 +230,9 @@ function eventsOf({ accesses, rows }: TrialRun): readonly IdleEvent[] {
     ...accesses.map(({ work, shape, sent }) => ({ kind: `${work.node} ${shape}`, atMs: sent.atUs / 1000 })),
     ...rows
       .filter(({ kind }) => kind === 'request')
-      .map(({ name, writtenMs }) => ({ kind: withoutIds(name), atMs: writtenMs! - EPOCH_MS })),
+      .map(({ name, writtenMs }) => ({
+        kind: withoutIds(name),
+        atMs: required(writtenMs, 'the time of a request') - EPOCH_MS,
+      })),
   ];
 }

@@ -1,3 +1,6 @@
+// The kinds of check that a test with `operations` makes: each pair of operations runs concurrently (`pay + refund`), and an
+// operation is interrupted (`pay interrupted`) or sent twice (`pay repeated`). `isAcross` sends the second one to another replica.
+import { firstOf, itemAt, lastOf } from '../lists.js';
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
 import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';
@@ -18,14 +21,11 @@ export interface Check {
   problemOf(run: TrialRun, serial: readonly TrialRun[]): Problem | undefined;
 }
 
-export function pairCheck(a: string, b: string, { polls, comparison, alone }: Baseline, lab: Lab): Check {
-  const orders =
-    a === b
-      ? [[a, b]]
-      : [
-          [a, b],
-          [b, a],
-        ];
+/** Holds each of two operations at its conflicts with the other, while the other runs. */
+export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): Check {
+  const { polls, comparison } = baseline;
+  const orders = [[a, b]];
+  if (a !== b) orders.push([b, a]);
   return {
     name: `${a} + ${b}`,
     operations: [a, b],
@@ -33,15 +33,21 @@ export function pairCheck(a: string, b: string, { polls, comparison, alone }: Ba
     orders: (isAcross) => orders.map((operations) => ({ operations, isAcross })),
     trials(serial, isAcross) {
       const held = orders.flatMap((operations, index) => {
-        const [own, reversed] = [serial[index]!, serial[orders.length - 1 - index]!];
-        // The first run of all had to open its connections.
-        const spans = [reversed.spans[0]!, own.spans[1]!, alone.get(operations[1]!)!.runs[0]!.spans[0]!];
+        const rivalName = lastOf(operations);
+        const rivalLast = itemAt(serial, index);
+        const rivalFirst = itemAt(serial, orders.length - 1 - index);
+        // Its run alone counts too, because the first run of all had to open its connections.
+        const spans = [
+          firstOf(rivalFirst.spans),
+          itemAt(rivalLast.spans, 1),
+          firstOf(baseline.aloneOf(rivalName).runs[0].spans),
+        ];
         const rival: Rival = {
-          steps: [stepsOf(reversed, 0, polls), stepsOf(own, 1, polls)],
+          steps: [stepsOf(rivalFirst, 0, polls), stepsOf(rivalLast, 1, polls)],
           durationMs: Math.max(...spans.map(({ startMs, endMs }) => endMs - startMs)),
-          settleMs: lab.settleMs(operations[1]!),
+          settleMs: lab.settleMs(rivalName),
         };
-        return holdsOf(stepsOf(own, 0, polls), rival, isAcross).map((interruption) => ({
+        return holdsOf(stepsOf(rivalLast, 0, polls), rival, isAcross).map((interruption) => ({
           operations,
           isAcross,
           interruption,
@@ -53,8 +59,8 @@ export function pairCheck(a: string, b: string, { polls, comparison, alone }: Ba
       return [...held, { operations: [a, b], isAcross, startsTogether: true }];
     },
     problemOf(run, serial) {
-      const each = run.trial.operations.map((name) => referenceOf(alone.get(name)!.runs[0]!));
-      return raceProblem(comparison, run, serial.map(referenceOf), each);
+      const alone = run.trial.operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0]));
+      return raceProblem(comparison, run, serial.map(referenceOf), alone);
     },
   };
 }
@@ -73,9 +79,10 @@ export function effectCheck(
     operations: [name],
     isAtomic: atomic,
     orders: () => [{ operations: [name] }],
-    trials([serial], isAcross) {
+    trials(serial, isAcross) {
       const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
-      const losses = isAcross === hasReplicas ? lossesOf(stepsOf(serial!, 0, polls), atomic || isRepeated) : [];
+      // The losses are tried only once: across replicas if there are any.
+      const losses = isAcross === hasReplicas ? lossesOf(stepsOf(firstOf(serial), 0, polls), atomic || isRepeated) : [];
       return [...(isRepeated ? [trial] : []), ...losses.map((interruption) => ({ ...trial, interruption }))];
     },
     problemOf: (run, serial) => effectProblem(comparison, run, serial.map(referenceOf)),

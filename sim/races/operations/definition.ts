@@ -1,3 +1,4 @@
+// The options of a `simulateServers` test with `operations`, and their validation.
 import { validateOptionNames } from '../../../runtime/parsing/did-you-mean.js';
 import type { ServersDefinition } from '../../process/inline-client/servers-scenario.js';
 

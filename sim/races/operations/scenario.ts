@@ -1,3 +1,4 @@
+// The scenario of a test with `operations`. A trial that was saved as an artifact replays as an ordinary run of this scenario.
 import {
   serversCluster,
   serversScenario,
@@ -44,14 +45,12 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
   const sink = new URL('./programs/sink.js', import.meta.url);
   const { name, programs, nodes } = serversCluster(place, servers, { client, sink });
   return scenario({
-    ...{
-      name,
-      programs,
-      faults: 'none',
-      faultMs: DURATION_MS,
-      healMs: 0,
-      latencyMs: { min: LATENCY_MS, max: LATENCY_MS },
-    },
+    name,
+    programs,
+    faults: 'none',
+    faultMs: DURATION_MS,
+    healMs: 0,
+    latencyMs: { min: LATENCY_MS, max: LATENCY_MS },
     setup: () => ({ nodes, epochMs: EPOCH_MS }),
     properties: {
       always: { [PROPERTY]: savedFinding },
@@ -61,6 +60,7 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
   });
 }
 
+/** The property with which a replay checks that the trial still has the outcome that its `Verdict` describes. */
 function savedFinding(setup: Setup): Monitor {
   const collector = new Collector(setup);
   return {

@@ -1,7 +1,14 @@
+// Runs a `simulateServers` test that has `operations` and no assertions. See decision 0100.
+//
+// The rule: two concurrent operations must leave what one of their serial orders leaves. For `pay` and `refund`, the search
+// runs both serial orders, and then one *trial* for each place at which one can be interrupted by the other. A trial with any
+// other outcome is a *suspect*. It becomes a *finding* if it repeats on a fresh boot of the servers.
 import type { Cause } from '../access/cause.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
+import { firstOf } from '../lists.js';
+import { required } from '../required.js';
 import { Baseline } from './baseline.js';
 import { effectCheck, pairCheck, type Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
@@ -116,7 +123,7 @@ export class OperationSearch implements SearchResult {
   /** Tries the current boot, then a new one, and then a fresh boot for each trial. */
   private async complete(check: Check): Promise<void> {
     const { baseline } = this;
-    const needsFreshBoots = check.operations.some((name) => baseline.alone.get(name)!.needsFreshBoots);
+    const needsFreshBoots = check.operations.some((name) => baseline.aloneOf(name).needsFreshBoots);
     for (let attempt = 0; attempt < 2 && !needsFreshBoots; attempt++) {
       const suspects = await this.examine(check, 'used');
       if (suspects !== undefined && (await baseline.stillRepeat(check.operations))) {
@@ -125,11 +132,11 @@ export class OperationSearch implements SearchResult {
       }
       this.lab.retire();
     }
-    await this.confirm(check, (await this.examine(check, 'fresh'))!);
+    await this.confirm(check, required(await this.examine(check, 'fresh'), 'the result of trials on fresh boots'));
     this.lab.retire();
   }
 
-  /** Returns undefined if a serial order has stopped repeating. */
+  /** Runs the trials of a check, and returns the suspects. Returns undefined if a serial order has stopped repeating. */
   private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | undefined> {
     const { baseline, hasReplicas } = this;
     const { name, isAtomic } = check;
@@ -168,7 +175,8 @@ export class OperationSearch implements SearchResult {
           for (const each of await this.allowedRuns(check, isAcross)) allowed.add(each);
         hasRepeated = true;
         if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
-        suspects.push(...[newProblemOf(run) ?? []].flat());
+        const suspect = newProblemOf(run);
+        if (suspect !== undefined) suspects.push(suspect);
       }
     }
     return suspects.filter((suspect) => isFailure(suspect) || !suspects.some(isFailure));
@@ -215,7 +223,8 @@ export class OperationSearch implements SearchResult {
   private endRecording(suspect: Suspect): Promise<RunResult> {
     const { comparison, accepted } = this.baseline;
     const rows = allRows(suspect.run);
-    const [digest, noise] = [comparison.digest(rows), comparison.noise.save(rows)];
+    const digest = comparison.digest(rows);
+    const noise = comparison.noise.save(rows);
     return this.lab.fail({
       type: 'trial-ended',
       message: summaryOf(suspect),
@@ -241,23 +250,26 @@ export class OperationSearch implements SearchResult {
   }
 
   private reportUnstable(name: string, entries: readonly string[]): void {
-    if (this.baseline.accepted.hasFinding(name)) return void this.acceptedFindings.add(name);
+    if (this.baseline.accepted.hasFinding(name)) {
+      this.acceptedFindings.add(name);
+      return;
+    }
     const reason = `it leaves different data in ${entries.join(', ')} even without concurrency.`;
     this.unchecked.set(name, `${reason} Make that data repeatable, or add it to accept.`);
   }
 
   private addWarnings(usable: readonly Operation[]): void {
     const { warnings } = this;
-    const { alone, succeeded, polls, periodic, accepted, advice } = this.baseline;
+    const { succeeded, polls, periodic, accepted, advice } = this.baseline;
     for (const { name } of usable) {
-      const run = alone.get(name)!.runs[0]!;
-      const { status, reason } = run.results[0]!;
+      const run = this.baseline.aloneOf(name).runs[0];
+      const { status, reason } = firstOf(run.results);
       if (!succeeded.has(name))
         warnings.push(`${name} tested nothing, because it always failed: ${[status, reason].join(' ').trim()}`);
       else if (stepsOf(run, 0, polls).length === 0)
         warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
       else this.tested.add(name);
-      const { startMs, endMs, messages } = run.spans[0]!;
+      const { startMs, endMs, messages } = firstOf(run.spans);
       if (endMs - startMs <= 1 && messages.length > 0 && this.tested.has(name))
         warnings.push(
           `${name} returned before its request had a response, so its refusals are not seen. Return the response.`,

@@ -1,8 +1,12 @@
+// Names the messages of a run, and builds the faults that hold or lose one. A message is named by counting, as in "the second
+// `db (UPDATE items)` that api sends". So a plan can aim at a message that an earlier run has shown.
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Scenario } from '../../scenario.js';
 import type { Setup } from '../../setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { PlannedFault } from '../../faults/plan.js';
+import { itemAt } from '../lists.js';
+import { required } from '../required.js';
 
 /** Names one activity of a run. It names the same one in every run that is identical up to that moment. */
 export type Trigger = {
@@ -27,15 +31,24 @@ export type Message = Write & LoggedActivity;
 
 /** The parameters of a `hold-message` fault. */
 export type HoldParams = {
+  /** The hold ends `lingerMs` after this activity. */
   readonly until?: Trigger;
   readonly lingerMs?: number;
+  /** It also ends when this many other requests have ended or blocked. */
   readonly requests?: number;
+  /** Other work counts as blocked after a silence of this length. */
   readonly quietMs?: number;
+  /** For this long, no further request gets a turn. */
   readonly aloneMs?: number;
 };
 
 export function isMessage<T extends PlacedActivity>(activity: T): activity is T & Write {
   return activity.offset !== undefined;
+}
+
+/** Asserts that a message is an HTTP request, and returns how the application called it. */
+export function httpCallOf({ call }: Write): NonNullable<Write['call']> {
+  return required(call, 'the call of an HTTP request');
 }
 
 /** Activities with the same key are counted together. */
@@ -52,7 +65,7 @@ export function logActivities(
   return activities
     .toSorted((a, b) => a.atUs - b.atUs || a.nodeIndex - b.nodeIndex)
     .map((activity) => {
-      const kind = { on: activity.type, subject: activity.subject, node: nodes[activity.nodeIndex]!.id };
+      const kind = { on: activity.type, subject: activity.subject, node: itemAt(nodes, activity.nodeIndex).id };
       const occurrence = (counts.get(countKey(kind)) ?? 0) + 1;
       counts.set(countKey(kind), occurrence);
       return { ...activity, at: { ...kind, occurrence } };

@@ -1,13 +1,18 @@
-import type { Write } from './messages.js';
+import { itemAt } from '../lists.js';
+import { required } from '../required.js';
+import { httpCallOf, type Write } from './messages.js';
 
 /** A request waits at most this long for its turn, because the running one may be a long poll that waits for it. */
 export const WAIT_MAX_US = 1_500_000;
 
 export function inCallOrder(a: Write, b: Write): number {
-  return a.nodeIndex - b.nodeIndex || a.call!.number - b.call!.number;
+  return a.nodeIndex - b.nodeIndex || httpCallOf(a).number - httpCallOf(b).number;
 }
 
-/** The HTTP requests of a run's clients that have no response yet. Each is known by its connection. */
+/**
+ * Lets the HTTP requests of a run's clients take turns: one runs while the others wait in a line. It holds the requests that
+ * have no response yet, each known by its connection.
+ */
 export class RequestQueue {
   private readonly open = new Set<string>();
   private readonly running = new Set<string>();
@@ -40,12 +45,15 @@ export class RequestQueue {
     return this.open.delete(connection);
   }
 
-  /** Starts the next request's turn. An odd `order` reverses the new requests, and every second one rotates them further. */
+  /**
+   * Starts the next request's turn. `order` permutes the new requests: for A, B and C, the orders 0 to 3 give ABC, CBA, BCA
+   * and BAC. So an odd order reverses them, and every second order rotates them further.
+   */
   admit(order: number): Write {
     const batch = this.arrivals.sort((a, b) => (order % 2 === 0 ? inCallOrder(a, b) : inCallOrder(b, a)));
-    for (const index of batch.keys()) this.line.push(batch[(index + Math.floor(order / 2)) % batch.length]!);
+    for (const index of batch.keys()) this.line.push(itemAt(batch, (index + Math.floor(order / 2)) % batch.length));
     this.arrivals = [];
-    const request = this.line.shift()!;
+    const request = required(this.line.shift(), 'a waiting request');
     this.running.clear();
     this.resume([request.connection]);
     return request;

@@ -1,8 +1,15 @@
+// Forces one order on a run, by withholding bytes from their receivers. See decision 0098.
+//
+// The rule: the clients' requests take turns, and holding a message ends the current turn. If request A's UPDATE is held,
+// request B gets its turn and runs to its end. Then the UPDATE is released, and A goes on. A hold also ends if B blocks, for
+// example on a lock that A has.
 import type { Setup } from '../../setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { FaultLedger } from '../../faults/fault-ledger.js';
 import type { DueFault } from '../../faults/fault-schedule.js';
 import { isForMessage, resetConnection } from '../../faults/kinds/database.js';
+import { itemAt } from '../lists.js';
+import { required } from '../required.js';
 import { countKey, isMessage, type HoldParams, type Write } from './messages.js';
 import { RequestQueue, WAIT_MAX_US } from './request-queue.js';
 
@@ -25,7 +32,7 @@ interface Hold {
   readonly lockWaits: Set<string>;
 }
 
-/** Carries out `hold-message` and `reset-connection`, and lets the clients' requests take turns. See decision 0098. */
+/** Carries out the faults `hold-message` and `reset-connection`. Call `note` for each activity, and `advance` between windows. */
 export class TrafficControl {
   /** When `advance` has work. It acts at no other time, because the windows in between depend on the placement. */
   dueUs = Infinity;
@@ -38,6 +45,7 @@ export class TrafficControl {
   /** By connection. A message is listed once for each reason to withhold it. */
   private readonly withheld = new Map<string, Write[]>();
   private readonly counts = new Map<string, { readonly count: number; readonly atUs: number }>();
+  /** When any connection was last used. */
   private activeUs = 0;
   /** When a turn last began or ended. */
   private turnUs = 0;
@@ -62,7 +70,7 @@ export class TrafficControl {
   /** @param nextUs The start of the window after the activity. */
   note(activity: PlacedActivity, nextUs: number): void {
     const { type, subject, connection, nodeIndex, atUs } = activity;
-    const { id, role } = this.setup.nodes[nodeIndex]!;
+    const { id, role } = itemAt(this.setup.nodes, nodeIndex);
     const key = countKey({ on: type, subject, node: id });
     this.counts.set(key, { count: (this.counts.get(key)?.count ?? 0) + 1, atUs });
     if (connection !== undefined) {
@@ -92,11 +100,14 @@ export class TrafficControl {
       this.aloneUntilUs = Math.min(this.aloneUntilUs, nowUs);
     }
     while (nowUs >= this.nextTurnUs) this.admit(nowUs);
-    const timesUs = [...holds.values()].flatMap(({ params: { quietMs = Infinity }, releaseUs, aloneUntilUs }) => [
-      ...[releaseUs, aloneUntilUs, this.settledUs],
-      ...[this.activeUs + this.settleUs, this.activeUs + quietMs * 1000],
-    ]);
-    this.dueUs = timesUs.reduce((first, us) => (us > nowUs ? Math.min(first, us) : first), this.nextTurnUs);
+    const checksUs = [...holds.values()].flatMap((hold) => this.possibleEndsUs(hold)).filter((atUs) => atUs > nowUs);
+    this.dueUs = Math.min(this.nextTurnUs, ...checksUs);
+  }
+
+  /** The times at which `isOver` may become true without any further activity. */
+  private possibleEndsUs({ params: { quietMs = Infinity }, releaseUs, aloneUntilUs }: Hold): readonly number[] {
+    const { activeUs, settleUs, settledUs } = this;
+    return [releaseUs, aloneUntilUs, settledUs, activeUs + settleUs, activeUs + quietMs * 1000];
   }
 
   private get isBusy(): boolean {
@@ -156,12 +167,13 @@ export class TrafficControl {
   private isOver(fault: DueFault, hold: Hold, nowUs: number): boolean {
     const { until, lingerMs = 0, requests = Infinity } = hold.params;
     const awaited = until && this.counts.get(countKey(until));
-    if (awaited !== undefined && awaited.count >= until!.occurrence)
+    if (until && awaited && awaited.count >= until.occurrence)
       hold.releaseUs = Math.min(hold.releaseUs, awaited.atUs + lingerMs * 1000);
     if (nowUs >= hold.releaseUs || !this.ledger.active.includes(fault)) return true;
     if (nowUs < hold.aloneUntilUs) return hold.lockWaits.size > 0 && this.areOthersBlocked(hold, nowUs);
     if (this.areOthersBlocked(hold, nowUs)) {
       if (this.queue.waitingSinceUs === Infinity) return true;
+      // The blocked request has had its turn, so the next one may try.
       const blocked = this.queue.suspend();
       for (const connection of blocked) hold.suspended.add(connection);
       hold.turns += blocked.length;
@@ -182,12 +194,13 @@ export class TrafficControl {
   }
 
   private release(message: Write, nowUs: number): void {
-    const messages = this.withheld.get(message.connection)!;
+    const messages = required(this.withheld.get(message.connection), 'a withheld message');
     this.limitReads(message, messages.toSpliced(messages.indexOf(message), 1));
     this.activeUs = Math.max(this.activeUs, nowUs);
     this.turnUs = nowUs;
   }
 
+  /** Lets the receiver read a connection only up to the first message that is still withheld. */
   private limitReads(message: Write, withheld: Write[]): void {
     const { connection, peer } = message;
     if (withheld.length === 0) this.withheld.delete(connection);

@@ -1,4 +1,8 @@
-// Gives each seed of a block its trial. See decision 0098.
+// Gives each seed its trial. See decision 0098.
+//
+// Seeds come in blocks of 40. A block first observes a few runs in which the requests take turns. From their conflicts it
+// derives trials, such as "hold A's UPDATE while B runs", and gives the best ones to its seeds. So a seed's plan depends only
+// on the scenario and the seed, whichever thread runs it.
 import type { Plain } from '../../../runtime/schema/data.js';
 import { omitsDuration } from '../../define-scenario.js';
 import { drawSetup } from '../../draw-setup.js';
@@ -12,8 +16,10 @@ import { lastNames, trialName, type SearchFacts } from '../../usage/coverage.js'
 import { databaseOf } from '../../process-nodes.js';
 import type { Observe, SearchedSeed } from '../../world/inputs/searched-run.js';
 import type { RunHooks } from '../../world/run-hooks.js';
+import { firstOf, groupBy, itemAt } from '../lists.js';
+import { required } from '../required.js';
 import { TIER } from './candidate.js';
-import { groupBy, requestsOf, type ObservedRun, type Routing } from './timeline.js';
+import { requestsOf, type ObservedRun, type Routing } from './timeline.js';
 import { trialsOf, type Trial } from './trials.js';
 import { Workload, type SearchOptions } from './workload.js';
 
@@ -26,6 +32,8 @@ const WORKLOADS_MAX = 3;
 const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
 /** Which of every five seeds stay random. The search injects one failure at a time, and none of a script's. */
 const RANDOM_PLACES = Object.freeze({ delays: [0], failures: [0, 2], scripted: [0, 1, 2, 4] });
+/** At most this share of the planned seeds runs the same trials in every block. */
+const FIXED_SHARE_MAX = 0.75;
 const NO_ACCESSES = Object.freeze({ accesses: [], works: [], sessions: [] });
 
 interface SeededTrial extends Trial {
@@ -86,14 +94,17 @@ export class Block {
       for (const trial of named(trialsOf(workload), seed, isRandom)) trials.push(trial);
       if (!isRandom || trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2) break;
     }
-    const { maxFaults } = paletteOf(scenario, this.setupOf(firstSeed))!;
+    const { maxFaults } = this.paletteFor(this.setupOf(firstSeed));
     const untilUs = omitsDuration(scenario, 'faultMs') ? Infinity : scenario.faultMs * 1000;
-    const isPossible = ({ faults, atUs }: Trial): boolean => !!faults && faults.length <= maxFaults && atUs < untilUs;
+    const isPossible = ({ faults, atUs }: Trial): boolean =>
+      faults !== undefined && faults.length <= maxFaults && atUs < untilUs;
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
     const assigned = this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank));
     return {
       trials: assigned.map((trial, place) =>
-        trial ? { plan: planOf(trial.faults!, trial.routing, trial.seed - seeds[place]!), name: trial.name } : {},
+        trial?.faults
+          ? { plan: planOf(trial.faults, trial.routing, trial.seed - itemAt(seeds, place)), name: trial.name }
+          : {},
       ),
       facts: {
         unreadSchemas,
@@ -105,23 +116,26 @@ export class Block {
     };
   }
 
-  /** Trials that do not fit take turns from block to block. Seeds that are left over alternate between spare and random. */
+  /**
+   * Returns the trial of each seed, best first. Undefined leaves a seed random. If there are too few trials, the other seeds
+   * alternate between random and spare. If there are too many, the less promising ones take turns from block to block.
+   */
   private assign(trials: readonly SeededTrial[]): readonly (SeededTrial | undefined)[] {
-    const { length } = this.seeds;
+    const seedCount = this.seeds.length;
     const counted = trials.filter(({ name }) => name !== undefined);
-    const portion = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
-      list.slice(0, size).map((_, n) => list[(Math.abs(this.index) * size + n) % list.length]!);
-    if (counted.length <= length) {
-      const spares = portion(
-        trials.filter(({ isSpare }) => isSpare),
-        Math.floor((length - counted.length) / 2),
-      );
+    const shareOfBlock = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
+      list.slice(0, size).map((_, n) => itemAt(list, (Math.abs(this.index) * size + n) % list.length));
+    if (counted.length <= seedCount) {
+      const allSpares = trials.filter(({ isSpare }) => isSpare);
+      const spares = shareOfBlock(allSpares, Math.floor((seedCount - counted.length) / 2));
       return [...counted, ...spares.flatMap((spare) => [undefined, spare])];
     }
-    const kept = Math.min(0.75 * length, counted.filter(({ rank }) => rank < TIER.third + 1).length);
-    return [...counted.slice(0, kept), ...portion(counted.slice(kept), length - kept)];
+    const promising = counted.filter(({ rank }) => rank < TIER.third + 1);
+    const fixedCount = Math.min(FIXED_SHARE_MAX * seedCount, promising.length);
+    return [...counted.slice(0, fixedCount), ...shareOfBlock(counted.slice(fixedCount), seedCount - fixedCount)];
   }
 
+  /** Runs a seed's requests one at a time, in several orders. `isRandom` says whether other seeds may send other requests. */
   private observeWorkload(
     seed: number,
     observe: Observe,
@@ -131,6 +145,7 @@ export class Block {
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
     const text = textOf(setup);
     let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
+    // A client that calls `Math.random` draws its own workload.
     const machineRandom: RunHooks['machineRandom'] = (name, own) => {
       if (![...options.clients].some((id) => name === `${id}/machine/Math.random`)) return own;
       const uint32 = (): number => {
@@ -148,13 +163,14 @@ export class Block {
       return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
     };
     const runs = [run(0)];
-    const batches = groupBy(requestsOf(runs[0]!.activities, options.clients), ({ batch }) => batch);
-    const size = [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1);
-    // With more than three requests, each block starts with other ones.
-    const skipped = size > 3 ? (Math.abs(this.index) % size) * (ORDERS_MAX - 2) : 0;
-    while (runs.length < (size > 2 ? ORDERS_MAX : size)) runs.push(run(runs.length + (runs.length > 1 ? skipped : 0)));
+    const batches = groupBy(requestsOf(firstOf(runs).activities, options.clients), ({ batch }) => batch);
+    const concurrency = [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1);
+    const orderCount = concurrency > 2 ? ORDERS_MAX : concurrency;
+    // Every block observes the orders 0 and 1. With more than three requests, the further orders differ from block to block.
+    const skipped = concurrency > 3 ? (Math.abs(this.index) % concurrency) * (ORDERS_MAX - 2) : 0;
+    for (let order = 1; order < orderCount; order++) runs.push(run(order > 1 ? order + skipped : order));
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
-    if (hasReplicas && size > 1) runs.push(run(0, 'first'), run(1, 'first'));
+    if (hasReplicas && concurrency > 1) runs.push(run(0, 'first'), run(1, 'first'));
     return { workload: new Workload(runs, options), runs, isRandom };
   }
 
@@ -162,10 +178,14 @@ export class Block {
     return drawSetup(this.scenario, seed, this.params);
   }
 
+  private paletteFor(setup: Setup): NonNullable<ReturnType<typeof paletteOf>> {
+    return required(paletteOf(this.scenario, setup), 'the palette of a searched scenario');
+  }
+
   private optionsFor(setup: Setup): SearchOptions {
     const { scenario } = this;
     const { nodes } = setup;
-    const { entries, maxDown } = paletteOf(scenario, setup)!;
+    const { entries, maxDown } = this.paletteFor(setup);
     const losesConnections = entries.some(({ name }) => name === 'reset');
     const hasCrashes = maxDown > 0 && entries.some(({ name }) => name === 'crash');
     // A script's fault phase spans the whole workload, and says nothing about the length of a delay.

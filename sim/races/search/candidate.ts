@@ -1,10 +1,11 @@
+// What the strategies of this folder propose. `trials.ts` ranks the candidates.
 import type { PlannedFault } from '../../faults/plan.js';
 import type { Statement } from './timeline.js';
 
 /** The order in which candidates are tried. A `spare` has no known conflict, and only fills seeds that are left over. */
 export const TIER = Object.freeze({ first: 0, second: 1, third: 2, spare: 100 });
 
-/** A way to change an observed run. */
+/** A way to change an observed run: it forces another `order`, or the `loss` of a connection. The best ones become trials. */
 export interface Candidate {
   readonly kind: 'order' | 'loss';
   /** For example `POST /a held at UPDATE items while POST /b runs`. */

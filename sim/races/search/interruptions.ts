@@ -1,37 +1,50 @@
+// The usual order: one piece of work is held at a statement while its rivals run. The most promising place lies between two
+// statements that both conflict with the rivals, as between the SELECT and the UPDATE of a lost update.
 import { conflicts, isWrite } from '../access/conflicts.js';
+import { firstOf, lastOf } from '../lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { isVisible, type Place } from './place.js';
 import type { Statement } from './timeline.js';
 
-/** The orders in which one piece of work is held at a statement while its rivals run. */
 export function interruptionsAt(place: Place): readonly Candidate[] {
   const { statement, rivals, workload, earlier } = place;
   const { request, reply, work } = statement;
-  const spare = place.candidate('held before % while & can run', TIER.spare, place.hold(statement.message), 'spare');
+  const spare = place.candidate(
+    'held before {statement} while {rivals} can run',
+    TIER.spare,
+    place.hold(statement.message),
+    'spare',
+  );
   // State in memory and paths that no observed run took can conflict too.
   const spares = work.kind === 'request' ? [spare] : [];
   if (!place.isConflict) return spares;
-  const before = earlier.filter((one) => place.conflictsWithRivals(one));
+  const earlierConflicts = earlier.filter((one) => place.conflictsWithRivals(one));
   // If the last rival touches nothing of the held work, it may as well run afterwards.
   if (!rivals.added.some((one) => place.conflictsWithRest(one))) return spares;
   // A transaction has already taken its time and perhaps its snapshot, and a write can carry the application's time.
-  const mayBeStale = isWrite(statement) || statement.accesses[0]!.transaction !== undefined;
+  const mayBeStale = isWrite(statement) || firstOf(statement.accesses).transaction !== undefined;
+  // A hold before a request's first conflict gives a serial order, which was observed anyway.
   const isSerial =
     !mayBeStale &&
-    before.length === 0 &&
+    earlierConflicts.length === 0 &&
     work.kind === 'request' &&
     rivals.params.requests !== undefined &&
     rivals.requests.every(({ batch }) => batch === request?.batch);
-  const isSplit = before.some((one) => workload.isRoutine(one) === workload.isRoutine(statement));
-  const tier = isBehindLock(place) ? TIER.third : isSplit ? TIER.first : TIER.second;
+  const isBetweenConflicts = earlierConflicts.some((one) => workload.isRoutine(one) === workload.isRoutine(statement));
+  const tier = isBehindLock(place) ? TIER.third : isBetweenConflicts ? TIER.first : TIER.second;
   const replyTier = isWrite(statement) || rivals.params.requests === undefined ? TIER.third : TIER.second;
   return [
     isSerial
       ? spare
-      : place.candidate('held before % while & can run', tier, place.hold(place.gap), before.at(-1)?.shape),
+      : place.candidate(
+          'held before {statement} while {rivals} can run',
+          tier,
+          place.hold(place.gap),
+          earlierConflicts.at(-1)?.shape,
+        ),
     // The application may keep the result in memory, or pass it on to another service.
     ...(reply && isVisible(statement)
-      ? [place.candidate('held after % while & can run', replyTier, place.hold(reply))]
+      ? [place.candidate('held after {statement} while {rivals} can run', replyTier, place.hold(reply))]
       : []),
   ];
 }
@@ -39,7 +52,7 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
 /** Whether the rivals would wait for the transaction's locks before they use the statement's data, as they would at its commit. */
 function isBehindLock({ statement, earlier, rivals }: Place): boolean {
   if (isVisible(statement)) return false;
-  const transactionOf = ({ accesses }: Statement): string | undefined => accesses.at(-1)!.transaction?.first;
+  const transactionOf = ({ accesses }: Statement): string | undefined => lastOf(accesses).transaction?.first;
   const locksOf = (one: Statement): Statement => ({
     ...one,
     touches: one.touches.filter(({ mode }) => mode !== 'read'),

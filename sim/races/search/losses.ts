@@ -1,13 +1,21 @@
-// The places at which a lost connection can leave work half done, or make a caller repeat it.
+// The places at which a lost connection can leave work half done, or make a caller repeat it. For example, a connection that
+// breaks after an INSERT hides that the INSERT took effect, and a retry inserts the row again.
 import { isWrite } from '../access/conflicts.js';
 import { isMessage, resetFault, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
+import { countUpTo, groupBy } from '../lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import { foundNothing, isVisible } from './place.js';
-import { countUpTo, groupBy, type Statement, type Timeline } from './timeline.js';
+import { type Statement, type Timeline } from './timeline.js';
 import { nameOf, type Workload } from './workload.js';
 
-type Loss = readonly [statement: Statement, what: string, tier: number, fault: PlannedFault];
+interface Loss {
+  readonly statement: Statement;
+  /** Comes between the work and the statement in the description. */
+  readonly what: string;
+  readonly tier: number;
+  readonly fault: PlannedFault;
+}
 
 const DOWN_MS = 100;
 
@@ -33,16 +41,16 @@ export function lossesOf(timeline: Timeline, workload: Workload): readonly Candi
     ...timeline.requests.flatMap(({ message, statements }): Loss[] => {
       const write = statements.find((one) => isWrite(one) && !workload.isRoutine(one));
       const [response] = responsesAfter(message, message.atUs, 1);
-      return write && response ? [[write, 'losing its response after', TIER.first, resetFault('reset', response)]] : [];
+      return write && response ? [resetOf(response, 'losing its response after', write)] : [];
     }),
     ...timeline.statements.filter(isWrite).flatMap((statement) => lossesAtWrite(statement, workload)),
     ...[...listeners.values()].flatMap(([listener]) =>
-      responsesAfter(listener!.message, listener!.endUs)
+      responsesAfter(listener.message, listener.endUs)
         .filter((message) => !replies.has(message))
-        .map((message): Loss => [listener!, 'losing a notification after', TIER.first, resetFault('reset', message)]),
+        .map((message) => resetOf(message, 'losing a notification after', listener)),
     ),
   ];
-  return losses.reverse().map(([statement, what, tier, fault]) => {
+  return losses.reverse().map(({ statement, what, tier, fault }) => {
     const isIdle = statement.work.kind !== 'request' && isWrite(statement) && foundNothing(statement);
     return {
       kind: 'loss',
@@ -57,17 +65,15 @@ export function lossesOf(timeline: Timeline, workload: Workload): readonly Candi
 
 function lossesAtWrite(statement: Statement, workload: Workload): Loss[] {
   const { message, reply } = statement;
-  const before = (tier: number): Loss => [
-    statement,
-    'losing its connection before',
-    tier,
-    resetFault('reset', message),
-  ];
-  if (!isVisible(statement) || reply === undefined) return [before(TIER.second)];
-  const reset = resetFault('reset', reply);
-  const losses: Loss[] = [before(TIER.first), [statement, 'losing its connection after', TIER.first, reset]];
-  if (!workload.options.crashable.has(reply.peer) || workload.isRoutine(statement)) return losses;
+  const before = resetOf(message, 'losing its connection before', statement);
+  if (!isVisible(statement) || reply === undefined) return [{ ...before, tier: TIER.second }];
+  const after = resetOf(reply, 'losing its connection after', statement);
+  if (!workload.options.crashable.has(reply.peer) || workload.isRoutine(statement)) return [before, after];
   // An error handler can repair what a lost connection leaves behind. After a crash, none runs.
-  const crash = { ...reset, name: 'crash', fault: 'crash', forMs: DOWN_MS, params: { loss: 'process' } };
-  return [[statement, 'crashing after', TIER.first, crash], ...losses];
+  const crash = { ...after.fault, name: 'crash', fault: 'crash', forMs: DOWN_MS, params: { loss: 'process' } };
+  return [{ ...after, what: 'crashing after', fault: crash }, before, after];
+}
+
+function resetOf(message: Message, what: string, statement: Statement): Loss {
+  return { statement, what, tier: TIER.first, fault: resetFault('reset', message) };
 }

@@ -1,6 +1,8 @@
-// The orders that need two holds, because the first piece of work must wait until a later one has reached a statement.
+// The orders that need two holds, because the first piece of work must wait until a later one has reached a statement. For
+// example, two `INSERT … WHERE NOT EXISTS` only both insert if they run in the same instant.
 import { isWrite, readsWriteOf } from '../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
+import { lastOf } from '../lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { isVisible, messageWithout, type Place } from './place.js';
 import type { Statement } from './timeline.js';
@@ -14,7 +16,7 @@ export function meetingsAt(place: Place): readonly Candidate[] {
 function barrier(place: Place, statements: readonly Statement[]): readonly PlannedFault[] {
   const messages = statements.map((statement, n) => messageWithout(statements.slice(0, n), statement));
   const lingerMs = Math.ceil(place.workload.options.settleMs / 2);
-  const params = { until: messages.at(-1)!.at, lingerMs };
+  const params = { until: lastOf(messages).at, lingerMs };
   return messages
     .flatMap((message) => place.hold(message, params))
     .map((hold, n) => ({ ...hold, name: `hold-${n + 1}` }));
@@ -26,14 +28,16 @@ function simultaneousWrites(place: Place): readonly Candidate[] {
   if (workload.options.pipelined.has(statement.database) || !isWrite(statement) || !isVisible(statement)) return [];
   const other = rivals.last.find((one) => one.work.id !== statement.work.id && readsWriteOf(statement, one));
   if (other === undefined) return [];
-  return [place.candidate('sending % at the same time as &', TIER.first, barrier(place, [statement, other]))];
+  return [
+    place.candidate('sending {statement} at the same time as {rivals}', TIER.first, barrier(place, [statement, other])),
+  ];
 }
 
 /** The statement after which a request asks the pool for a second connection, although it needs its first one again. */
 function isBeforeSecondSession({ chain, index, accesses, database, message }: Statement): boolean {
   const next = chain[index + 1];
   if (next?.database !== database || next.message.connection === message.connection) return false;
-  const { id, transaction, touches } = accesses.at(-1)!;
+  const { id, transaction, touches } = lastOf(accesses);
   return (transaction !== undefined && transaction.last !== id) || touches.some(({ kind }) => kind === 'lock');
 }
 
@@ -44,32 +48,49 @@ function nestedSessions(place: Place): readonly Candidate[] {
   const others = rivals.requests.flatMap(({ statements }) => statements.find(isBeforeSecondSession) ?? []);
   if (others.length < rivals.requests.length) return [];
   return [
-    place.candidate('keeping a connection at % together with &', TIER.first, barrier(place, [statement, ...others])),
+    place.candidate(
+      'keeping a connection at {statement} together with {rivals}',
+      TIER.first,
+      barrier(place, [statement, ...others]),
+    ),
   ];
 }
 
-/** On a shared connection, a command gets between two others only if it is sent while the first one is in flight. */
+/**
+ * Puts the statement between two Redis commands of a rival, such as its GET and its SET. On a shared connection, that happens
+ * only if the statement is sent while the GET is in flight.
+ */
 function betweenCommands(place: Place): readonly Candidate[] {
   const { statement, rivals, earlier } = place;
   if (!place.isShared(statement) || earlier.length === 0) return [];
   // A plain interruption of the rival already covers a request's first command.
   if (statement.work.kind === 'request' && !earlier.some((one) => place.isShared(one))) return [];
-  const isOnIt = (one: Statement | undefined): boolean => one?.message.connection === statement.message.connection;
+  const sharesConnection = (one: Statement | undefined): boolean =>
+    one?.message.connection === statement.message.connection;
   // The rival may send the second command only in a run where it goes first.
   const firstShapes = rivals.added
     .filter((second) => second.database === statement.database && place.conflictsWithRest(second))
     .map(({ chain, index }) => chain[index - 1]?.shape);
   return rivals.last
-    .filter((one) => isOnIt(one) && one.work.id !== statement.work.id && firstShapes.includes(one.shape))
-    .map((one) => {
+    .filter((one) => sharesConnection(one) && one.work.id !== statement.work.id && firstShapes.includes(one.shape))
+    .map((rivalCommand) => {
       // A hold on the connection would stop the rival at an earlier command. From further back, the two go on in step.
-      const isFirst = !one.chain.slice(0, one.index).some(isOnIt);
-      const faults = place.handOver(earlier.findLast((own) => isFirst || !isOnIt(own)) ?? earlier.at(-1)!, one);
-      return place.candidate('sending % between two commands of &', TIER.first, faults, one.shape);
+      const isRivalsFirst = !rivalCommand.chain.slice(0, rivalCommand.index).some(sharesConnection);
+      const held = earlier.findLast((own) => isRivalsFirst || !sharesConnection(own)) ?? lastOf(earlier);
+      const faults = place.handOver(held, rivalCommand);
+      return place.candidate(
+        'sending {statement} between two commands of {rivals}',
+        TIER.first,
+        faults,
+        rivalCommand.shape,
+      );
     });
 }
 
-/** No order of turns lets work interrupt something that starts later, such as the next round of a poller. */
+/**
+ * Puts the statement between two conflicting statements of work that starts later, such as the next round of a poller. No
+ * order of turns gives that, so the statement waits until the later work is halfway through.
+ */
 function insideLaterWork(place: Place): readonly Candidate[] {
   const { statement, rivals, workload, earlier } = place;
   const [request] = rivals.requests;
@@ -77,13 +98,14 @@ function insideLaterWork(place: Place): readonly Candidate[] {
     return [];
   if (workload.isRoutine(statement) || rivals.last[0]?.work.id === statement.work.id) return [];
   const round = earlier.slice(earlier.findLastIndex(({ shape }) => shape === statement.shape) + 1);
+  // Only the first conflict of a round is moved, and the rest of the round follows it.
   if (round.some((one) => !workload.isRoutine(one) && place.conflictsWithRivals(one))) return [];
   const held = place.isShared(statement) ? (round.at(-1) ?? statement) : statement;
-  const inside = rivals.last.filter((one) => !workload.isRoutine(one) && place.conflictsWithRest(one));
-  return inside.slice(1).map((one) => {
-    const isBehind = place.isShared(statement) && one.message.connection === statement.message.connection;
-    const later = isBehind ? (one.chain[one.index - 1] ?? one) : one;
-    const faults = place.handOver(held, later);
-    return place.candidate('sending % in the middle of &', TIER.second, faults, one.shape);
+  const rivalConflicts = rivals.last.filter((one) => !workload.isRoutine(one) && place.conflictsWithRest(one));
+  return rivalConflicts.slice(1).map((next) => {
+    // On a shared connection, a hold of the next command would also stop the statement, so the one before it is held.
+    const isInTheWay = place.isShared(statement) && next.message.connection === statement.message.connection;
+    const faults = place.handOver(held, isInTheWay ? (next.chain[next.index - 1] ?? next) : next);
+    return place.candidate('sending {statement} in the middle of {rivals}', TIER.second, faults, next.shape);
   });
 }

@@ -1,12 +1,17 @@
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { countKey, holdFault, type HoldParams, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
+import { firstOf, lastOf } from '../lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import type { Statement, Timeline } from './timeline.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from './workload.js';
 
-/** A statement at which its work can be held, and the work that would run meanwhile. */
+/**
+ * A statement at which its work can be held, and the *rivals*: the work that would run meanwhile. An example is "A's UPDATE,
+ * while B runs". `interruptions.ts`, `meetings.ts` and `expiries.ts` propose candidates for each place.
+ */
 export class Place {
+  /** Whether the statement conflicts with any statement of the rivals. */
   readonly isConflict: boolean;
   /** Whether the longest hold gives the rivals time to send their conflicting statements. */
   private readonly isReachable: boolean;
@@ -22,7 +27,9 @@ export class Place {
     const { chain, index, work, shape } = statement;
     this.isConflict = this.conflictsWithRivals(statement);
     const limitUs = rivals.fromUs + workload.options.holdMaxMs * 1000;
-    const needed = rivals.last.filter((one) => one.work.id === rivals.last[0]!.work.id && !workload.isRoutine(one));
+    const needed = rivals.last.filter(
+      (one) => one.work.id === firstOf(rivals.last).work.id && !workload.isRoutine(one),
+    );
     this.isReachable = !needed.some((one) => one.message.atUs > limitUs && conflicts(statement, one));
     const earlier = chain.slice(Math.max(0, index - NEARBY_STATEMENTS), index);
     const isPoll = (one: Statement): boolean => work.kind === 'background' && one.shape === shape && !isWrite(one);
@@ -38,14 +45,15 @@ export class Place {
     return roundOf(this.statement).some((own) => conflicts(own, other));
   }
 
-  /** Whether holding this statement would also hold the rivals. */
+  /** Whether holding this statement would also hold the rivals, because they use the same connection to Redis. */
   isShared({ database, message }: Statement): boolean {
-    const isOnIt = (other: Statement): boolean => other.message.connection === message.connection;
+    const sharesConnection = (other: Statement): boolean => other.message.connection === message.connection;
     if (!this.workload.options.pipelined.has(database)) return false;
     const { requests, last, statements } = this.rivals;
-    const here = [...last, ...requests.flatMap((request) => request.statements)];
+    const inThisRun = [...last, ...requests.flatMap((request) => request.statements)];
     // In another observed run, a rival may have been on another replica.
-    return here.some((other) => other.message.at.node === message.at.node) && [...here, ...statements].some(isOnIt);
+    const isOnSameNode = inThisRun.some((other) => other.message.at.node === message.at.node);
+    return isOnSameNode && [...inThisRun, ...statements].some(sharesConnection);
   }
 
   /** The message to hold so that the rivals run after the earlier conflicts, and before the statement. */
@@ -56,21 +64,30 @@ export class Place {
     return stop?.reply ?? statement.message;
   }
 
-  /** @param how Describes it, with `%` for the statement and `&` for the rivals. */
+  /**
+   * @param how Describes it, as in `held before {statement} while {rivals} can run`.
+   * @param detail Puts it into another group than candidates that are otherwise alike.
+   */
   candidate(how: string, tier: number, faults: Candidate['faults'], detail = ''): Candidate {
     const { statement, rivals, workload } = this;
-    const isEmpty = statement.work.kind !== 'request' && [this.earlier.at(-1), statement].map(foundNothing);
+    // A poll that finds something is not grouped with those that find nothing.
+    const emptyResults = statement.work.kind === 'request' ? [] : [this.earlier.at(-1), statement].map(foundNothing);
     const isRoutine = workload.isRoutine(statement);
     const { concurrentRequests } = workload;
     // Where a test sends some requests together, the others usually set them up or check their result.
     const isAside =
       concurrentRequests.size > 0 &&
       ![statement.request, ...rivals.requests].some((one) => concurrentRequests.has(one?.id ?? ''));
+    // Half a tier for a place aside, and for each further rival, up to three.
+    const penalty = (Number(isAside) + rivals.requests.slice(1, 4).length) / 2;
+    const text = how.replace(/\{statement\}|\{rivals\}/g, (slot) =>
+      slot === '{rivals}' ? rivals.names : shortName(statement),
+    );
     return {
       kind: 'order',
-      description: `${nameOf(statement)} ${how.replace(/[%&]/g, (sign) => (sign === '%' ? shortName(statement) : rivals.names))}`,
-      group: JSON.stringify([how, statement.shape, detail, isEmpty, nameOf(statement), rivals.names]),
-      tier: tier + (isRoutine ? TIER.second : 0) + (Number(isAside) + rivals.requests.slice(1, 4).length) / 2,
+      description: `${nameOf(statement)} ${text}`,
+      group: JSON.stringify([how, statement.shape, detail, emptyResults, nameOf(statement), rivals.names]),
+      tier: tier + (isRoutine ? TIER.second : 0) + penalty,
       statement,
       faults: this.isReachable ? faults : undefined,
     };
@@ -85,7 +102,7 @@ export class Place {
   handOver(held: Statement, later: Statement, params: HoldParams = {}): readonly PlannedFault[] {
     const { statement, rivals, workload } = this;
     const message = messageWithout([held], later);
-    const restMs = (roundOf(statement).at(-1)!.endUs - held.message.atUs) / 1000;
+    const restMs = (lastOf(roundOf(statement)).endUs - held.message.atUs) / 1000;
     // This leaves time for a third request of the same length.
     const forMs = Math.ceil(Math.min(workload.options.holdMaxMs, 1.5 * restMs + rivals.forMs));
     return [
@@ -101,7 +118,7 @@ export function foundNothing(statement: Statement | undefined): boolean {
 
 /** Whether its effect is complete when it replies, because it is not in the middle of a transaction. */
 export function isVisible({ accesses }: Statement): boolean {
-  const { id, transaction } = accesses.at(-1)!;
+  const { id, transaction } = lastOf(accesses);
   return transaction === undefined || transaction.last === id;
 }
 

@@ -1,9 +1,11 @@
-// Joins the accesses of an observed run with the messages that carried them, and with the clients' requests.
+// Joins the accesses of an observed run with the messages that carried them, and with the clients' requests. Conflicts are
+// known for accesses, but a fault can only aim at a message.
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Access, AccessLog, Touch, Work } from '../access/access.js';
 import { isMessage, type LoggedActivity, type Message } from '../ordering/messages.js';
 import { inCallOrder } from '../ordering/request-queue.js';
 import type { ProcessPlan } from '../../faults/plan.js';
+import { countUpTo, groupBy, lastOf } from '../lists.js';
 import { withWorkerTasks } from './worker-tasks.js';
 
 /** The part of a plan in which the observed runs of a workload differ. */
@@ -56,27 +58,6 @@ export interface Timeline extends ObservedRun {
   readonly statements: readonly Statement[];
 }
 
-export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(item);
-  }
-  return groups;
-}
-
-/** How many items of a sorted list have a value of at most `limit`. */
-export function countUpTo<T>(items: readonly T[], valueOf: (item: T) => number, limit: number): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (valueOf(items[middle]!) <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Timeline {
   const requests = requestsOf(run.activities, clients);
   const writes = groupBy(run.activities.filter(isMessage), ({ type, connection }) => `${type} ${connection}`);
@@ -94,36 +75,51 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
     if (message === undefined) continue;
     const chain = chains.get(work.id) ?? [];
     chains.set(work.id, chain);
-    if (chain.at(-1)?.message !== message) {
+    let statement = chain.at(-1);
+    if (statement?.message !== message) {
       const request = chain[0]?.request ?? requestBehind(access, requests);
-      const statement = {
-        ...{ accesses: [], touches: [], database, shape, message, work, request, chain, index: chain.length },
+      statement = {
+        accesses: [],
+        touches: [],
+        database,
+        shape,
+        message,
+        work,
+        request,
+        chain,
+        index: chain.length,
         reply: reply && messageAt('socket:response', connection, reply.offset),
         endUs: reply?.sent.atUs ?? message.atUs,
       };
       for (const list of [chain, statements, request?.statements]) list?.push(statement);
     }
-    chain.at(-1)!.accesses.push(access);
-    for (const touch of access.touches) chain.at(-1)!.touches.push(touch);
+    statement.accesses.push(access);
+    for (const touch of access.touches) statement.touches.push(touch);
   }
   return { ...run, requests, statements: statements.sort((a, b) => a.message.atUs - b.message.atUs) };
 }
 
+/** The clients' HTTP requests, in the order of their turns. Their `statements` are still empty. */
 export function requestsOf(activities: readonly LoggedActivity[], clients: ReadonlySet<NodeId>): ClientRequest[] {
   const reads = groupBy(
     activities.filter(({ type }) => type === 'socket:read'),
     ({ at, connection }) => `${at.node} ${connection}`,
   );
+  /** When a node next read from a message's connection, or else the end of the run. */
   const readUs = (node: NodeId, { connection, atUs }: Message): number => {
     const all = reads.get(`${node} ${connection}`) ?? [];
-    return (all[countUpTo(all, (read) => read.atUs, atUs)] ?? activities.at(-1)!).atUs;
+    return (all[countUpTo(all, (read) => read.atUs, atUs)] ?? lastOf(activities)).atUs;
   };
   const messages = activities.filter(isMessage).filter(({ call, at }) => call !== undefined && clients.has(at.node));
+  // The subject `api (POST /orders)` has the route `POST /orders`.
   const routes = groupBy(messages.sort(inCallOrder), ({ subject, peer }) => subject.slice(peer.length + 2, -1));
   const requests = [...routes]
     .flatMap(([route, calls]) =>
       calls.map((message, index) => ({
-        ...{ id: `${route} #${index + 1}`, route, message, statements: [] },
+        id: `${route} #${index + 1}`,
+        route,
+        message,
+        statements: [],
         startUs: readUs(message.peer, message),
         endUs: readUs(message.at.node, message),
       })),

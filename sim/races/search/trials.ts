@@ -1,11 +1,14 @@
+// Collects the candidates of a workload and ranks them. A candidate starts at the rank of its tier. It drops for each similar
+// one that comes before it, so that the first seeds try different things.
 import type { PlannedFault } from '../../faults/plan.js';
+import { firstOf, groupBy, uniqueBy } from '../lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { expiriesAt, expiriesOf } from './expiries.js';
 import { interruptionsAt } from './interruptions.js';
 import { lossesOf } from './losses.js';
 import { meetingsAt } from './meetings.js';
 import { Place } from './place.js';
-import { groupBy, type Routing, type Timeline } from './timeline.js';
+import { type Routing, type Timeline } from './timeline.js';
 import type { Workload } from './workload.js';
 
 /** One run of the search. It repeats an observed run up to its first fault. */
@@ -23,42 +26,50 @@ const POLLS_MAX = 2;
 /** After this many trials of one family, the next ones drop by a tier, so that a start-up or a queue cannot crowd out the requests. */
 const FAMILY_SHARE = 12;
 
+/** How far a candidate drops for each earlier one of its group. */
+const REPEAT_PENALTY = 0.75;
+
 /** Derives the trials of a workload, most promising first. */
 export function trialsOf(workload: Workload): readonly Trial[] {
   const seen = new Set<string>();
   const all = workload.timelines.flatMap((timeline) =>
     candidatesOf(timeline, workload, seen).map((candidate) => ({ ...candidate, timeline })),
   );
-  const distinct = groupBy(
+  const distinct = uniqueBy(
     all.sort((a, b) => a.tier - b.tier),
     ({ timeline, faults, statement, description }) => keyOf(timeline, statement.endUs, faults ?? description),
   );
-  const groups = groupBy(
-    [...distinct.values()].map(([first]) => first!),
-    ({ group }) => group,
-  );
+  const groups = groupBy(distinct, ({ group }) => group);
   const ranked = [...groups.values()].flatMap((group) =>
-    withoutRepeatedPolls(group).map((candidate, repeat) => ({ ...candidate, rank: candidate.tier + 0.75 * repeat })),
+    withoutRepeatedPolls(group).map((candidate, repeat) => ({
+      ...candidate,
+      rank: candidate.tier + REPEAT_PENALTY * repeat,
+    })),
   );
   const families = groupBy(ranked.sort(byRank), ({ kind, statement: { work, database, endUs }, timeline }) =>
     endUs < (timeline.requests[0]?.startUs ?? 0) ? 'start-up' : `${kind} ${work.kind} ${database}`,
   );
   const trials = [...families.values()].flatMap((family) =>
     family.map(({ kind, description, faults, rank, tier, timeline, statement }, index) => ({
-      ...{ kind, description, faults, routing: timeline.routing, atUs: statement.endUs },
+      kind,
+      description,
+      faults,
+      routing: timeline.routing,
+      atUs: statement.endUs,
       rank: rank + index / FAMILY_SHARE,
       isSpare: tier >= TIER.spare,
     })),
   );
+  // An observed run that failed by itself comes before all others.
   const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
   const serial = { kind: 'order', description: 'one request at a time', faults: [], rank: -1, atUs: 0 } as const;
   return [...failed.map(({ routing }) => ({ ...serial, routing })), ...trials.sort(byRank)];
 }
 
 function withoutRepeatedPolls<T extends Candidate>(group: readonly T[]): readonly T[] {
-  if (group[0]!.statement.work.kind !== 'background') return group;
+  if (firstOf(group).statement.work.kind !== 'background') return group;
   const rounds = groupBy(group, ({ statement: { chain, index } }) =>
-    [chain[index - 1], chain[index]].map((one) => one?.accesses[0]!.reply?.text).join(),
+    [chain[index - 1], chain[index]].map((one) => one?.accesses[0]?.reply?.text).join(),
   );
   return [...rounds.values()].flatMap((alike) => alike.slice(0, POLLS_MAX));
 }

@@ -1,5 +1,7 @@
-// When requests take turns, one worker of a pool in memory may run all their tasks. Another worker would take over during a hold.
+// Treats the rounds of an in-memory worker as separate jobs. When requests take turns, one worker of a pool may run all their
+// tasks, which then look like one piece of work that cannot race with itself. During a hold, another worker would take over.
 import type { Access } from '../access/access.js';
+import { append, type NonEmpty } from '../lists.js';
 
 interface Turn {
   readonly startUs: number;
@@ -14,25 +16,24 @@ const LAG_MAX_US = 1_000_000;
  * @param turnAt Returns the last request that had started at a time.
  */
 export function withWorkerTasks(accesses: readonly Access[], turnAt: (atUs: number) => Turn | undefined): Access[] {
-  const polls = new Set<string>();
-  const loops = new Map<string, Access[][]>();
+  const pollShapes = new Set<string>();
+  const roundsByLoop = new Map<string, NonEmpty<Access>[]>();
   for (const access of accesses) {
     const { work, shape, sent } = access;
     if (work.kind !== 'background') continue;
     const turn = turnAt(sent.atUs);
-    if (turn === undefined || sent.atUs > turn.endUs + LAG_MAX_US) polls.add(shape);
-    const rounds = loops.get(work.id) ?? [];
-    loops.set(work.id, rounds);
-    const round = rounds.at(-1);
-    const wasIdle = (round?.at(-1)!.reply?.received?.atUs ?? Infinity) < (turn?.startUs ?? 0);
-    if (round === undefined || wasIdle || round[0]!.shape === shape) rounds.push([access]);
+    if (turn === undefined || sent.atUs > turn.endUs + LAG_MAX_US) pollShapes.add(shape);
+    const round = roundsByLoop.get(work.id)?.at(-1);
+    // A new round starts if the loop was idle when the latest request came, or if it repeats its first statement.
+    const wasIdle = (round?.at(-1)?.reply?.received?.atUs ?? Infinity) < (turn?.startUs ?? 0);
+    if (round === undefined || wasIdle || round[0].shape === shape) append(roundsByLoop, work.id, [access]);
     else round.push(access);
   }
   const moved = new Map<Access, Access>();
-  for (const rounds of loops.values()) {
-    if (rounds.length === 1 || rounds.some(([first]) => polls.has(first!.shape))) continue;
+  for (const rounds of roundsByLoop.values()) {
+    if (rounds.length === 1 || rounds.some(([first]) => pollShapes.has(first.shape))) continue;
     for (const round of rounds) {
-      const { id, work: loop, sent: started } = round[0]!;
+      const { id, work: loop, sent: started } = round[0];
       const work = { ...loop, id, kind: 'job', started } as const;
       for (const access of round) moved.set(access, { ...access, work });
     }

@@ -1,15 +1,12 @@
+// Finds the *rivals* of a statement: the other requests, jobs and pollers that could run while it is held. If a client sends A
+// and B together, B is a rival of each statement of A. If it sends B only after A's response, B is none.
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
-import {
-  countUpTo,
-  groupBy,
-  timelineOf,
-  type ClientRequest,
-  type ObservedRun,
-  type Statement,
-  type Timeline,
-} from './timeline.js';
+import { httpCallOf } from '../ordering/messages.js';
+import { countUpTo, firstOf, groupBy, itemAt, lastOf, uniqueBy } from '../lists.js';
+import { required } from '../required.js';
+import { timelineOf, type ClientRequest, type ObservedRun, type Statement, type Timeline } from './timeline.js';
 
 export interface SearchOptions {
   readonly clients: ReadonlySet<NodeId>;
@@ -61,7 +58,9 @@ export class Workload {
   readonly concurrentRequests: ReadonlySet<string>;
   /** Pairs of request ids. Neither request needs the other's response. */
   private readonly overlaps = new Set<string>();
+  /** By request id: the different statements that it sent in any observed run. */
   private readonly footprints = new Map<string, readonly Statement[]>();
+  /** By route: its longest duration, and its longest time without a statement. */
   private readonly paces = new Map<string, { readonly durationMs: number; readonly silenceMs: number }>();
   private readonly routineShapes = new Set<string>();
 
@@ -72,11 +71,11 @@ export class Workload {
     this.timelines = runs.map((run) => timelineOf(run, options.clients));
     const requests = this.timelines.flatMap((timeline) => timeline.requests);
     for (const [id, copies] of groupBy(requests, (request) => request.id)) {
-      const alike = groupBy(
+      const different = uniqueBy(
         copies.flatMap(({ statements }) => statements),
         ({ shape, touches }) => JSON.stringify([shape, touches]),
       );
-      this.footprints.set(id, [...alike.values()].map(([first]) => first!).slice(0, 4 * NEARBY_STATEMENTS));
+      this.footprints.set(id, different.slice(0, 4 * NEARBY_STATEMENTS));
     }
     for (const request of requests) this.notePace(request);
     const byShape = groupBy(
@@ -85,6 +84,7 @@ export class Workload {
     );
     const routeCounts = [...byShape].map(([shape, all]) => [shape, new Set(all.map(nameOf)).size] as const);
     const most = routeCounts.reduce((max, [, count]) => Math.max(max, count), 0);
+    // A shape is routine if 60% of the routes send it, and nearly as many as send the most widespread shape.
     for (const [shape, count] of routeCounts)
       if (count >= Math.max(2, 0.6 * this.paces.size, 0.8 * most)) this.routineShapes.add(shape);
     for (const timeline of this.timelines) this.noteOverlaps(timeline.requests);
@@ -93,7 +93,7 @@ export class Workload {
 
   /** Whether most routes send it, as they do for sessions and audit logs. Such conflicts are tried later. */
   isRoutine({ shape, work, accesses }: Statement): boolean {
-    const { id, transaction } = accesses[0]!;
+    const { id, transaction } = firstOf(accesses);
     return work.kind === 'request' && transaction?.last !== id && this.routineShapes.has(shape);
   }
 
@@ -125,33 +125,41 @@ export class Workload {
     const concurrent = isInRequest ? next.filter((other) => this.overlap(request, other)) : [];
     if (isInRequest && !isUnawaited(statement)) {
       const batch = requests.slice(started, started + NEARBY_STATEMENTS).filter((one) => one.batch === request.batch);
-      const first = batch.findIndex(({ id }) => this.footprints.get(id)!.some((one) => conflicts(statement, one)));
-      const distant = first < REQUESTS_MAX ? [] : [this.turnsOf(statement, batch.slice(0, first + 1))];
+      const firstConflict = batch.findIndex(({ id }) => this.footprintOf(id).some((one) => conflicts(statement, one)));
+      const distant = firstConflict < REQUESTS_MAX ? [] : [this.turnsOf(statement, batch.slice(0, firstConflict + 1))];
       return [...prefixes(concurrent), ...distant];
     }
+    // No response waits for this statement, so later requests can overtake it too, up to one that waits for it on purpose.
     const end = next.findIndex((other) => this.waitsForBackground(other));
     return prefixes(next.slice(0, Math.max(concurrent.length, end < 0 ? next.length : end)));
   }
 
   private waitsForBackground({ message, statements }: ClientRequest): boolean {
-    const { sleptUs } = message.call!;
+    const { sleptUs } = httpCallOf(message);
     return sleptUs > SLEEP_MAX_US || (sleptUs > 0 && statements.every((one) => !isWrite(one) || this.isRoutine(one)));
   }
 
+  private footprintOf(requestId: string): readonly Statement[] {
+    return required(this.footprints.get(requestId), 'the footprint of an observed request');
+  }
+
+  /** The rivals in which these requests take their turns. */
   private turnsOf({ message }: Statement, requests: readonly ClientRequest[]): Rivals {
     const { settleMs } = this.options;
-    const paces = requests.map(({ route }) => this.paces.get(route)!);
-    const untilSentMs = Math.max(0, requests.at(-1)!.message.atUs - message.atUs) / 1000;
+    const paces = requests.map(({ route }) => required(this.paces.get(route), 'the pace of an observed route'));
+    const lastRequest = lastOf(requests);
+    const untilSentMs = Math.max(0, lastRequest.message.atUs - message.atUs) / 1000;
     return {
       names:
         requests.length > 2
-          ? `${requests.length - 1} requests and ${requests.at(-1)!.route}`
+          ? `${requests.length - 1} requests and ${lastRequest.route}`
           : requests.map(({ route }) => route).join(' and '),
-      fromUs: requests.at(-1)!.startUs - Math.max(untilSentMs * 1000, requests.at(-1)!.startUs - requests[0]!.startUs),
+      fromUs: lastRequest.startUs - Math.max(untilSentMs * 1000, lastRequest.startUs - firstOf(requests).startUs),
       requests,
-      statements: requests.flatMap(({ id }) => this.footprints.get(id)!),
-      added: this.footprints.get(requests.at(-1)!.id)!,
-      last: requests.at(-1)!.statements,
+      statements: requests.flatMap(({ id }) => this.footprintOf(id)),
+      added: this.footprintOf(lastRequest.id),
+      last: lastRequest.statements,
+      // The margins allow for other latencies, and for a pool that must open a connection.
       forMs: paces.reduce((sum, { durationMs }) => sum + 1.5 * durationMs + 6 * settleMs, untilSentMs),
       params: {
         requests: requests.length,
@@ -178,12 +186,12 @@ export class Workload {
       .slice(first, first + 4 * NEARBY_STATEMENTS)
       .filter((other) => other !== statement && other.message.atUs < untilUs)
       .filter((other) => needsNoTurn(other) && !this.isIdleWait(other) && conflicts(statement, other));
-    const firstOfWorks = [...groupBy(others, ({ work }) => work.id).values()].map(([other]) => other!);
-    return [...groupBy(firstOfWorks, ({ work, shape }) => `${work.node} ${shape}`).values()].map(([other]) => {
-      const round = roundOf(other!);
-      const forMs = Math.ceil((round.at(-1)!.endUs - atUs) / 1000 + 4 * settleMs);
+    const firstOfEachWork = uniqueBy(others, ({ work }) => work.id);
+    return uniqueBy(firstOfEachWork, ({ work, shape }) => `${work.node} ${shape}`).map((other) => {
+      const round = roundOf(other);
+      const forMs = Math.ceil((lastOf(round).endUs - atUs) / 1000 + 4 * settleMs);
       return {
-        names: after === undefined ? nameOf(other!) : `${after.names} and ${nameOf(other!)}`,
+        names: after === undefined ? nameOf(other) : `${after.names} and ${nameOf(other)}`,
         requests: after?.requests ?? [],
         statements: round,
         added: round,
@@ -202,7 +210,8 @@ export class Workload {
   private noteOverlaps(requests: readonly ClientRequest[]): void {
     for (const [index, { id, endUs, message }] of requests.entries())
       for (const later of requests.slice(index + 1, index + 1 + REQUESTS_MAX)) {
-        const { atUs, sleptUs } = later.message.call!;
+        const { atUs, sleptUs } = httpCallOf(later.message);
+        // Apart from a sleep, the client made the later call before it had the earlier response, or it is another client.
         const isIndependent = atUs - sleptUs < endUs || later.message.nodeIndex !== message.nodeIndex;
         if (isIndependent && atUs < endUs + this.options.holdMaxMs * 1000) this.overlaps.add(`${id}\n${later.id}`);
       }
@@ -211,9 +220,10 @@ export class Workload {
   private notePace({ route, startUs, endUs, statements }: ClientRequest): void {
     const { durationMs = 0, silenceMs = 0 } = this.paces.get(route) ?? {};
     const timesUs = [...statements.map(({ message }) => message.atUs).filter((atUs) => atUs < endUs), endUs];
+    const gapsMs = timesUs.map((atUs, index) => (atUs - (timesUs[index - 1] ?? startUs)) / 1000);
     this.paces.set(route, {
       durationMs: Math.max(durationMs, (endUs - startUs) / 1000),
-      silenceMs: timesUs.reduce((ms, atUs, n) => Math.max(ms, (atUs - (timesUs[n - 1] ?? startUs)) / 1000), silenceMs),
+      silenceMs: gapsMs.reduce((longest, gapMs) => Math.max(longest, gapMs), silenceMs),
     });
   }
 }
@@ -227,9 +237,10 @@ function isUnawaited({ work, chain, index, endUs, message }: Statement): boolean
 /** A statement and those after it, until its work pauses or its background loop repeats it. */
 export function roundOf({ chain, index, shape, work }: Statement): readonly Statement[] {
   const rest = chain.slice(index, index + NEARBY_STATEMENTS);
-  const end = rest.findIndex(
-    (one, n) =>
-      n > 0 && ((work.kind === 'background' && one.shape === shape) || one.endUs > rest[n - 1]!.endUs + SLEEP_MAX_US),
-  );
+  const end = rest.findIndex((one, n) => {
+    if (n === 0) return false;
+    const isRepeat = work.kind === 'background' && one.shape === shape;
+    return isRepeat || one.endUs > itemAt(rest, n - 1).endUs + SLEEP_MAX_US;
+  });
   return end < 0 ? rest : rest.slice(0, end);
 }

@@ -1,4 +1,6 @@
-// The result of decoding a database connection. Bytes are held as Latin-1 strings.
+// What the decoders of PostgreSQL and Redis have in common: their result, and functions that format it for reports.
+// Bytes are held as Latin-1 strings.
+import { countUpTo } from '../../lists.js';
 
 /** Offsets in one direction of a connection. */
 export interface Span {
@@ -24,6 +26,8 @@ export interface RedisCommand {
   readonly words: readonly string[];
 }
 
+export type Command = SqlCommand | RedisCommand;
+
 /** A request and its reply. A notification has no request. */
 export interface Exchange {
   readonly request?: Span & { readonly text: string };
@@ -39,7 +43,7 @@ export interface Exchange {
     /** Whether the server rolled back instead of committing. */
     readonly isAborted?: boolean;
   };
-  readonly command?: SqlCommand | RedisCommand;
+  readonly command?: Command;
   /** Set for the driver's own requests, such as logging in or preparing a statement. */
   readonly isRoutine?: boolean;
   /** Whether the session has an open transaction afterwards. */
@@ -83,13 +87,7 @@ export function markAt<Mark extends { readonly end: number }>(
   marks: readonly Mark[],
   offset: number,
 ): Mark | undefined {
-  let [low, high] = [0, marks.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (marks[middle]!.end <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return marks[low];
+  return marks[countUpTo(marks, ({ end }) => end, offset)];
 }
 
 function cut(text: string, length: number): string {
@@ -106,6 +104,7 @@ export function displayed(text: string, length = TEXT_LENGTH_MAX): string {
 /** Formats a value. Numbers are bare, strings are quoted, and binary data is shown by its length. */
 export function valueText(bytes: string, quote: string): string {
   const length = VALUE_LENGTH_MAX + VALUE_END_LENGTH;
+  // A character has up to four bytes.
   let text = utf8(bytes.slice(0, 4 * length + 4));
   if (text.length > length)
     text = cut(text, VALUE_LENGTH_MAX) + [...utf8(bytes.slice(-4 * length))].slice(-VALUE_END_LENGTH).join('');

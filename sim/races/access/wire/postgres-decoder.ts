@@ -1,4 +1,8 @@
+// Decodes a PostgreSQL connection into exchanges. One exchange is a simple Query, or the messages of the extended protocol up
+// to an Execute (Parse, Bind, Describe, Execute, Sync), together with the server's replies. The letters are the protocol's
+// message types.
 import { hashText } from '../../../fate.js';
+import { firstOf, lastOf } from '../../lists.js';
 import {
   displayed,
   TEXT_LENGTH_MAX,
@@ -10,7 +14,9 @@ import {
 } from './exchange.js';
 import { frameAt, sqlValues, valueTexts, type Frame } from './postgres-frames.js';
 
-const [CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST] = [80_877_102, 80_877_103, 80_877_104] as const;
+const CANCEL_REQUEST = 80_877_102;
+const SSL_REQUEST = 80_877_103;
+const GSS_REQUEST = 80_877_104;
 const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
 /** For each type of message from the client, the types that can end the server's reply. The others get no reply. */
 const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
@@ -53,6 +59,7 @@ interface Draft {
   portal: Portal;
   isExecuted?: true;
   replySpan?: Span;
+  /** Set if the server's bytes end before the reply does. */
   isCutOff?: true;
   error?: ReturnType<typeof errorOf>;
   /** Of the last CommandComplete. */
@@ -80,15 +87,20 @@ export class PostgresDecoder implements Decoder {
   }
 
   decode(client: string, server: string): readonly Exchange[] {
-    [this.client, this.server, this.exchanges, this.serverAt] = [client, server, [], 0];
-    this.isInTransaction = this.isSkipping = false;
+    this.client = client;
+    this.server = server;
+    this.exchanges = [];
+    this.serverAt = 0;
+    this.isInTransaction = false;
+    this.isSkipping = false;
     const first = PostgresDecoder.isStart(client) ? this.negotiate() : frameAt(client, 0);
     let request: Frame[] = [];
     let isComplete = false;
     for (let frame = first; frame !== undefined; frame = frameAt(this.client, frame.end)) {
       if (isComplete && !TRAILING.includes(frame.type)) {
         this.addExchange(request);
-        [request, isComplete] = [[], false];
+        request = [];
+        isComplete = false;
       }
       request.push(frame);
       isComplete ||= !/[PBDC]/.test(frame.type);
@@ -128,7 +140,9 @@ export class PostgresDecoder implements Decoder {
       if (ends !== undefined && !this.isSkipping) this.readReplies(ends, draft);
     }
     const { portal, replySpan, error, isCutOff, isExecuted, tag = '', returned } = draft;
-    const [{ sql }, { login, isInTransaction }, last] = [portal.prepared, this, frames.at(-1)!];
+    const { sql } = portal.prepared;
+    const { login, isInTransaction } = this;
+    const last = lastOf(frames);
     const text = isExecuted ? statementText(sql, portal.parameters) : displayed(draft.text);
     const result = {
       text: displayed(error?.text ?? (draft.results.join('; ') || 'OK')),
@@ -142,7 +156,7 @@ export class PostgresDecoder implements Decoder {
     const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;
     const isIdle = !isCutOff && !isInTransaction && REPLY_ENDS[last.type] === 'Z';
     this.exchanges.push({
-      request: { start: frames[0]!.start, end: last.end, text },
+      request: { start: firstOf(frames).start, end: last.end, text },
       ...(replySpan && (error || !isCutOff) && { reply: { ...replySpan, ...result } }),
       ...((isExecuted || sql !== '') && { command: { shape, sql, parameters: portal.values, login, returned } }),
       // A statement can already fail or wait for a lock while it is prepared.
@@ -165,7 +179,8 @@ export class PostgresDecoder implements Decoder {
         draft.isExecuted = true;
         break;
       case 'P': {
-        const [name, prepared] = [frame.string(), unprepared(frame.string())];
+        const name = frame.string();
+        const prepared = unprepared(frame.string());
         prepared.parameterTypes = frame.list(() => frame.integer(4));
         this.statements.set(name, prepared);
         draft.portal = portalOf(prepared);
@@ -173,10 +188,12 @@ export class PostgresDecoder implements Decoder {
         break;
       }
       case 'B': {
-        const [name, prepared] = [frame.string(), this.statementNamed(frame.string())];
+        const name = frame.string();
+        const prepared = this.statementNamed(frame.string());
         const formats = frame.list(() => frame.integer(2));
-        const encoded = [frame.values(), prepared.parameterTypes, formats] as const;
-        const [parameters, values] = [valueTexts(...encoded), sqlValues(...encoded)];
+        const encoded = frame.values();
+        const parameters = valueTexts(encoded, prepared.parameterTypes, formats);
+        const values = sqlValues(encoded, prepared.parameterTypes, formats);
         this.portals.set(name, { prepared, parameters, values, resultFormats: frame.list(() => frame.integer(2)) });
         break;
       }
@@ -236,13 +253,11 @@ function readResult(frame: Frame, draft: Draft): void {
       break;
     case 'T':
       prepared.columns = frame.list(() => {
-        const [name, , number, type] = [
-          frame.string(),
-          frame.bytes(4),
-          frame.integer(2),
-          frame.integer(4),
-          frame.bytes(8),
-        ];
+        const name = frame.string();
+        frame.bytes(4); // The table's id
+        const number = frame.integer(2);
+        const type = frame.integer(4);
+        frame.bytes(8); // The type's size and modifier, and the format
         return { name, type, number };
       });
       break;
@@ -276,14 +291,18 @@ function completeResult(tag: string, draft: Draft): void {
   const values = rows.map((row) => sqlValues(row, types, resultFormats));
   if (tag !== '' && count === rows.length)
     draft.returned = new Map(columns.map(({ number }, index) => [number, values.map((row) => row[index])]));
-  [draft.tag, draft.rows] = [tag, []];
+  draft.tag = tag;
+  draft.rows = [];
 }
 
 function errorOf(frame: Frame): { readonly text: string; readonly errorCode: string } {
   const fields = frame.fields(() => frame.bytes(1));
-  const detail = fields.has('D') ? `. ${fields.get('D')!.replaceAll('\n', ' ')}` : '';
+  const detail = fields.get('D')?.replaceAll('\n', ' ');
   const errorCode = fields.get('C') ?? '';
-  return { text: `${fields.get('S')} ${errorCode}: ${fields.get('M')}${detail}`, errorCode };
+  return {
+    text: `${fields.get('S')} ${errorCode}: ${fields.get('M')}${detail === undefined ? '' : `. ${detail}`}`,
+    errorCode,
+  };
 }
 
 function unprepared(sql: string): Prepared {

@@ -1,7 +1,8 @@
 // The framing and the values of PostgreSQL's frontend/backend protocol, version 3.
 import { utf8, valueText, type Span, type SqlValue } from './exchange.js';
 
-const [BOOL, INT8, INT2, INT4, FLOAT4, FLOAT8, UUID] = [16, 20, 21, 23, 700, 701, 2950] as const;
+/** The ids in `pg_type`. */
+const TYPE = Object.freeze({ bool: 16, int8: 20, int2: 21, int4: 23, float4: 700, float8: 701, uuid: 2950 });
 
 /** One message, whose fields are read in order. Reading past its end gives zeros and empty strings. */
 export class Frame implements Span {
@@ -15,7 +16,9 @@ export class Frame implements Span {
   ) {}
 
   bytes(length: number): string {
-    return this.body.slice(this.at, (this.at += length));
+    const start = this.at;
+    this.at += length;
+    return this.body.slice(start, this.at);
   }
 
   integer(size: 2 | 4): number {
@@ -64,7 +67,7 @@ export function valueTexts(
 ): string[] {
   return values.map((bytes, index) => {
     if (bytes === null) return 'NULL';
-    if (types[index] === BOOL) return String(/^([ty1\x01]|on)/i.test(bytes));
+    if (types[index] === TYPE.bool) return String(/^([ty1\x01]|on)/i.test(bytes));
     const isBinary = (formats[index] ?? formats[0]) === 1;
     return (isBinary ? binaryText(bytes, types[index]) : undefined) ?? valueText(bytes, "'");
   });
@@ -85,11 +88,12 @@ export function sqlValues(
 function binaryText(bytes: string, type: number | undefined): string | undefined {
   if (bytes.length > 16) return undefined;
   const bits = unsigned(bytes);
-  if (type === INT2 || type === INT4 || type === INT8) return String(BigInt.asIntN(8 * bytes.length, bits));
-  if (type === FLOAT4) return String(new Float32Array(Uint32Array.of(Number(bits)).buffer)[0]);
-  if (type === FLOAT8) return String(new Float64Array(BigUint64Array.of(bits).buffer)[0]);
+  if (type === TYPE.int2 || type === TYPE.int4 || type === TYPE.int8)
+    return String(BigInt.asIntN(8 * bytes.length, bits));
+  if (type === TYPE.float4) return String(new Float32Array(Uint32Array.of(Number(bits)).buffer)[0]);
+  if (type === TYPE.float8) return String(new Float64Array(BigUint64Array.of(bits).buffer)[0]);
   const hex = bits.toString(16).padStart(32, '0');
-  return type === UUID ? hex.replace(/(.{8})(.{4})(.{4})(.{4})(.*)/, "'$1-$2-$3-$4-$5'") : undefined;
+  return type === TYPE.uuid ? hex.replace(/(.{8})(.{4})(.{4})(.{4})(.*)/, "'$1-$2-$3-$4-$5'") : undefined;
 }
 
 function unsigned(bytes: string): bigint {

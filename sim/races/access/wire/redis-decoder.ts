@@ -1,6 +1,8 @@
-// Decodes Redis's protocols RESP2 and RESP3.
+// Decodes a Redis connection (RESP2 or RESP3) into exchanges. The nth reply answers the nth command. Published messages
+// arrive between the replies, and become exchanges without a request.
 import { withoutIds } from '../../../faults/aiming/activity.js';
 import { hashText } from '../../../fate.js';
+import { required } from '../../required.js';
 import { displayed, utf8, VALUES_MAX, valueText, type Decoder, type Exchange, type Span } from './exchange.js';
 
 const DEPTH_MAX = 32;
@@ -8,15 +10,15 @@ const ROUTINE = /^(AUTH|HELLO|CLIENT|INFO|PING|QUIT|COMMAND)$/;
 const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
 
 interface Value extends Span {
-  /** The first byte. */
+  /** The first byte, such as `+` for a status, `-` for an error, `$` for a string or `*` for a list. Any nil has `_`. */
   readonly type: string;
   readonly bytes: string;
   readonly items?: readonly Value[];
 }
 
 export class RedisDecoder implements Decoder {
-  private bytes = '';
-  private at = 0;
+  private server = '';
+  private serverAt = 0;
   /** Published messages, which arrive between the replies. */
   private pushed: Value[] = [];
   /** Channels, patterns and shard channels, by the prefix of their commands. */
@@ -28,7 +30,9 @@ export class RedisDecoder implements Decoder {
   }
 
   decode(client: string, server: string): readonly Exchange[] {
-    [this.bytes, this.at, this.pushed] = [server, 0, []];
+    this.server = server;
+    this.serverAt = 0;
+    this.pushed = [];
     const exchanges: Exchange[] = [];
     let isInTransaction = false;
     for (let request = valueAt(client, 0); request?.items !== undefined; request = valueAt(client, request.end)) {
@@ -57,14 +61,14 @@ export class RedisDecoder implements Decoder {
 
   private replyTo(name: string, args: readonly string[]): Value | undefined {
     const first = this.next();
-    const [, kind, un] = SUBSCRIPTION.exec(name) ?? [];
+    const [, kind, unsubscribes] = SUBSCRIPTION.exec(name) ?? [];
     if (kind === undefined || first?.items === undefined) return first;
     // The server confirms each channel separately.
-    const subscribed = this.subscriptions.get(kind)!;
+    const subscribed = required(this.subscriptions.get(kind), 'a kind of subscription');
     const channels = args.length > 0 ? args : [...subscribed];
     for (const channel of channels) subscribed.add(channel);
     const last = channels.slice(1).reduce((latest) => this.next() ?? latest, first);
-    if (un !== undefined) for (const channel of channels) subscribed.delete(channel);
+    if (unsubscribes) for (const channel of channels) subscribed.delete(channel);
     return { ...last, start: first.start };
   }
 
@@ -73,9 +77,14 @@ export class RedisDecoder implements Decoder {
     return this.pushed;
   }
 
+  /** Returns the next reply. It sets published messages aside, and skips attributes (`|`). */
   private next(): Value | undefined {
-    for (let value = valueAt(this.bytes, this.at); value !== undefined; value = valueAt(this.bytes, this.at)) {
-      this.at = value.end;
+    for (
+      let value = valueAt(this.server, this.serverAt);
+      value !== undefined;
+      value = valueAt(this.server, this.serverAt)
+    ) {
+      this.serverAt = value.end;
       this.hasPushType ||= value.type === '>';
       if (this.isPushed(value)) this.pushed.push(value);
       else if (value.type !== '|') return value;
@@ -94,7 +103,8 @@ export class RedisDecoder implements Decoder {
 function valueAt(stream: string, start: number, depth = 0): Value | undefined {
   const lineEnd = stream.indexOf('\r\n', start);
   if (lineEnd < 0 || depth > DEPTH_MAX) return undefined;
-  const [type, line] = [stream[start]!, stream.slice(start + 1, lineEnd)];
+  const type = stream.charAt(start);
+  const line = stream.slice(start + 1, lineEnd);
   let end = lineEnd + 2;
   if ('+-:,#(_'.includes(type)) return { type, start, end, bytes: line };
   if (line === '-1') return { type: '_', start, end, bytes: '' };
@@ -145,6 +155,7 @@ function replyText({ type, bytes, items }: Value): string {
   return `{${texts.map((text, index) => `${index === 0 ? '' : index % 2 === 0 ? ', ' : ': '}${text}`).join('')}}`;
 }
 
+/** The command and its first key without ids, such as `SET lock:* NX`. */
 function shapeOf(name: string, args: readonly string[]): string {
   // A driver sends a script's source the first time, and its hash afterwards.
   const words = name.startsWith('EVAL') ? ['EVAL', args[1], args[1] === '0' ? '' : args[2]] : [name, '', args[0]];

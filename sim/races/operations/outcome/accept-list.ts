@@ -1,6 +1,9 @@
 import type { Row } from '../../changes/change-log.js';
 
-/** The entries of the `accept` option. It remembers which of them have matched something. */
+/**
+ * The entries of the `accept` option, which name findings and data to ignore: `pay + refund`, `users.seen_at` or `rate:*`. It
+ * remembers which of them have matched something, so that a misspelt one can be reported.
+ */
 export class AcceptList {
   private readonly patterns = new Map<string, RegExp>();
   private readonly used = new Set<string>();

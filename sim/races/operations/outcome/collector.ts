@@ -3,6 +3,8 @@ import type { Row } from '../../changes/change-log.js';
 import type { ChangeReport } from '../../changes/change-tracker.js';
 import type { Setup } from '../../../setup.js';
 import type { Result, SinkRequest } from '../programs/protocol.js';
+import { required } from '../../required.js';
+import { withoutQueueState } from './bull-queues.js';
 
 /** What a trial changed, and what its operations returned. */
 export interface Outcome {
@@ -11,21 +13,26 @@ export interface Outcome {
   readonly results: readonly Result[];
 }
 
-/** Builds the outcome of the current trial from observations. */
+/**
+ * Builds the outcome of the current trial from observations: the databases' changes, the operations' results, and the
+ * requests to sinks. A *sink* is a server that stands for an outside service, such as a payment provider.
+ */
 export class Collector {
   isSetUp = false;
   results: Result[] = [];
   /** The databases' reports that nobody has taken. */
   readonly reports: (ChangeReport & { readonly node: string })[] = [];
   private rows: Row[] = [];
+  /** The requests to sinks that have their effect only once, however often they are sent. */
   private readonly requests = new Set<string>();
-  private readonly replicaIds: RegExp;
+  /** Matches the `-2` of a replica's id such as `api-2`. Undefined without replicas. */
+  private readonly replicaSuffix: RegExp | undefined;
 
   constructor(private readonly setup: Setup) {
     const suffixes = setup.nodes.flatMap(({ id, hostName }) =>
       hostName === undefined ? [] : `(?<=\\b${hostName.replaceAll('.', '\\.')})${id.slice(hostName.length)}\\b`,
     );
-    this.replicaIds = new RegExp(suffixes.join('|') || '\\0', 'g');
+    this.replicaSuffix = suffixes.length === 0 ? undefined : new RegExp(suffixes.join('|'), 'g');
   }
 
   get outcome(): Outcome {
@@ -41,7 +48,7 @@ export class Collector {
       const report = observation as ChangeReport;
       this.reports.push({ ...report, node });
       // Which replica took a job or wrote a row is noise.
-      this.rows = this.rows.concat(JSON.parse(report.rows?.replace(this.replicaIds, '-N') ?? '[]') as Row[]);
+      this.rows = this.rows.concat(JSON.parse(this.replaceReplicas(report.rows ?? '[]', '-N')) as Row[]);
     } else if (type === 'trial-started') {
       this.rows = [];
       this.results = [];
@@ -49,14 +56,19 @@ export class Collector {
     }
   }
 
+  private replaceReplicas(text: string, suffix: string): string {
+    return this.replicaSuffix === undefined ? text : text.replace(this.replicaSuffix, suffix);
+  }
+
   private addRequest(node: string, { method, url, body, isForm, idempotencyKey }: SinkRequest, atUs: number): void {
     const [path, query] = url.split(/\?(.*)/s);
-    const name = `${method} ${node.replace(this.replicaIds, '')}${path}`;
+    const name = `${method} ${this.replaceReplicas(node, '')}${path}`;
     const identity = idempotencyKey || (method === 'PUT' || method === 'DELETE' ? url + body : '');
     if (identity !== '' && this.requests.has(name + identity)) return;
     this.requests.add(name + identity);
     const value = { ...formOf(query), ...(isForm ? formOf(body) : fieldsOf(body)) };
-    this.rows.push({ kind: 'request', name, value, count: 1, writtenMs: this.setup.epochMs! + atUs / 1000 });
+    const writtenMs = required(this.setup.epochMs, 'the epoch of a boot') + atUs / 1000;
+    this.rows.push({ kind: 'request', name, value, count: 1, writtenMs });
   }
 }
 
@@ -80,26 +92,10 @@ function formOf(text: string | undefined): object {
 }
 
 function fieldsOf(body: string): object {
+  if (body === '') return {};
   try {
-    return body.startsWith('{') ? (JSON.parse(body) as object) : body === '' ? {} : { body };
+    return body.startsWith('{') ? (JSON.parse(body) as object) : { body };
   } catch {
     return { body };
   }
-}
-
-/** The counters, markers and events of a BullMQ queue depend on its workers' timing. Only the jobs are the application's. */
-function withoutQueueState(rows: readonly Row[]): readonly Row[] {
-  const queues = new Set(
-    rows
-      .filter(({ kind, name, value }) => kind === 'key' && name.endsWith(':events') && 'jobId' in (value as object))
-      .map(({ name }) => name.slice(0, -'events'.length)),
-  );
-  return rows.flatMap((row) => {
-    const queue = [...queues].find((prefix) => row.name.startsWith(prefix)) ?? /^bull:[^:]+:/.exec(row.name)?.[0];
-    if (queue === undefined) return [row];
-    const { name, data, opts } = row.value as Record<string, unknown>;
-    return opts === undefined
-      ? []
-      : [{ ...row, name: `${queue}job`, value: { name: name ?? null, data: data ?? null } }];
-  });
 }

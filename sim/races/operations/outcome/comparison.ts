@@ -1,5 +1,11 @@
+// Compares the changes of two trials, apart from noise and accepted data.
+//
+// Generated ids differ in every trial, so each is renamed after the rows that hold it. If one trial inserts order 17 and an
+// item of order 17, and another does the same with 23, both ids get the same name. If the item points to another new order,
+// they do not. Each round of naming uses the names of the round before, and so looks one reference further.
 import { hash } from 'node:crypto';
 import type { Row } from '../../changes/change-log.js';
+import { append } from '../../lists.js';
 import type { AcceptList } from './accept-list.js';
 import type { FlatRow } from './fields.js';
 import type { Noise } from './noise.js';
@@ -13,7 +19,6 @@ export interface Difference extends FlatRow {
 /** An id's name depends on the rows that are up to this many references away. */
 const NAMING_ROUNDS = 3;
 
-/** Compares the changes of trials, apart from noise and accepted data. */
 export class Comparison {
   constructor(
     readonly noise: Noise,
@@ -22,12 +27,15 @@ export class Comparison {
 
   differences(actual: readonly Row[], expected: readonly Row[]): readonly Difference[] {
     // One wrong row changes the names of all ids around it, so the earliest round shows it best.
-    let names = [new Map<string, string>(), new Map<string, string>()] as const;
+    let actualNames = new Map<string, string>();
+    let expectedNames = new Map<string, string>();
     for (let round = 0; ; round++) {
-      const [mine, theirs] = [this.masked(actual, names[0]), this.masked(expected, names[1])];
-      const found = sum([...mine.rows, ...theirs.rows.map((row) => ({ ...row, count: -row.count }))]);
-      if (found.length > 0 || round === NAMING_ROUNDS || mine.names.size === 0) return found;
-      names = [mine.names, theirs.names];
+      const maskedActual = this.masked(actual, actualNames);
+      const maskedExpected = this.masked(expected, expectedNames);
+      const found = sum([...maskedActual.rows, ...maskedExpected.rows.map((row) => ({ ...row, count: -row.count }))]);
+      if (found.length > 0 || round === NAMING_ROUNDS || maskedActual.names.size === 0) return found;
+      actualNames = maskedActual.names;
+      expectedNames = maskedExpected.names;
     }
   }
 
@@ -54,7 +62,7 @@ export class Comparison {
         return names.get(text) ?? '<new>';
       });
       const digest = ids.length === 0 ? '' : digestOf([textOf(flat)]);
-      for (const [id, path] of ids) (uses.get(id) ?? uses.set(id, []).get(id)!).push(digest + path + row.count);
+      for (const [id, path] of ids) append(uses, id, digest + path + row.count);
       return [{ ...flat, row, count: row.count }];
     });
     return { rows, names: new Map([...uses].map(([id, places]) => [id, `<new ${digestOf(places).slice(0, 6)}>`])) };

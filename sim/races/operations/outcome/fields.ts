@@ -1,3 +1,5 @@
+// Splits a row into fields, so that noise can be learnt and masked for each. The key `cart:f81d` with the value
+// `{"items":[{"n":2}]}` has two: `f81d` in its name, and `2` under the label `value.items[0].n`.
 import { parseJson, type Row } from '../../changes/change-log.js';
 
 /** A scalar in a row, or a part of a name that may be an id. */
@@ -27,9 +29,11 @@ const DEPTH_MAX = 30;
 const TIME = /^(\d{4}-\d\d-\d\d([T ][\d:.]+ ?(Z|[+-][\d:]+)?)?|1[6-9]\d{8}(\d{3}){0,2}(\.\d+)?)$/;
 const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/;
 
+/** Replaces each field of a row with what `reader` returns for it. */
 export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRow {
   const columns: [string, string][] = [];
-  const step = (path: string, part: string, isFixed: boolean): readonly [path: string, shown: string] =>
+  /** Goes from a path into a JSON key or a part of the name. A part that is not a word is itself a field. */
+  const descend = (path: string, part: string, isFixed: boolean): readonly [path: string, shown: string] =>
     isFixed || reader.isWord(part) ? [`${path}/${part}`, part] : [`${path}/*`, reader.read(field(path, 'id', part))];
 
   function visit(given: unknown, path: string, label: string, key: string, depth: number): void {
@@ -39,7 +43,7 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
     for (const [part, inner] of entries) {
       if (Array.isArray(item)) visit(inner, `${path}[]`, `${label}[${part}]`, key, depth + 1);
       else {
-        const [innerPath, shown] = step(path, part, kind === 'table' && depth === 0);
+        const [innerPath, shown] = descend(path, part, kind === 'table' && depth === 0);
         visit(inner, innerPath, depth === 0 ? shown : `${label}.${shown}`, part, depth + 1);
       }
     }
@@ -48,7 +52,7 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
   const hasIds = kind === 'key' || kind === 'request';
   let path: string = kind;
   const shownName = name.replace(hasIds ? /[^:/ ]+/g : /.+/s, (part) => {
-    const [next, shown] = step(path, part, !hasIds);
+    const [next, shown] = descend(path, part, !hasIds);
     path = next;
     return shown;
   });
@@ -59,8 +63,13 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
 function field(path: string, key: string, value: unknown): Field {
   const isScalar = typeof value === 'string' || typeof value === 'number';
   const text = isScalar ? String(value) : JSON.stringify(value);
-  const type = !isScalar ? 'flag' : TIME.test(text) ? 'time' : NUMBER.test(text) ? 'number' : 'text';
+  const type = isScalar ? typeOf(text) : 'flag';
   return { path: `${path} ${type}`, type, text, key };
+}
+
+function typeOf(text: string): Field['type'] {
+  if (TIME.test(text)) return 'time';
+  return NUMBER.test(text) ? 'number' : 'text';
 }
 
 /** Applications often store JSON as a string. */

@@ -1,5 +1,9 @@
+// Learns which values differ by chance, and masks them before outcomes are compared.
+//
+// The rule: a field that differs between two runs of the same serial order is noise. If `orders.id` is 17 and then 18, it holds
+// generated ids, which are renamed. If `orders.created_at` differs, it is ignored. `orders.total` stays the same, so it is compared.
 import type { Row } from '../../changes/change-log.js';
-import { groupBy } from '../../search/timeline.js';
+import { groupBy } from '../../lists.js';
 import { flatten, type Field, type FlatRow } from './fields.js';
 
 /** What a `Noise` knows, as plain data. */
@@ -11,11 +15,11 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const ID = /^\S{1,64}$/;
 const RECENT_MS = 60_000;
 const DAY_MS = 86_400_000;
-/** No whole number of hours lies near the boundary that this gives. */
+/** A distance is rounded up to the next day from 17.5 hours on. No whole number of hours lies near that boundary. */
 const ROUNDED_UP_DAYS = 0.27;
 
-/** Learns from repeated serial runs which values differ by chance. */
 export class Noise {
+  /** The JSON keys and the parts of names that are the same in each run, such as `cart` in `cart:f81d`. */
   private readonly words: Set<string>;
   /** The paths that hold generated ids. */
   private readonly ids: Set<string>;
@@ -50,8 +54,7 @@ export class Noise {
       for (const field of this.fieldsOf([row])) {
         if (row.count < 0) this.constants.add(constantOf(field));
         else if (UUID.test(field.text)) this.ids.add(field.path);
-        else if (field.type === 'time' && Math.abs(msUntil(field.text, row.writtenMs)) < RECENT_MS)
-          this.ignored.add(field.path);
+        else if (field.type === 'time' && isRecent(field.text, row.writtenMs)) this.ignored.add(field.path);
       }
     }
   }
@@ -64,14 +67,15 @@ export class Noise {
     const repeated = wordsOf(second);
     for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);
     this.notice([...first, ...second]);
-    const others = this.addedByPath(second);
+    const secondFields = this.addedByPath(second);
+    // A field varies if the second run has as many fields at its path, and none with its value.
     const varying: Field[] = [];
     for (const [path, fields] of this.addedByPath(first)) {
-      const texts = new Set(others.get(path)?.map(({ text }) => text));
+      const texts = new Set(secondFields.get(path)?.map(({ text }) => text));
       for (const field of fields) {
         if (texts.has(field.text)) {
           if (isSameBoot) this.constants.add(constantOf(field));
-        } else if (others.get(path)?.length === fields.length) varying.push(field);
+        } else if (secondFields.get(path)?.length === fields.length) varying.push(field);
       }
     }
     const generated = new Set(varying.filter(looksGenerated).map(({ text }) => text));
@@ -99,7 +103,11 @@ export class Noise {
 
   private fieldsOf(rows: readonly Row[]): readonly Field[] {
     const fields: Field[] = [];
-    for (const row of rows) this.flatten(row, (field) => String(fields.push(field)));
+    const collect = (field: Field): string => {
+      fields.push(field);
+      return '';
+    };
+    for (const row of rows) this.flatten(row, collect);
     return fields;
   }
 
@@ -114,21 +122,32 @@ function constantOf({ path, text }: Field): string {
 
 function wordsOf(rows: readonly Row[]): ReadonlySet<string> {
   const words = new Set<string>();
-  for (const row of rows) flatten(row, { isWord: (part) => /\d/.test(part) || !!words.add(part), read: () => '' });
+  const collect = (part: string): boolean => {
+    // A part with a digit is probably an id, even if two runs share it.
+    if (!/\d/.test(part)) words.add(part);
+    return true;
+  };
+  for (const row of rows) flatten(row, { isWord: collect, read: () => '' });
   return words;
 }
 
+/** A string that is not a short word such as `paid`, or a number under a key such as `order_id`. */
 function looksGenerated({ type, text, key }: Field): boolean {
   return type === 'text' ? !/^([a-z_ -]{0,15}|[A-Z_]{0,15})$/.test(text) : type === 'number' && ID_KEY.test(key);
 }
 
 /** A deadline keeps its distance in days, so that one renewal differs from two. */
 function maskedTime(time: string, nowMs: number | undefined): string {
+  if (nowMs === undefined) return '<time>';
   const days = Math.floor(msUntil(time, nowMs) / DAY_MS + ROUNDED_UP_DAYS);
   return days > 0 ? `<time + ${days} d>` : '<time>';
 }
 
-function msUntil(time: string, nowMs = NaN): number {
+function isRecent(time: string, nowMs: number | undefined): boolean {
+  return nowMs !== undefined && Math.abs(msUntil(time, nowMs)) < RECENT_MS;
+}
+
+function msUntil(time: string, nowMs: number): number {
   const ms = time.includes('-') ? Date.parse(`${time.slice(0, 19)}Z`) : Number(time.slice(0, 10)) * 1000;
   return ms - nowMs;
 }

@@ -1,5 +1,9 @@
 // Decides whether the outcome of a trial is allowed.
-import { groupBy } from '../../search/timeline.js';
+//
+// The rule: a trial must leave the data and give the responses of one serial order. So if two concurrent withdrawals both
+// succeed, and either serial order refuses the second, that is a problem. An operation that is refused may also have no
+// effect at all, as when it loses a race and responds with 409.
+import { firstOf, groupBy } from '../../lists.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
 
@@ -29,34 +33,36 @@ export function raceProblem(
   alone: readonly Reference[],
 ): Problem | undefined {
   const { results } = outcome;
-  const hasResults = (mine: Outcome['results'], theirs: Outcome['results']): boolean =>
-    comparison.differences(resultRows(mine), resultRows(theirs)).length === 0;
+  const hasResults = (actual: Outcome['results'], expected: Outcome['results']): boolean =>
+    comparison.differences(resultRows(actual), resultRows(expected)).length === 0;
   const matches = serial.map((reference) => match(comparison, outcome, reference));
   const equal = matches.filter(({ differences }) => differences.length === 0);
   if (equal.some(({ nearest }) => hasResults(results, nearest.results))) return undefined;
 
-  const isNew = results.map(
+  const isUnseen = results.map(
     (result) => !serial.some((other) => other.results.some((one) => hasResults([result], [one]))),
   );
   // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
-  const mayBeRefused = results.map(({ isRefused, value }, slot) => isRefused || (isNew[slot] && isRefusal(value)));
-  const others = [
+  const mayBeRefused = results.map(({ isRefused, value }, slot) => isRefused || (isUnseen[slot] && isRefusal(value)));
+  // If one operation was refused, the other's outcome alone is allowed.
+  const withRefusals = [
     ...alone.filter((_, slot) => mayBeRefused[1 - slot]),
     ...(mayBeRefused.every(Boolean) ? [NOTHING] : []),
   ];
-  const partial = others.map((reference) => match(comparison, outcome, reference));
-  const response = { kind: 'response', nearest: (equal[0] ?? matches[0]!).nearest, differences: [] } as const;
+  const partial = withRefusals.map((reference) => match(comparison, outcome, reference));
+  const response = { kind: 'response', nearest: (equal[0] ?? firstOf(matches)).nearest, differences: [] } as const;
   if (partial.some(({ differences }) => differences.length === 0))
-    return results.some(({ status = 0 }, slot) => isNew[slot] && status >= 500) ? response : undefined;
+    return results.some(({ status = 0 }, slot) => isUnseen[slot] && status >= 500) ? response : undefined;
   if (equal.length > 0) return response;
 
-  const all = [...matches, ...partial].sort((a, b) => a.differences.length - b.differences.length);
-  const passing = all.find(({ differences }) => lasting(differences).length === 0);
+  // The data is wrong. That is a lesser problem if it expires soon, or if a refused request has only left a time behind.
+  const nearestFirst = [...matches, ...partial].sort((a, b) => a.differences.length - b.differences.length);
+  const expiring = nearestFirst.find(({ differences }) => lasting(differences).length === 0);
   const isEvicted = ({ row, count }: Difference): boolean =>
     count < 0 && !outcome.rows.some((other) => other.name === row.name && other.count > 0);
-  if (passing) return passing.differences.every(isEvicted) ? undefined : { kind: 'expiring', ...passing };
-  const touched = partial.find(({ differences }) => areOnlyTimes(lasting(differences)));
-  return touched ? { kind: 'half-finished', ...touched } : { kind: 'data', ...all[0]! };
+  if (expiring) return expiring.differences.every(isEvicted) ? undefined : { kind: 'expiring', ...expiring };
+  const onlyTimes = partial.find(({ differences }) => areOnlyTimes(lasting(differences)));
+  return onlyTimes ? { kind: 'half-finished', ...onlyTimes } : { kind: 'data', ...firstOf(nearestFirst) };
 }
 
 /** An operation must have its effect once. If it was refused and not repeated, it may have none. */
@@ -66,22 +72,23 @@ export function effectProblem(
   whole: readonly Reference[],
 ): Problem | undefined {
   const { results } = outcome;
-  const { isRefused, value } = results[0]!;
-  const hasFailed = isRefused || (isRefusal(value) && value !== whole[0]!.results[0]?.value);
+  const { isRefused, value } = firstOf(results);
+  const hasFailed = isRefused || (isRefusal(value) && value !== firstOf(whole).results[0]?.value);
   const allowed = results.length === 1 && hasFailed ? [...whole, NOTHING] : whole;
   const matches = allowed.map((reference) => match(comparison, outcome, reference));
   if (matches.some(({ differences }) => lasting(differences).length === 0)) return undefined;
-  return { kind: results.length > 1 ? 'repeated' : 'half-finished', ...matches[0]! };
+  return { kind: results.length > 1 ? 'repeated' : 'half-finished', ...firstOf(matches) };
 }
 
 /** The columns that differ, if the differences are other values in the same number of rows. */
 export function changedColumns(differences: readonly Difference[]): readonly string[] | undefined {
   if (differences.reduce((sum, { count }) => sum + count, 0) !== 0) return undefined;
-  const sums = new Map<string, readonly [label: string, count: number]>();
-  for (const { columns, count } of differences)
-    for (const [label, text] of columns)
-      sums.set(`${label}\0${text}`, [label, count + (sums.get(`${label}\0${text}`)?.[1] ?? 0)]);
-  return [...new Set([...sums.values()].flatMap(([label, count]) => (count === 0 ? [] : [label])))];
+  const cells = differences.flatMap(({ columns, count }) => columns.map(([label, text]) => ({ label, text, count })));
+  // A value that one outcome has as often as the other cancels out.
+  const unbalanced = [...groupBy(cells, ({ label, text }) => `${label}\0${text}`).values()].filter(
+    (alike) => alike.reduce((sum, { count }) => sum + count, 0) !== 0,
+  );
+  return [...new Set(unbalanced.map(([{ label }]) => label))];
 }
 
 /** Names the columns that differ, or else the tables, as `accept` does. */
@@ -101,6 +108,7 @@ function match(comparison: Comparison, { rows }: Outcome, nearest: Reference): M
   return { nearest, differences: comparison.differences(rows, nearest.rows) };
 }
 
+/** Whether a returned value looks like `false`, `409` or `{ "error": … }`. */
 function isRefusal(json: string | undefined): boolean {
   return /^(false|null|0|[45]\d\d)$|"errors?":(?!null|false|0|""|\[])|"(ok|success)":false/.test(json ?? '');
 }

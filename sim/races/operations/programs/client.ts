@@ -1,4 +1,5 @@
 // Runs inside a simulated process. Loads a test file, runs the setup of one of its tests, and then operations on command.
+
 import { inspect } from 'node:util';
 import { loadDefinition } from '../../../process/inline-client/test-api.js';
 import { observe } from '../../../process/observe.js';
@@ -45,18 +46,18 @@ function jsonOf(value: unknown): string {
 const { setup, operations } = await loadDefinition<OperationsDefinition>();
 const state = await setup?.();
 
-async function run(name: string): Promise<Ending> {
-  const operation = operations[name]!;
+async function run(operation: OperationsDefinition['operations'][string]): Promise<Ending> {
   return endingOf(await (typeof operation === 'function' ? operation(state) : operation.run(state)));
 }
 
 process.on('message', (command: Command) => {
   if ('observe' in command) return observe(command.observe);
   const { operation, slot, replica } = command;
-  if (!Object.hasOwn(operations, operation))
+  const definition = Object.hasOwn(operations, operation) ? operations[operation] : undefined;
+  if (definition === undefined)
     throw new Error(`the operation ${operation} was missing when the test file was loaded again`);
   void currentReplica
-    .run(replica, run, operation)
+    .run(replica, run, definition)
     .catch(refusalOf)
     .then((ending) => observe<Result>({ type: 'operation-ended', operation, slot, ...ending }));
 });

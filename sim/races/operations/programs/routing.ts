@@ -1,4 +1,5 @@
-// Runs inside the client's process. Sends the connections of an operation to one replica of each server.
+// Runs inside the client's process. Sends the connections of an operation to one replica of each server: with
+// `currentReplica` set to 2, the host name `api` resolves to `api-2`.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import dns from 'node:dns';
 import http from 'node:http';
@@ -32,6 +33,8 @@ globalThis.fetch = (input, init) => {
   const pools = [2, 1].map((version): unknown =>
     Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`)),
   );
-  secondPool ??= Reflect.construct(pools.find(Boolean)!.constructor, []);
+  const defaultPool = pools.find(Boolean);
+  if (!defaultPool) throw new Error('the connection pool of fetch is missing');
+  secondPool ??= Reflect.construct(defaultPool.constructor, []);
   return fetch(input, { dispatcher: secondPool, ...init } as RequestInit);
 };

@@ -1,4 +1,5 @@
-// Runs inside the process of a sink, before its main module. Observes the requests that may change something.
+// A sink is a server that stands for an outside service, such as a payment provider. This module runs inside its process,
+// before its main module, and observes the requests that may change something. They are part of a trial's outcome.
 import { Buffer } from 'node:buffer';
 import { subscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage } from 'node:http';
@@ -19,7 +20,10 @@ subscribe('http.server.request.start', (message) => {
   request.push = (chunk: Buffer | null): boolean => {
     if (chunk === null)
       observe<SinkRequest>({
-        ...{ type: 'sink-request', method, url, body: Buffer.concat(chunks).toString('utf8', 0, BODY_BYTES_MAX) },
+        type: 'sink-request',
+        method,
+        url,
+        body: Buffer.concat(chunks).toString('utf8', 0, BODY_BYTES_MAX),
         isForm: headers['content-type']?.includes('urlencoded') === true,
         idempotencyKey: String(headers['idempotency-key'] ?? headers['x-idempotency-key'] ?? ''),
       });

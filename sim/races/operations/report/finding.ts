@@ -1,3 +1,4 @@
+// Turns a trial with a wrong outcome into the text of a finding: a summary, the wrong rows, and the statements behind them.
 import type { AccessLog } from '../../access/access.js';
 import type { Cause } from '../../access/cause.js';
 import { Table } from '../../cause/table.js';
@@ -64,6 +65,7 @@ export async function describeFinding(
   const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
   const { interruption } = run.trial;
   const line = lineOf(interruptedAccess(run, accesses));
+  // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
   const statement = interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1').replace(/^WITH /, 'a statement on ');
   const place = run.interrupted ? `${statement}${line === undefined ? '' : ` (${line})`}` : '';
   const headings = {
@@ -86,7 +88,10 @@ export async function describeFinding(
   table.mark(...shown.slice(0, 1));
   table.add(...shown);
   const saved: Cause = {
-    ...{ property: PROPERTY, summary: printable(summaryOf(suspect)), notes, ...table.finish() },
+    property: PROPERTY,
+    summary: printable(summaryOf(suspect)),
+    notes,
+    ...table.finish(),
     kind: interruption === undefined || interruption.kind === 'hold' ? 'race' : 'fault',
   };
   const details = [...notes, ...lines, ...(await keep(kind === 'error' || shown.length === 0 ? undefined : saved))];
@@ -123,8 +128,11 @@ function resultsOf({ results }: Outcome): string {
 function rowLines(differences: readonly Difference[]): readonly string[] {
   const lines = [...byName(differences)].flatMap(([name, rows]) => {
     const changed = new Set(changedColumns(rows));
-    const rankOf = ([label, text]: readonly [string, string]): number =>
-      changed.has(label) ? 0 : /^(<.*>|null)$/.test(text) ? 2 : 1;
+    const rankOf = ([label, text]: readonly [string, string]): number => {
+      if (changed.has(label)) return 0;
+      const isMaskedOrNull = /^(<.*>|null)$/.test(text);
+      return isMaskedOrNull ? 2 : 1;
+    };
     return rows
       .toSorted((a, b) => b.count - a.count)
       .map(({ columns, count }) => {

@@ -1,4 +1,5 @@
-import { groupBy } from '../../search/timeline.js';
+// Formats the result of a test with `operations`: the findings by cause, the warnings, and a table of what was tried.
+import { firstOf, groupBy, itemAt } from '../../lists.js';
 import { printable, type Finding } from './finding.js';
 
 /** What was tried for one check. */
@@ -73,48 +74,40 @@ function groupLines(heading: string, findings: readonly Finding[]): readonly str
   ];
 }
 
-function tableLines({
-  operations,
-  coverage,
-  findings,
-  acceptedFindings,
-  hasReplicas,
-  tested,
-  unchecked,
-}: SearchResult): readonly string[] {
-  const cellOf = (check: string): string => {
-    if (unchecked.has(check)) return '!';
-    if (!coverage.has(check)) return '-';
-    const { trials, missed, usedFreshBoots } = coverage.get(check)!;
-    const own = findings.filter(({ name }) => name === check);
-    const mark = own.some(({ isFailure }) => isFailure)
-      ? '!'
-      : own.length > 0
-        ? '?'
-        : acceptedFindings.has(check)
-          ? 'a'
-          : '';
-    return `${missed > 0 ? `${trials - missed}/` : ''}${trials}${usedFreshBoots ? 'b' : ''}${mark}`;
-  };
+/** A cell such as `3/4b!`: three of four trials reached their statement, and `MARKS` explains the rest. */
+function cellOf(check: string, { coverage, findings, acceptedFindings, unchecked }: SearchResult): string {
+  if (unchecked.has(check)) return '!';
+  const tried = coverage.get(check);
+  if (tried === undefined) return '-';
+  const { trials, missed, usedFreshBoots } = tried;
+  const text = `${missed > 0 ? `${trials - missed}/` : ''}${trials}${usedFreshBoots ? 'b' : ''}`;
+  const own = findings.filter(({ name }) => name === check);
+  if (own.some(({ isFailure }) => isFailure)) return `${text}!`;
+  if (own.length > 0) return `${text}?`;
+  return acceptedFindings.has(check) ? `${text}a` : text;
+}
+
+function tableLines(result: SearchResult): readonly string[] {
+  const { operations, coverage, hasReplicas, tested } = result;
   const names = operations.map(({ name }) => name);
   const extras = ['interrupted', 'repeated'].filter((extra) => names.some((name) => coverage.has(`${name} ${extra}`)));
   const cells = names.map((name, row) => [
-    ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`))),
-    ...extras.map((extra) => cellOf(`${name} ${extra}`)),
+    ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`, result))),
+    ...extras.map((extra) => cellOf(`${name} ${extra}`, result)),
   ]);
   const rows = [
     ['', '', ...names.map((_, index) => `#${index + 1}`), ...extras],
     ...names.map((name, index) => [
       `#${index + 1}`,
       tested.size === 0 || tested.has(name) ? name : `${name} (tested nothing)`,
-      ...cells[index]!,
+      ...itemAt(cells, index),
     ]),
   ];
-  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
+  const widths = firstOf(rows).map((_, column) => Math.max(...rows.map((row) => itemAt(row, column).length)));
   const legend = Object.entries(MARKS).filter(([mark]) => cells.join().includes(mark));
   return [
     `Interleavings tried for each pair, on one replica${hasReplicas ? ' and across two' : ' (set replicas: 2 to try two)'}:`,
-    ...rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(widths[column]!)).join(' ')}`.trimEnd()),
+    ...rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(itemAt(widths, column))).join(' ')}`.trimEnd()),
     ...(legend.length > 0 ? [`  ${legend.map((entry) => entry.join(' ')).join('; ')}`] : []),
   ];
 }

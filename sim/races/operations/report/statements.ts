@@ -1,9 +1,11 @@
+// Chooses the statements that explain a finding, and prints them side by side, in one column for each operation.
 import type { Access } from '../../access/access.js';
-import { changesData, isWrite } from '../../access/conflicts.js';
+import { changesData, endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
 import type { Trial, TrialRun } from '../trials/trial.js';
+import { required } from '../../required.js';
 
 /** Consecutive lines in the column of a statement. */
 interface Entry {
@@ -14,6 +16,8 @@ interface Entry {
 
 const COLUMN_WIDTH = 62;
 const STATEMENTS_MAX = 10;
+/** Statements with lower ranks are shown first. */
+const RANK = Object.freeze({ interrupted: 0, waiting: 1, onWrongTable: 2, other: 3 });
 const NOTES = { hold: 'was delayed', reset: 'was lost', crash: 'was sent, and the server crashed' };
 
 /** The application's line, without most of its folders. */
@@ -22,7 +26,8 @@ export function lineOf(access: Access | undefined): string | undefined {
 }
 
 function noteOf({ interruption }: Trial, subject: string): string {
-  return `${interruption!.place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[interruption!.kind]}`;
+  const { place, kind } = required(interruption, 'the interruption of an interrupted trial');
+  return `${place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[kind]}`;
 }
 
 function wrapped(text: string, width: number, lines: number): readonly string[] {
@@ -32,15 +37,15 @@ function wrapped(text: string, width: number, lines: number): readonly string[] 
 }
 
 export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: readonly Access[]): Access | undefined {
-  const offsetOf = (access: Access): number | undefined =>
-    (trial.interruption?.place.isReply ? access.reply : access)?.offset;
-  return accesses.find(
-    (access) => access.connection === interrupted?.connection && offsetOf(access)! >= interrupted.offset,
-  );
+  if (interrupted === undefined) return undefined;
+  return accesses.find((access) => {
+    const offset = trial.interruption?.place.isReply ? access.reply?.offset : access.offset;
+    return access.connection === interrupted.connection && offset !== undefined && offset >= interrupted.offset;
+  });
 }
 
 /** Whether the statement comes from a job or background work, including a poller that `setup` started. */
-function isUnasked({ work }: Access, { startMs }: TrialRun): boolean {
+function isBackground({ work }: Access, { startMs }: TrialRun): boolean {
   return work.node !== CLIENT && (work.kind !== 'request' || work.started.atUs < startMs * 1000);
 }
 
@@ -51,14 +56,15 @@ function withoutPollers(
   tables: ReadonlySet<string>,
   polls: ReadonlySet<string>,
 ): readonly Access[] {
-  const marked = interruptedAccess(run, accesses);
+  const faultedAccess = interruptedAccess(run, accesses);
   // After a race between requests, a poller that sees their rows sends statements that it does not send while idle.
-  const endMs = marked && !isUnasked(marked, run) ? Math.max(...run.spans.map((span) => span.endMs)) : Infinity;
+  const endMs =
+    faultedAccess && !isBackground(faultedAccess, run) ? Math.max(...run.spans.map((span) => span.endMs)) : Infinity;
   const isInvolved = (access: Access): boolean =>
-    access.shape === marked?.shape || (!polls.has(access.shape) && changesAny(access, tables));
+    access.shape === faultedAccess?.shape || (!polls.has(access.shape) && changesAny(access, tables));
   const involved = new Set(accesses.filter(isInvolved).map(({ work }) => work.id));
   return accesses.filter((access) => {
-    if (access === marked || !isUnasked(access, run)) return true;
+    if (access === faultedAccess || !isBackground(access, run)) return true;
     const { shape, work, sent, reply } = access;
     if (!polls.has(shape)) return involved.has(work.id) || sent.atUs < endMs * 1000;
     return involved.has(work.id) && (reply?.isEmpty !== true || endsTransaction(access));
@@ -69,27 +75,26 @@ function changesAny({ touches }: Access, tables: ReadonlySet<string>): boolean {
   return touches.some((touch) => changesData(touch) && tables.has(touch.name));
 }
 
-function endsTransaction({ id, transaction }: Access): boolean {
-  return transaction?.last === id;
-}
-
 /** Picks the statements that explain the wrong rows, and the ends of their transactions. */
 function select(
   run: TrialRun,
   columns: readonly (readonly Access[])[],
-  marked: Access | undefined,
+  faultedAccess: Access | undefined,
   tables: ReadonlySet<string>,
 ): readonly Access[] {
   const isRace = run.trial.interruption?.kind === 'hold' || run.trial.startsTogether;
-  const rankOf = (access: Access): number =>
-    access === marked ? 0 : access.wait ? 1 : access.touches.some(({ name }) => tables.has(name)) ? 2 : 3;
+  const rankOf = (access: Access): number => {
+    if (access === faultedAccess) return RANK.interrupted;
+    if (access.wait) return RANK.waiting;
+    return access.touches.some(({ name }) => tables.has(name)) ? RANK.onWrongTable : RANK.other;
+  };
   const candidates = columns.flatMap((own, column) => {
     const rivals = new ConflictIndex(columns[1 - column] ?? []);
     // The inserts of duplicate rows need not conflict with anything.
     const races = (access: Access): boolean => changesAny(access, tables) || rivals.conflictsWith(access);
-    return own.filter((access) => rankOf(access) < 2 || (isRace ? races(access) : isWrite(access)));
+    return own.filter((access) => rankOf(access) <= RANK.waiting || (isRace ? races(access) : isWrite(access)));
   });
-  const essential = candidates.filter((access) => rankOf(access) < 3).length;
+  const essential = candidates.filter((access) => rankOf(access) < RANK.other).length;
   // If not all fit, two reads and two writes of the wrong rows say more by themselves.
   const count =
     candidates.length > STATEMENTS_MAX && essential >= 4 ? Math.min(essential, STATEMENTS_MAX) : STATEMENTS_MAX;
@@ -111,6 +116,7 @@ function entriesOf(
 ): readonly Entry[] {
   const { wait, reply, transaction, session } = access;
   const comment = [lineOf(access), ...notes].filter(Boolean).join(', ');
+  // The quotes and long lists of columns that an ORM writes would fill the column.
   const text = access.text
     .replace(/('[^']*')|(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1$2')
     .replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
@@ -118,7 +124,9 @@ function entriesOf(
     ...(comment ? [`-- ${comment}`] : []),
     ...wrapped(text, width - 1, Math.max(2, Math.floor((2 * STATEMENTS_MAX) / shown.length))),
   ];
-  const [order, end, result] = [orderOf(access), reply?.sent.order ?? Infinity, reply?.text ?? 'no reply'];
+  const order = orderOf(access);
+  const end = reply?.sent.order ?? Infinity;
+  const result = reply?.text ?? 'no reply';
   const commits =
     reply !== undefined && !reply.errorCode && !reply.isEmpty && isWrite(access) && transaction === undefined;
   const isOverlapped = shown.some(
@@ -151,14 +159,15 @@ export function sideBySide(
     tables,
     polls,
   );
-  const firstWork = accesses.find((access) => !isUnasked(access, run))?.work;
-  const marked = interruptedAccess(run, accesses);
-  const columnOf = ({ work }: Access): number =>
-    Number(
-      trial.startsTogether ? work.id !== firstWork?.id : work.started.atUs >= (spans[1]?.startMs ?? Infinity) * 1000,
-    );
+  const firstWork = accesses.find((access) => !isBackground(access, run))?.work;
+  const faultedAccess = interruptedAccess(run, accesses);
+  const secondStartUs = (spans[1]?.startMs ?? Infinity) * 1000;
+  const columnOf = ({ work }: Access): number => {
+    const isSecond = trial.startsTogether ? work.id !== firstWork?.id : work.started.atUs >= secondStartUs;
+    return isSecond ? 1 : 0;
+  };
   const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
-  const shown = select(run, columns, marked, tables);
+  const shown = select(run, columns, faultedAccess, tables);
   if (shown.length === 0) return { shown, lines: [] };
 
   const width = (COLUMN_WIDTH * 2) / spans.length;
@@ -168,7 +177,7 @@ export function sideBySide(
       .join(' | ')
       .trimEnd();
   const titles = columns.map((own, column) => {
-    const { work } = own.find((access) => access.work.kind === 'request' && !isUnasked(access, run)) ?? {};
+    const { work } = own.find((access) => access.work.kind === 'request' && !isBackground(access, run)) ?? {};
     const parts = [trial.startsTogether ? '' : trial.operations[column], work && `${work.label} on ${work.node}`];
     return parts.filter(Boolean).join(': ');
   });
@@ -176,8 +185,8 @@ export function sideBySide(
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
     .flatMap((access) => {
       const { kind, node } = access.work;
-      const owner = isUnasked(access, run) && `${kind === 'job' ? 'a job' : 'background work'} on ${node}`;
-      return entriesOf(access, shown, [owner, access === marked && noteOf(trial, 'this')], width);
+      const owner = isBackground(access, run) && `${kind === 'job' ? 'a job' : 'background work'} on ${node}`;
+      return entriesOf(access, shown, [owner, access === faultedAccess && noteOf(trial, 'this')], width);
     })
     .sort((a, b) => a.order - b.order)
     .flatMap(({ access, cells }) =>
@@ -185,6 +194,6 @@ export function sideBySide(
     );
   const folded = accesses.length - shown.length;
   const other =
-    run.interrupted && !marked ? [noteOf(trial, `the request to ${trial.interruption!.place.subject}`)] : [];
+    run.interrupted && !faultedAccess ? [noteOf(trial, `the request to ${trial.interruption?.place.subject}`)] : [];
   return { shown, lines: [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])] };
 }

@@ -18,10 +18,15 @@ import type { Command } from '../programs/protocol.js';
 import type { Verdict } from '../scenario.js';
 
 const SEED = 1;
+/** A varied boot skips this many values of each sequence, so that its new ids differ from those of other boots. */
+const VARIED_SKIPPED_IDS = 7;
 const SETUP_MS_MAX = 3_600_000;
 const REPORT_MS_MAX = 60_000;
 
-/** Running servers and their client. Its methods advance the simulation, so call them inside `fromEventLoop`. */
+/**
+ * One start of the servers and their client, on which many trials can run. Its methods advance the simulation, so call them
+ * inside `fromEventLoop`.
+ */
 export class Boot {
   readonly run: SteeredRun;
   readonly setup: Setup;
@@ -36,16 +41,21 @@ export class Boot {
     scenario: Scenario,
     readonly isRecorded: boolean,
   ) {
-    const setup = (this.setup = drawSetup(scenario, SEED, {}));
+    const setup = drawSetup(scenario, SEED, {});
+    this.setup = setup;
     this.collector = new Collector(setup);
     this.databases = setup.nodes.filter((node) => databaseOf(scenario, node)).map(({ id }) => id);
     const collects = () => ({ observe: (record: ObservedRecord) => void this.collector.observe(record) });
     const properties = { always: { ...(isRecorded && scenario.properties.always), collects } };
+    const machineRandom = (_name: string, own: Random): Random => {
+      this.randoms.push(own);
+      return own;
+    };
     this.run = new SteeredRun(
       { ...scenario, properties },
       { seed: SEED, setup },
       { keepAccesses: true, omitOwners: !isRecorded, keepTrace: isRecorded, narrate: isRecorded },
-      { calendar: createCalendar(), machineRandom: (_name, own) => this.randoms[this.randoms.push(own) - 1]! },
+      { calendar: createCalendar(), machineRandom },
       (activity) => this.note(activity),
     );
   }
@@ -57,7 +67,7 @@ export class Boot {
       return this.failure() ?? `setup() did not return within an hour of simulated time: ${run.waitsOf(CLIENT)}`;
     run.runFor(Math.max(healMs, untilMs - run.nowMs));
 
-    this.require({ changes: 'start', skippedIds: isVaried ? 7 : 0 });
+    this.require({ changes: 'start', skippedIds: isVaried ? VARIED_SKIPPED_IDS : 0 });
     return this.failure();
   }
 
@@ -104,6 +114,7 @@ export class Boot {
     if (error !== undefined && !this.run.hasStopped) throw new InvalidRun(`cannot follow the changes of ${error}`);
   }
 
+  /** Sends a request to the change log of each database, and waits for all. Returns the first error. */
   private ask(request: ChangeRequest): string | undefined {
     const { databases, collector } = this;
     for (const node of databases) this.send(node, request);

@@ -1,6 +1,6 @@
 import type { Access, Touch } from '../../access/access.js';
 import { touchesConflict } from '../../access/conflicts.js';
-import { groupBy } from '../../search/timeline.js';
+import { groupBy } from '../../lists.js';
 
 type Footprint = Pick<Access, 'database' | 'touches'>;
 
@@ -26,9 +26,13 @@ export class ConflictIndex {
       for (const { rows = {}, ...touch } of touches) {
         const columns = Object.keys(rows);
         const key = JSON.stringify([database, touch, columns]);
-        if (!groups.has(key))
-          groups.set(key, { database, touch, values: new Map(columns.map((column) => [column, new Set()])) });
-        for (const [column, known] of groups.get(key)!.values) for (const value of rows[column]!) known.add(value);
+        const group = groups.get(key) ?? {
+          database,
+          touch,
+          values: new Map(columns.map((column) => [column, new Set<string>()])),
+        };
+        groups.set(key, group);
+        for (const [column, known] of group.values) for (const value of rows[column] ?? []) known.add(value);
       }
     }
     this.all = [...groups.values()];
@@ -37,13 +41,12 @@ export class ConflictIndex {
 
   conflictsWith({ database, touches }: Footprint): boolean {
     const { all, byName } = this;
-    return touches.some((touch) =>
-      (isWide(touch) ? [all] : [byName.get(touch.name), byName.get(undefined)]).some((groups) =>
-        groups?.some(
-          (group) => group.database === database && touchesConflict(touch, group.touch) && sharesRows(touch, group),
-        ),
-      ),
-    );
+    return touches.some((touch) => {
+      const candidates = isWide(touch) ? [all] : [byName.get(touch.name), byName.get(undefined)];
+      const conflicts = (group: Group): boolean =>
+        group.database === database && touchesConflict(touch, group.touch) && sharesRows(touch, group);
+      return candidates.some((groups) => groups?.some(conflicts));
+    });
   }
 }
 
@@ -52,7 +55,8 @@ function isWide({ kind, isPrefix }: Touch): boolean {
 }
 
 function sharesRows({ rows = {} }: Touch, { values }: Group): boolean {
-  return Object.entries(rows).every(
-    ([column, own]) => !values.has(column) || own.some((value) => values.get(column)!.has(value)),
-  );
+  return Object.entries(rows).every(([column, own]) => {
+    const known = values.get(column);
+    return known === undefined || own.some((value) => known.has(value));
+  });
 }

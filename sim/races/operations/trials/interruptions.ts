@@ -1,8 +1,10 @@
-// Derives the places at which to interrupt an operation from its serial runs.
+// Derives the places at which to interrupt an operation from its serial runs. If `pay` sends a SELECT and an UPDATE that both
+// conflict with `refund`, one trial holds that UPDATE while `refund` runs.
 import type { Access } from '../../access/access.js';
 import { isWrite, readsWriteOf } from '../../access/conflicts.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
-import { groupBy, timelineOf } from '../../search/timeline.js';
+import { timelineOf } from '../../search/timeline.js';
+import { groupBy, itemAt } from '../../lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Interruption, Place, TrialRun } from './trial.js';
 
@@ -20,9 +22,12 @@ const COLD_START_MS = 100;
 /** A longer hold would mostly test the drivers' timeouts. */
 const BACKGROUND_WAIT_MS_MAX = 4_000;
 
-/** @param polls The shapes of the statements that idle servers send. */
+/**
+ * The steps of a serial run's first (`slot` 0) or second operation.
+ * @param polls The shapes of the statements that idle servers send.
+ */
 export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
-  const { messages, endMs } = spans[slot]!;
+  const { messages, endMs } = itemAt(spans, slot);
   const endUs = (spans[slot + 1]?.startMs ?? Infinity) * 1000;
   const own = accesses.filter(
     ({ shape, reply, sent }) => sent.atUs < endUs && (!polls.has(shape) || reply?.isEmpty === false),
@@ -59,12 +64,9 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   );
   const rivalCommits = rival.steps[0].filter(commitsItself);
   // A lock in Redis must not expire during the hold.
-  const limitMs = steps
-    .flatMap(({ accesses }) => accesses)
-    .reduce(
-      (least, { expiry }) => Math.min(least, Math.ceil((expiry?.afterMs || Infinity) / 2)),
-      COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX),
-    );
+  const lifetimesMs = steps.flatMap(({ accesses }) => accesses).flatMap(({ expiry }) => expiry?.afterMs ?? []);
+  const neededMs = COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX);
+  const limitMs = lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / 2)), neededMs);
   return withoutMiddleRounds(contested).flatMap((step, index): Interruption[] => {
     const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
     // One statement can race with another that starts before it has committed.
@@ -73,7 +75,8 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
     if (index === 0) return meetings;
     if (isAcross || !usesRedis(step)) return [hold, ...meetings];
     // The rival's commands would queue behind a held one, because a replica has one connection to Redis.
-    return [{ ...hold, place: { ...steps[steps.indexOf(step) - 1]!.place, isReply: true } }];
+    const previous = itemAt(steps, steps.indexOf(step) - 1);
+    return [{ ...hold, place: { ...previous.place, isReply: true } }];
   });
 }
 
@@ -102,14 +105,14 @@ function footprintOf({ peer, accesses }: Step): Pick<Access, 'database' | 'touch
 }
 
 function mayOverlap(a: Step, b: Step): boolean {
-  const [one, other] = [footprintOf(a), footprintOf(b)];
-  return readsWriteOf(one, other) || readsWriteOf(other, one);
+  return readsWriteOf(footprintOf(a), footprintOf(b)) || readsWriteOf(footprintOf(b), footprintOf(a));
 }
 
 function usesRedis({ accesses }: Step): boolean {
   return accesses.some(({ touches }) => touches.some(({ kind }) => kind === 'key'));
 }
 
+/** Whether it is an SQL write that needs no later message to commit. */
 function commitsItself(step: Step): boolean {
   const isWhole = ({ transaction }: Access): boolean =>
     !transaction || step.accesses.some(({ id }) => id === transaction.first);

@@ -1,8 +1,12 @@
+// Runs trials, and boots the servers whenever that is needed. A boot is slow, so most trials reuse one after its databases have
+// been restored. The servers' memory is not restored, so a doubtful result is checked on a fresh boot.
 import type { Row } from '../../changes/change-log.js';
 import { fromEventLoop } from '../../../process/microtasks.js';
 import type { RunResult } from '../../../run.js';
 import type { Scenario } from '../../../scenario.js';
-import type { Verdict } from '../scenario.js';
+import { EPOCH_MS, type Verdict } from '../scenario.js';
+import { lastOf } from '../../lists.js';
+import { required } from '../../required.js';
 import { Boot } from './boot.js';
 import { TrialRunner } from './trial-runner.js';
 import type { Trial, TrialRun } from './trial.js';
@@ -23,7 +27,6 @@ const GROWTH_FACTOR = 1.5;
 /** Trials on fresh boots have become longer, so they cannot be compared with the earlier ones. */
 export class TrialsLengthened extends Error {}
 
-/** Runs trials, and boots the servers whenever that is needed. */
 export class Lab {
   boots = 0;
   trials = 0;
@@ -34,7 +37,8 @@ export class Lab {
   /** Changes before this time count as part of `setup`. */
   private setupUntilMs = 0;
   private boot: Boot | undefined;
-  private usableUntilMs = 0;
+  /** Undefined if the current boot must not run another trial. */
+  private usableUntilMs: number | undefined;
   /** The longest time from each operation's return to its last write. */
   private readonly lagsMs = new Map<string, number>();
 
@@ -81,12 +85,13 @@ export class Lab {
       };
       this.trials++;
       this.trialsOfBoot++;
-      const run = new TrialRunner(this.boot!, trial, waits).run();
+      const run = new TrialRunner(this.currentBoot, trial, waits).run();
       if (run.failure !== undefined) this.retire();
       return run;
     });
   }
 
+  /** How long to wait for the background work of these operations. */
   settleMs(...operations: string[]): number {
     const lagMs = operations.reduce((sum, name) => sum + (this.lagsMs.get(name) ?? 0), 0);
     return Math.min(this.healMs, Math.ceil(SETTLE_MS_MIN + SETTLE_FACTOR * lagMs));
@@ -94,8 +99,8 @@ export class Lab {
 
   /** Learns how long to wait for the last operation of a serial trial that wrote these rows. */
   noteWrites({ trial, spans }: TrialRun, rows: readonly Row[]): void {
-    const name = trial.operations.at(-1)!;
-    const endMs = this.boot!.setup.epochMs! + spans.at(-1)!.endMs;
+    const name = lastOf(trial.operations);
+    const endMs = EPOCH_MS + lastOf(spans).endMs;
     const lagMs = rows.reduce((most, { writtenMs = 0 }) => Math.max(most, writtenMs - endMs), 0);
     this.lagsMs.set(name, Math.max(lagMs, this.lagsMs.get(name) ?? 0));
   }
@@ -106,17 +111,17 @@ export class Lab {
 
   /** Says why connections have failed on the current boot. */
   advice(): readonly string[] {
-    return this.boot!.run.advice();
+    return this.currentBoot.run.advice();
   }
 
   /** Ends the recorded boot with a violation. */
   fail(verdict: Verdict): Promise<RunResult> {
-    return fromEventLoop(() => this.boot!.fail(verdict));
+    return fromEventLoop(() => this.currentBoot.fail(verdict));
   }
 
   /** The next trial gets a new boot. */
   retire(): void {
-    this.usableUntilMs = 0;
+    this.usableUntilMs = undefined;
   }
 
   close(): void {
@@ -124,13 +129,18 @@ export class Lab {
     this.boot = undefined;
   }
 
-  private restore(): boolean {
-    const { boot } = this;
-    return (
-      boot !== undefined && boot.run.nowMs < this.usableUntilMs && this.trialsOfBoot < BOOT_MAX.trials && boot.restore()
-    );
+  private get currentBoot(): Boot {
+    return required(this.boot, 'the current boot');
   }
 
+  /** Prepares the current boot for another trial. Returns false if a new boot is needed. */
+  private restore(): boolean {
+    const { boot, usableUntilMs } = this;
+    if (boot === undefined || usableUntilMs === undefined) return false;
+    return boot.run.nowMs < usableUntilMs && this.trialsOfBoot < BOOT_MAX.trials && boot.restore();
+  }
+
+  /** Boots the servers and runs `setup`. Returns any failure. */
   private start(isVaried: boolean, kind: BootKind): string | undefined {
     this.close();
     this.boots++;
@@ -143,7 +153,7 @@ export class Lab {
     }
     if (isVaried) this.boot.vary();
     const lifeMs = Math.max(BOOT_MAX.ms, 10 * this.healMs);
-    this.usableUntilMs = kind !== 'recorded' && failure === undefined ? this.boot.run.nowMs + lifeMs : 0;
+    this.usableUntilMs = kind !== 'recorded' && failure === undefined ? this.boot.run.nowMs + lifeMs : undefined;
     return failure;
   }
 }

@@ -1,7 +1,8 @@
-// A periodic job can run between two serial operations, but only after both concurrent ones. That difference is no race.
+// Adds the serial order in which a periodic job runs after both operations. A serial trial pauses between its operations, so a
+// job that sums up new orders every second runs twice. After two concurrent operations it runs once. That difference is no race.
 import type { Access } from '../../access/access.js';
 import { isWrite } from '../../access/conflicts.js';
-import { groupBy } from '../../search/timeline.js';
+import { firstOf, groupBy, lastOf, type NonEmpty } from '../../lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Trial, TrialRun } from './trial.js';
 
@@ -34,7 +35,7 @@ export async function runWithJobLast(
     const alone = await record({ operations: serial.trial.operations.slice(0, 1), timing: { delayMs, pauseMs: 0 } });
     const first = roundsOf(alone.accesses, polls);
     if (!first.some(({ isPeriodic }) => isPeriodic)) return undefined;
-    const pauseMs = Math.max(0, ownEndMs(first) - alone.spans[0]!.endMs);
+    const pauseMs = Math.max(0, ownEndMs(first) - firstOf(alone.spans).endMs);
     const run = await record({ ...serial.trial, timing: { delayMs, pauseMs } });
     if (run.failure !== undefined) return undefined;
     const rounds = roundsOf(run.accesses, polls);
@@ -49,8 +50,8 @@ export async function runWithJobLast(
 
 /** Whether a poller may have changed data during the pause of a serial order. */
 function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: ReadonlySet<string>): boolean {
-  if (second === undefined) return false;
-  const paused = accesses.filter(({ sent }) => sent.atUs > first!.endMs * 1000 && sent.atUs < second.startMs * 1000);
+  if (first === undefined || second === undefined) return false;
+  const paused = accesses.filter(({ sent }) => sent.atUs > first.endMs * 1000 && sent.atUs < second.startMs * 1000);
   return paused.some(({ shape }) => polls.has(shape)) && paused.some(hasWritten);
 }
 
@@ -89,12 +90,15 @@ function roundsOf(all: readonly Access[], polls: ReadonlySet<string>): readonly 
   const busyUntilMs = new Map<string, number>();
   return [...groupBy(statements, ({ work }) => work.id).values()]
     .flatMap(splitLoop)
-    .sort((a, b) => a[0]!.sent.order - b[0]!.sent.order)
+    .sort((a, b) => a[0].sent.order - b[0].sent.order)
     .map((accesses): Round => {
-      const [first, last] = [accesses[0]!, accesses.at(-1)!];
+      const [first] = accesses;
+      const last = lastOf(accesses);
       const { kind, node } = first.work;
-      const [startMs, endMs] = [first.sent.atUs / 1000, Math.ceil((last.reply ?? last).sent.atUs / 1000) + MARGIN_MS];
-      const [onlyPolls, untilMs] = [accesses.every(isPoll), busyUntilMs.get(node) ?? 0];
+      const startMs = first.sent.atUs / 1000;
+      const endMs = Math.ceil((last.reply ?? last).sent.atUs / 1000) + MARGIN_MS;
+      const onlyPolls = accesses.every(isPoll);
+      const untilMs = busyUntilMs.get(node) ?? 0;
       const isPeriodic = kind === 'background' ? isPoll(first) || startMs < untilMs : kind === 'job' && onlyPolls;
       if (isPeriodic && !onlyPolls) busyUntilMs.set(node, Math.max(untilMs, endMs));
       return { accesses, isPeriodic, startMs, endMs };
@@ -103,10 +107,15 @@ function roundsOf(all: readonly Access[], polls: ReadonlySet<string>): readonly 
 }
 
 /** A background loop starts a new round whenever it repeats its first statement. */
-function splitLoop(chain: readonly Access[]): Access[][] {
-  const { work, shape } = chain[0]!;
-  let number = 0;
-  return [...groupBy(chain, (one) => (work.kind === 'background' && one.shape === shape ? ++number : number)).values()];
+function splitLoop(chain: NonEmpty<Access>): NonEmpty<Access>[] {
+  const [{ work, shape }] = chain;
+  if (work.kind !== 'background') return [chain];
+  const rounds: NonEmpty<Access>[] = [];
+  for (const access of chain) {
+    if (access.shape === shape) rounds.push([access]);
+    else lastOf(rounds).push(access);
+  }
+  return rounds;
 }
 
 /** Whether a periodic round overlapped with conflicting work. Rounds that take turns under a lock do not overlap. */
@@ -124,12 +133,12 @@ function mayHaveRaced(rounds: readonly Round[]): boolean {
 
 /** A round that first waits for a lock starts when it has that lock. */
 function startOrder({ accesses }: Round): number {
-  const first = accesses[0]!;
+  const first = firstOf(accesses);
   return ((first.wait && !hasWritten(first) ? first.reply?.sent : first.started) ?? first.sent).order;
 }
 
 /** `COMMIT` may release its locks before it replies. */
 function endOrder({ accesses }: Round): number {
-  const last = accesses.at(-1)!;
+  const last = lastOf(accesses);
   return (last.wait || hasWritten(last) ? last.reply?.sent : last.started)?.order ?? Infinity;
 }

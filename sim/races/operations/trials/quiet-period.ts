@@ -1,5 +1,7 @@
-// A job that runs between two serial operations, but after both concurrent ones, would look like a race.
-import { groupBy } from '../../search/timeline.js';
+// Chooses the simulated time at which trials start, so that no rare job runs during them. A job that runs between two serial
+// operations, but after both concurrent ones, would look like a race. If the idle servers clean up at 15 s and at 75 s, trials
+// of 24 s start at 16 s. A poller never pauses for that long, so it cannot be avoided.
+import { firstOf, groupBy } from '../../lists.js';
 
 /** A statement or request that a server sent while no operation ran. */
 export interface IdleEvent {
@@ -14,7 +16,11 @@ export interface QuietPeriod {
   readonly isCertain: boolean;
 }
 
-type Burst = [firstMs: number, lastMs: number];
+/** Events of one kind, without a gap in which a trial would fit. */
+interface Burst {
+  readonly firstMs: number;
+  lastMs: number;
+}
 
 /** Leaves time for a job's last statement to finish. */
 const MARGIN_MS = 1_000;
@@ -27,22 +33,25 @@ export function quietPeriod(
   lengthMs: number,
 ): QuietPeriod {
   const sorted = events.toSorted((a, b) => a.atMs - b.atMs);
+  const isPoller = ({ firstMs, lastMs }: Burst): boolean =>
+    firstMs <= fromMs + lengthMs && lastMs >= untilMs - lengthMs;
   const jobs = [...groupBy(sorted, ({ kind }) => kind).values()]
     .map((own) => burstsOf(own, lengthMs))
-    .filter(([first]) => first![0] > fromMs + lengthMs || first![1] < untilMs - lengthMs);
-  const startAfter = (bursts: Burst[]): number =>
-    bursts
-      .sort((a, b) => a[0] - b[0])
-      .reduce(
-        (ms, [firstMs, lastMs]) =>
-          firstMs < ms + lengthMs + MARGIN_MS ? Math.max(ms, Math.ceil(lastMs) + MARGIN_MS) : ms,
-        fromMs,
-      );
+    .filter((bursts) => !isPoller(firstOf(bursts)));
+  const startAfter = (bursts: readonly Burst[]): number => {
+    let freeMs = fromMs;
+    for (const { firstMs, lastMs } of bursts.toSorted((a, b) => a.firstMs - b.firstMs))
+      if (firstMs < freeMs + lengthMs + MARGIN_MS) freeMs = Math.max(freeMs, Math.ceil(lastMs) + MARGIN_MS);
+    return freeMs;
+  };
   const startMs = startAfter(jobs.flat());
   if (startMs + lengthMs <= untilMs) return { startMs, isCertain: true };
   const oneOffs = jobs.filter((bursts) => bursts.length === 1).flat();
   // A poller that has started late never ends, so the trials start once it runs.
-  const ended = oneOffs.map(([firstMs, lastMs]): Burst => [firstMs, lastMs < untilMs - lengthMs ? lastMs : firstMs]);
+  const ended = oneOffs.map(({ firstMs, lastMs }) => ({
+    firstMs,
+    lastMs: lastMs < untilMs - lengthMs ? lastMs : firstMs,
+  }));
   return { startMs: startAfter(ended), isCertain: false };
 }
 
@@ -50,8 +59,8 @@ function burstsOf(events: readonly IdleEvent[], gapMs: number): Burst[] {
   const bursts: Burst[] = [];
   for (const { atMs } of events) {
     const last = bursts.at(-1);
-    if (last !== undefined && atMs - last[1] <= gapMs) last[1] = atMs;
-    else bursts.push([atMs, atMs]);
+    if (last !== undefined && atMs - last.lastMs <= gapMs) last.lastMs = atMs;
+    else bursts.push({ firstMs: atMs, lastMs: atMs });
   }
   return bursts;
 }

@@ -12,12 +12,17 @@ import { prepareRun, type PreparedRun } from '../../../world/inputs/prepared-run
 import type { RunHooks } from '../../../world/run-hooks.js';
 import { resultOf } from '../../../world/run-in-progress.js';
 import { World } from '../../../world/world.js';
+import { required } from '../../required.js';
 
 type OpenFault = Omit<PlannedFault, 'forMs'> & { forMs?: number };
 
 /** A run controls single messages only if its plan has such a fault. This one never starts. */
 const PLACEHOLDER: PlannedFault = {
-  ...{ name: 'placeholder', fault: 'hold-message', target: { kind: 'all' }, forMs: 1, params: {} },
+  name: 'placeholder',
+  fault: 'hold-message',
+  target: { kind: 'all' },
+  forMs: 1,
+  params: {},
   at: { on: 'socket:request', subject: 'nothing', occurrence: 1 },
 };
 
@@ -80,7 +85,8 @@ export class SteeredRun {
   send(to: AnyAddress, message: WorkItem['message']): void {
     if (this.hasStopped) return;
     const item = { atMs: this.nowMs, to, message };
-    this.group.outside.append(item, this.workload.push(item) - 1);
+    this.group.outside.append(item, this.workload.length);
+    this.workload.push(item);
   }
 
   /** Starts a fault now, or after the activity that `onActivity` has just reported. */
@@ -89,13 +95,8 @@ export class SteeredRun {
     const fault: OpenFault = { ...given, name: `${given.name}-${this.faults.length + 1}` };
     if (forMs === Infinity) this.open.set(fault, startMs);
     else fault.forMs = forMs;
-    this.world.ledger.schedule.addTriggered(
-      fault,
-      this.faults.push(fault),
-      startMs * 1000,
-      activity?.nodeIndex,
-      activity,
-    );
+    this.faults.push(fault);
+    this.world.ledger.schedule.addTriggered(fault, this.faults.length, startMs * 1000, activity?.nodeIndex, activity);
   }
 
   endFaults(): void {
@@ -115,10 +116,8 @@ export class SteeredRun {
   }
 
   waitsOf(node: string): string {
-    return this.group
-      .hostOf(this.prepared.setup.nodes.findIndex(({ id }) => id === node))!
-      .waits()
-      .join(', ');
+    const nodeIndex = this.prepared.setup.nodes.findIndex(({ id }) => id === node);
+    return required(this.group.hostOf(nodeIndex), 'the host of a node').waits().join(', ');
   }
 
   advice(): readonly string[] {

@@ -1,5 +1,6 @@
 import { holdFault, resetFault, type Message } from '../../ordering/messages.js';
 import type { PlannedFault } from '../../../faults/plan.js';
+import { itemAt } from '../../lists.js';
 import type { Boot } from './boot.js';
 import { isSerial, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
@@ -10,10 +11,15 @@ const VARIED = { laterMs: 1_100, extraMs: 3 };
 const ARRIVAL_MS = 3;
 const DOWN_MS = 100;
 
-/** Runs one trial on a boot. */
+/**
+ * Runs one trial on a boot. It starts the operations, counts the servers' messages until the planned one comes, and injects
+ * the fault there. An operation's `slot` is its index in the trial.
+ */
 export class TrialRunner {
   private readonly spans: Span[] = [];
+  /** How often each subject has been sent since the latest operation started. */
   private readonly counts = new Map<string, number>();
+  /** The message at which the next fault starts. */
   private awaited: { readonly place: Place; readonly faultFor: (message: Message) => PlannedFault } | undefined;
   /** The connection on which the awaited reply will come. */
   private replyConnection: string | undefined;
@@ -65,8 +71,10 @@ export class TrialRunner {
     else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
     else {
       for (const slot of operations.keys()) {
-        if (slot > 0) run.runFor(this.trial.timing?.pauseMs ?? this.waits.betweenMs);
-        if (slot > 0) this.awaited = undefined;
+        if (slot > 0) {
+          run.runFor(this.trial.timing?.pauseMs ?? this.waits.betweenMs);
+          this.awaited = undefined;
+        }
         this.start(slot);
         this.finish(slot);
       }
@@ -74,6 +82,7 @@ export class TrialRunner {
     for (const slot of operations.keys()) this.finish(slot);
   }
 
+  /** Runs the first operation up to its hold, then the second one, and then releases the first. */
   private interleave({ limitMs, settleMs, meeting }: Interruption & { readonly kind: 'hold' }): void {
     const { interrupted } = this;
     const { run } = this.boot;
@@ -83,7 +92,8 @@ export class TrialRunner {
     this.awaited = undefined;
     if (meeting !== undefined && interrupted.length > 0) this.aim('hold', meeting);
     this.start(1);
-    const [untilMs, haveMet] = [run.nowMs + limitMs, (): boolean => interrupted.length > 1];
+    const untilMs = run.nowMs + limitMs;
+    const haveMet = (): boolean => interrupted.length > 1;
     run.runUntil(() => haveMet() || this.hasEnded(1), limitMs);
     if (run.runUntil(haveMet, Math.min(untilMs - run.nowMs, settleMs))) run.runFor(ARRIVAL_MS);
     this.awaited = undefined;
@@ -106,13 +116,14 @@ export class TrialRunner {
     const { boot, trial } = this;
     this.counts.clear();
     this.spans.push({ startMs: boot.run.nowMs, endMs: Infinity, messages: [] });
-    boot.command({ operation: trial.operations[slot]!, slot, replica: trial.isAcross ? slot + 1 : 1 });
+    boot.command({ operation: itemAt(trial.operations, slot), slot, replica: trial.isAcross ? slot + 1 : 1 });
   }
 
   private finish(slot: number): void {
     const { run } = this.boot;
     this.isStuck ||= !run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
-    this.spans[slot]!.endMs = Math.min(this.spans[slot]!.endMs, run.nowMs);
+    const span = itemAt(this.spans, slot);
+    span.endMs = Math.min(span.endMs, run.nowMs);
   }
 
   private hasEnded(slot: number): boolean {
@@ -127,7 +138,10 @@ export class TrialRunner {
       counts.set(subject, occurrence);
       this.spans.at(-1)?.messages.push({ ...message, place: { subject, occurrence } });
       if (subject !== awaited?.place.subject || occurrence !== awaited.place.occurrence) return;
-      if (awaited.place.isReply) return void (this.replyConnection = connection);
+      if (awaited.place.isReply) {
+        this.replyConnection = connection;
+        return;
+      }
     } else if (awaited === undefined || connection !== this.replyConnection) return;
     this.awaited = undefined;
     this.interrupted.push(message);

@@ -1,3 +1,4 @@
+// A trial is one way to run one or two operations, such as "hold the UPDATE of `pay` while `refund` runs". `TrialRun` is its result.
 import type { Access } from '../../access/access.js';
 import type { Message, Write } from '../../ordering/messages.js';
 import type { Outcome } from '../outcome/collector.js';

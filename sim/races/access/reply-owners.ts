@@ -1,0 +1,92 @@
+// Finds out who asked for each statement of a connection. The code that writes to the socket is a poor guide, because a
+// driver sends queued statements from other callers' callbacks.
+//
+// The rule: a driver settles its callers' promises in the order of the replies. If one read holds the replies to GET and
+// SET, and the driver then settles a promise of request A and one of request B, then A sent GET and B sent SET.
+import { itemAt } from '../lists.js';
+import type { Call, Transfer } from './call.js';
+import type { SettledRecord } from './records.js';
+import type { Exchange } from './wire/exchange.js';
+
+type Answered = Call & { readonly exchange: Required<Pick<Exchange, 'reply'>> };
+
+/** A driver may act on a reply before it has read the final line break. */
+const EARLY_BYTES = 3;
+/** How many exchanges can come between an error and the driver's check of it. */
+const RETRY_DISTANCE = 100;
+/** If a read has fewer promises than replies, a PostgreSQL driver has kept some replies to itself. The lowest ranks get one. */
+const RANK = Object.freeze({ result: 0, error: 1, unfinished: 2, routine: 3 });
+
+/**
+ * Corrects the `origin` of each call, and fills in its `replyIds`.
+ * @param reads The client's reads of the server's bytes.
+ */
+export function assignReplies(calls: readonly Call[], reads: readonly Transfer[], isRedis: boolean): void {
+  const answered = calls.filter((call): call is Answered => call.exchange.reply !== undefined);
+  const assigned = new Set<Call>();
+  // The replies from `fromIndex` up to `untilIndex` have bytes in the current read.
+  let fromIndex = 0;
+  let untilIndex = 0;
+  let readStart = 0;
+  for (const { id: readId = 0, end: readEnd, settled } of reads) {
+    while ((answered[fromIndex]?.exchange.reply.lastEnd ?? Infinity) <= readStart) fromIndex++;
+    while ((answered[untilIndex]?.exchange.reply.start ?? Infinity) < readEnd) untilIndex++;
+    readStart = readEnd;
+    // A read without a reply is a notification, which continues nobody's work.
+    const inRead = answered.slice(fromIndex, untilIndex);
+    const completed = inRead.filter(({ exchange }) => exchange.reply.end - EARLY_BYTES <= readEnd);
+    (completed.at(-1) ?? inRead[0])?.replyIds.push(readId);
+    if (settled.length === 0) continue;
+
+    const unreported = answered
+      .slice(Math.max(0, untilIndex - RETRY_DISTANCE), untilIndex)
+      .filter((call) => call.exchange.reply.errorCode && !assigned.has(call));
+    const reported = new Set(completed.map((call) => takeCheckedBy(call, unreported) ?? call));
+    const waiting = [...reported].filter((call) => !assigned.has(call));
+    const rankInRead = (call: Answered): number =>
+      isRedis || !completed.includes(call) ? RANK.result : rankOf(call, readEnd);
+    for (const call of assignPromises(waiting, settled, rankInRead)) assigned.add(call);
+  }
+}
+
+function rankOf({ exchange: { isRoutine, reply } }: Answered, readEnd: number): number {
+  if (isRoutine) return RANK.routine;
+  if ((reply.lastEnd ?? reply.end) > readEnd) return RANK.unfinished;
+  return reply.errorCode === undefined ? RANK.result : RANK.error;
+}
+
+/** Pairs calls with the promises of one read, in order. Returns the calls that got one. */
+function assignPromises(
+  waiting: readonly Answered[],
+  settled: readonly SettledRecord[],
+  rankInRead: (call: Answered) => number,
+): readonly Call[] {
+  // A caller creates its promise before its statement is written.
+  const lastWriteId = waiting.reduce((latest, { write }) => Math.max(latest, write.id ?? 0), 0);
+  const promiseIds = [...new Set(settled.map(({ promise }) => promise))].filter((id) => id < lastWriteId);
+  const chosen = new Set(waiting.toSorted((a, b) => rankInRead(a) - rankInRead(b)).slice(0, promiseIds.length));
+  const calls = waiting.filter((call) => chosen.has(call));
+  // A surplus promise is that of a later caller, to which a pool has passed the connection.
+  const lastPromiseId = promiseIds.sort((a, b) => a - b)[calls.length - 1] ?? 0;
+  const records = settled.filter(({ promise }) => promise <= lastPromiseId);
+  for (const [index, call] of calls.entries()) {
+    const { id, origin } = itemAt(records, index);
+    call.replyIds.push(id);
+    if (!call.write.isExact) call.origin = origin;
+  }
+  return calls;
+}
+
+/**
+ * postgres.js prepares a failed statement again before it reports the error. If `check` is such a request, this removes the
+ * failed statement from the list and returns it.
+ */
+function takeCheckedBy(check: Call, unreported: Answered[]): Answered | undefined {
+  const { command, isRoutine } = check.exchange;
+  if (!isRoutine || command === undefined) return undefined;
+  const index = unreported.findIndex(
+    ({ offset, exchange }) =>
+      offset < check.offset && exchange.command && command.shape.endsWith(exchange.command.shape),
+  );
+  return index < 0 ? undefined : unreported.splice(index, 1)[0];
+}

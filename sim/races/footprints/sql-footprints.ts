@@ -1,0 +1,115 @@
+// Finds what an SQL statement reads and writes. For example, `UPDATE items SET n = 0 WHERE id = 7` writes the column `n` in
+// the rows of `items` whose `id` is 7. `SqlAnalysis` works that out. This file adds what depends on the session.
+// A statement that cannot be analysed may write anything.
+import type { Node } from 'libpg-query';
+import type { Touch } from '../access/access.js';
+import type { Call } from '../access/call.js';
+import { distinct, type Footprint } from '../access/transactions.js';
+import type { SqlCommand } from '../access/wire/exchange.js';
+import { Schema, type Catalog } from './catalog.js';
+import { SqlAnalysis, type Result } from './sql-analysis.js';
+import { AMBIENT_SETTINGS, setting } from './sql-built-ins.js';
+import { anything } from './sql-changes.js';
+import { parseSql, walk } from './sql-parser.js';
+import { fromWire, Scope } from './sql-scope.js';
+
+const CONTROLS = new Map<string | undefined, Footprint['control']>([
+  ['TRANS_STMT_BEGIN', 'begin'],
+  ['TRANS_STMT_START', 'begin'],
+  ['TRANS_STMT_COMMIT', 'commit'],
+  ['TRANS_STMT_ROLLBACK', 'rollback'],
+]);
+const EMPTY_CATALOG: Catalog = { database: '', isolation: '', relations: [], routines: [] };
+/** At these isolation levels, a whole transaction reads from one snapshot. */
+const SNAPSHOT_ISOLATION = /serializable|repeatable/i;
+
+export class SqlFootprints {
+  private readonly schemas = new WeakMap<Catalog, Schema>();
+  /** The isolation levels that sessions have made their default. */
+  private readonly defaultIsolations = new WeakMap<Call['connection'], string>();
+  /** The `AMBIENT_SETTINGS` that any session has changed. From then on, each statement on a table reads them. */
+  private readonly usedSettings = new Set<string>();
+
+  /** Call this in the order of sending. `catalog` is undefined if the server's schema could not be read. */
+  of(command: SqlCommand, call: Call, catalog = EMPTY_CATALOG): Footprint {
+    const statements = parseSql(command.sql);
+    if (statements === undefined) return { touches: [anything('write')] };
+    const analysis = this.analyse(statements, command, call, catalog);
+    const last = statements.at(-1);
+    const control = last && 'TransactionStmt' in last ? CONTROLS.get(last.TransactionStmt.kind) : undefined;
+    // Unless a statement has chosen a level, it comes from the server's settings or the options of the login.
+    const isolation = this.chosenIsolation(statements, call) ?? [catalog.isolation, ...command.login.values()].join();
+    return {
+      touches: distinct(this.withSettings(analysis.touches)),
+      ...(control && { control }),
+      ...(analysis.queue !== undefined && { queue: analysis.queue }),
+      lacksLock: lacksAdvisoryLock([...analysis.calls], command),
+      hasSnapshot: SNAPSHOT_ISOLATION.test(isolation),
+      isCheckedAtCommit: analysis.isCheckedAtCommit || /serializable/i.test(isolation),
+    };
+  }
+
+  private analyse(statements: readonly Node[], command: SqlCommand, call: Call, catalog: Catalog): SqlAnalysis {
+    const schema = this.schemas.get(catalog) ?? new Schema(catalog);
+    this.schemas.set(catalog, schema);
+    const analysis = new SqlAnalysis(schema, resultOf(statements, command, call));
+    const { login, parameters } = command;
+    // The catalog describes only one database of the server.
+    const isSchemaKnown = (login.get('database') ?? login.get('user')) === catalog.database;
+    if (!isSchemaKnown && !statements.every(isAboutSession)) {
+      analysis.add(anything('write'));
+      return analysis;
+    }
+    const variables = new Map(parameters.map((value, index) => [`$${index + 1}`, fromWire(value)]));
+    try {
+      analysis.visit(statements, new Scope(variables));
+    } catch (error) {
+      // The tree is too deep for the stack.
+      if (!(error instanceof RangeError)) throw error;
+      analysis.add(anything('write'));
+    }
+    return analysis;
+  }
+
+  private withSettings(touches: readonly Touch[]): readonly Touch[] {
+    for (const { kind, name } of touches)
+      if (kind === 'setting' && AMBIENT_SETTINGS.includes(name)) this.usedSettings.add(name);
+    const usesTable = touches.some(({ kind }) => kind === 'table');
+    return usesTable ? [...touches, ...setting('read', [...this.usedSettings])] : touches;
+  }
+
+  /** The snapshot isolation level that these statements choose, or else the one that their session has made its default. */
+  private chosenIsolation(statements: readonly Node[], { connection }: Call): string | undefined {
+    let level = this.defaultIsolations.get(connection);
+    let setsDefault = false;
+    walk(statements.filter(isAboutSession), (_name, value) => {
+      setsDefault ||= value === 'SESSION CHARACTERISTICS' || value === 'default_transaction_isolation';
+      if (typeof value === 'string' && SNAPSHOT_ISOLATION.test(value)) level = value;
+    });
+    if (setsDefault && level !== undefined) this.defaultIsolations.set(connection, level);
+    return level;
+  }
+}
+
+/** Whether it is `BEGIN`, `COMMIT`, `SET` or the like, which name no table. */
+function isAboutSession(statement: Node): boolean {
+  return 'TransactionStmt' in statement || 'VariableSetStmt' in statement;
+}
+
+/** The result of the last statement. Undefined if it failed or got no reply. */
+function resultOf(
+  statements: readonly Node[],
+  { returned }: SqlCommand,
+  { exchange: { reply }, wait }: Call,
+): Result | undefined {
+  if (reply === undefined || reply.errorCode) return undefined;
+  // After a wait, a statement has also locked rows that no longer matched.
+  const isEmpty = wait === undefined && reply.isEmpty === true;
+  return { statement: Object.values(statements.at(-1) ?? {})[0], isEmpty, returned };
+}
+
+function lacksAdvisoryLock(functions: readonly string[], { returned }: SqlCommand): boolean {
+  // A computed column has the number 0.
+  const wasRefused = functions.some((name) => name.startsWith('pg_try_')) && returned?.get(0)?.join() === 'f';
+  return wasRefused || functions.some((name) => name.startsWith('pg_advisory_unlock'));
+}

@@ -1,0 +1,49 @@
+// Operations on lists that all parts of the race finder use.
+import { required } from './required.js';
+
+export type NonEmpty<T> = [T, ...T[]];
+
+/** Asserts that the list has this index. */
+export function itemAt<T>(items: readonly T[], index: number): T {
+  return required(items[index], 'an item of a list');
+}
+
+/** Asserts that the list is not empty. */
+export function firstOf<T>(items: readonly T[]): T {
+  return itemAt(items, 0);
+}
+
+/** Asserts that the list is not empty. */
+export function lastOf<T>(items: readonly T[]): T {
+  return itemAt(items, items.length - 1);
+}
+
+/** Adds an item to the list of a key, and creates that list if needed. */
+export function append<K, T>(lists: Map<K, T[]>, key: K, item: T): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}
+
+export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, NonEmpty<T>> {
+  const groups = new Map<K, NonEmpty<T>>();
+  for (const item of items) append(groups, keyOf(item), item);
+  return groups;
+}
+
+/** Keeps the first item with each key. */
+export function uniqueBy<T>(items: Iterable<T>, keyOf: (item: T) => unknown): T[] {
+  return [...groupBy(items, keyOf).values()].map(([first]) => first);
+}
+
+/** How many items of a sorted list have a value of at most `limit`. */
+export function countUpTo<T>(items: readonly T[], valueOf: (item: T) => number, limit: number): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (valueOf(itemAt(items, middle)) <= limit) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
