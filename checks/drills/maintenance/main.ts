@@ -13,17 +13,9 @@ import { factOf } from '../../../props/scheduler/index.js';
 import { listAll } from '../listing.js';
 import { drillCommand, mainOf, runDrill } from '../run-drill.js';
 import { Operator } from './operator.js';
-import {
-  addMember,
-  changeAuthority,
-  KEEP_ALL,
-  removeLeader,
-  replaceLostDisk,
-  restore,
-  settingsFor,
-  upgrade,
-} from './procedures.js';
+import { addMember, changeAuthority, KEEP_ALL, removeLeader, replaceLostDisk, restore } from './procedures.js';
 import { Stages } from './stages.js';
+import { upgradeNodeByNode } from './upgrade-procedures.js';
 
 const quick = trialTask('quick', 20);
 /** One task in ten is delayed, so that there are unfinished runs during every stage and during the backup. */
@@ -33,7 +25,7 @@ const output = processOutput();
 
 const flags = drillCommand('drill')
   .description('Tests an upgrade, certificate rotation, disk loss, membership changes and a restore, all under load.')
-  .option('--from <clone>', 'a built clone of the release to upgrade from (default: skip the upgrade)', mainOf)
+  .option('--from <clone>', 'a built clone of the last release, to upgrade from (default: skip the upgrade)', mainOf)
   .option('--rate <n>', 'tasks per second', wholeNumber(1, 1000), 100)
   .option('--rest <time>', 'how long the load continues after each stage', durationMs, 8000)
   .option('--small', 'use fewer processes: add no fourth member, and restore the backup to one node')
@@ -56,7 +48,7 @@ async function drill(trial: Trial): Promise<void> {
   const second = checkedOperator(trial, flags.small ? ['m1'] : ['m1', 'm2', 'm3']);
   let backupMs = Infinity;
   const doubled = watchForDoubles(first.cluster, second.cluster, () => backupMs);
-  await first.prepare(first.founders, settingsFor(flags.from));
+  await first.prepare(first.founders, KEEP_ALL);
   for (const node of first.founders) first.cluster.start(node, flags.from);
   await first.cluster.untilServing();
   let serving = first.cluster;
@@ -64,7 +56,7 @@ async function drill(trial: Trial): Promise<void> {
   const stages = new Stages(trial, flags.rest);
   await stages.run('undisturbed');
   const { from } = flags;
-  if (from !== undefined) await stages.run('rolling upgrade', () => upgrade(first, from));
+  if (from !== undefined) await stages.run('rolling upgrade', () => upgradeNodeByNode(first, from));
   await stages.run('certificates changed', () => changeAuthority(first));
   await stages.run('disk lost and replaced', () => replaceLostDisk(first, 'n4'));
   if (!flags.small) await stages.run('member added', () => addMember(first, 'n5'));

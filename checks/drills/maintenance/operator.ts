@@ -39,6 +39,19 @@ export class Operator {
     for (const node of nodes) cluster.amend(node, { tls: this.tlsOf(node), ...fields });
   }
 
+  /** @param main The CLI of the build to run. */
+  start(node: string, main: string): void {
+    console.log(`  starting ${node} with ${main}`);
+    this.cluster.start(node, main);
+  }
+
+  /** Restarts a node with the build of this CLI, and waits until the cluster is serving. */
+  async restart(node: string, main: string): Promise<void> {
+    await this.stop(node);
+    this.start(node, main);
+    await this.cluster.untilServing();
+  }
+
   async stop(node: string): Promise<void> {
     console.log(`  kill -TERM ${node}`);
     const code = await this.cluster.end(node, 'SIGTERM');

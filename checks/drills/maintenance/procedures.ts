@@ -1,50 +1,12 @@
 /** The procedures in docs/operating/, step by step. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MAIN } from '../../../props/trials/cluster/process-group.js';
 import { WAIT_TIMEOUT_MS, TrialFailure, until } from '../../../props/trials/cluster/waiting.js';
 import { NEWEST_VERSION } from '../../../scheduler/model/index.js';
 import type { Operator } from './operator.js';
 
-/**
- * Settings that keep the complete journals and history, which the drill needs. Release 0.1.0 always keeps both, and
- * rejects these settings.
- */
+/** Settings that keep the complete journals and history, which the drills need. */
 export const KEEP_ALL = Object.freeze({ journal: 'written', history: { count: 1_000_000, megabytes: 1000 } });
-
-/** Returns `KEEP_ALL` if the build with this CLI accepts it. Release 0.1.0 has no `service` folder. */
-export function settingsFor(main = MAIN): object {
-  return existsSync(join(main, '../../service')) ? KEEP_ALL : { journal: undefined, history: undefined };
-}
-
-/**
- * Upgrades one node, rolls it back, and then upgrades every node. The upgraded cluster must reject a build that has no
- * cluster versions.
- * @param from The CLI of the build that the nodes are running.
- */
-export async function upgrade(operator: Operator, from: string): Promise<void> {
-  const { cluster } = operator;
-  const first = cluster.members[0]!;
-  const start = (node: string, main: string): void => {
-    console.log(`  starting ${node} with ${main}`);
-    cluster.amend(node, settingsFor(main));
-    cluster.start(node, main);
-  };
-  const restart = async (node: string, main: string): Promise<void> => {
-    await operator.stop(node);
-    start(node, main);
-    await cluster.untilServing();
-  };
-  const hasVersions = await cluster.untilMembers('all members respond', ([status]) => status?.version !== undefined);
-  await restart(first, MAIN);
-  await restart(first, from);
-  for (const node of cluster.members) await restart(node, MAIN);
-  await cluster.untilServing(NEWEST_VERSION);
-  if (hasVersions) return;
-  await operator.stop(first);
-  await operator.untilLogged(first, /outdated-version/, () => start(first, from));
-  await restart(first, MAIN);
-}
 
 /** Replaces the certificate authority and every certificate. */
 export async function changeAuthority(operator: Operator): Promise<void> {

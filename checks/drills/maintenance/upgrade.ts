@@ -1,27 +1,94 @@
+/**
+ * `npm run demo -- upgrade CLONE` upgrades three nodes and their remote workers under load. A cluster of the last release
+ * upgrades node by node, and an older one with a full stop.
+ */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { Option } from 'commander';
+import { MAIN } from '../../../props/trials/cluster/process-group.js';
+import type { Trial } from '../../../props/trials/cluster/trial.js';
+import { TrialFailure, until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
+import { OLDEST_VERSION } from '../../../scheduler/model/index.js';
+import { wholeNumber } from '../../../terminal/option-values.js';
+import { startEtcd } from '../../../test-support/etcd-cluster.js';
 import { EXAMPLE_TASKS, ExampleWorkload, NODES } from '../example-workload.js';
 import { drillCommand, mainOf, runDrill } from '../run-drill.js';
 import { Operator } from './operator.js';
-import { settingsFor, upgrade } from './procedures.js';
+import { KEEP_ALL } from './procedures.js';
+import { RemoteWorkload, WORKERS } from './remote-workload.js';
+import { upgradeNodeByNode, upgradeOneByMistake, upgradeWithFullStop } from './upgrade-procedures.js';
 
 /** Each example task is submitted once, and then these in rotation. */
 const REPEATED = EXAMPLE_TASKS.filter(({ id }) => ['welcome-mail', 'monthly-total', 'import-north'].includes(id));
+const EXAMPLE_LOAD = {
+  taskOf: (number: number) => EXAMPLE_TASKS[number] ?? REPEATED[number % REPEATED.length]!,
+  pauseMs: 300,
+  submissionsMax: 400,
+};
+/** The full stop starts once this many accepted tasks wait for a remote worker. */
+const WAITING_MIN = 20;
 
-const [from] = drillCommand('upgrade')
-  .description('Upgrades three nodes while they run the example tasks, and rolls one back on the way.')
-  .argument('<clone>', 'a built clone of the release to upgrade from', mainOf)
-  .parse().processedArgs as [string];
+const command = drillCommand('upgrade')
+  .description('Upgrades three nodes and two remote workers under load, and rolls a node back on the way.')
+  .argument('<clone>', 'a built clone of the release to upgrade from, 0.4.0 or later', mainOf)
+  .addOption(
+    new Option('--coordinator <name>', 'the coordinator that the nodes use').choices(['raft', 'etcd']).default('raft'),
+  )
+  .option('--rate <n>', 'tasks per second for the remote workers', wholeNumber(1, 1000), 10)
+  .parse();
+const [from] = command.processedArgs as [string];
+const { coordinator, rate } = command.opts<{ readonly coordinator: 'raft' | 'etcd'; readonly rate: number }>();
+const { NEWEST_VERSION: fromVersion } = (await import(
+  pathToFileURL(join(from, '../../scheduler/model/index.js')).href
+)) as { NEWEST_VERSION: number };
+
+async function nodeByNode(operator: Operator, remote: RemoteWorkload): Promise<void> {
+  console.log('upgrading the nodes one by one');
+  await upgradeNodeByNode(operator, from, () => remote.untilProgress());
+  await remote.untilProgress();
+  console.log('upgrading the workers');
+  for (const worker of WORKERS) {
+    await operator.stop(worker);
+    await remote.startWorker(worker, MAIN);
+  }
+}
+
+async function fullStop({ ledger }: Trial, operator: Operator, remote: RemoteWorkload): Promise<void> {
+  console.log('upgrading one node by mistake, and rolling it back');
+  await upgradeOneByMistake(operator, from, () => remote.untilProgress());
+  await remote.untilProgress();
+  console.log('upgrading with a full stop');
+  await Promise.all(WORKERS.map((worker) => operator.stop(worker)));
+  await until('work is waiting', WAIT_TIMEOUT_MS, () => ledger.lost.length >= WAITING_MIN || undefined);
+  console.log(`  ${ledger.lost.length} accepted tasks are waiting`);
+  await upgradeWithFullStop(operator);
+  await remote.startRefusedWorker('old-worker', from);
+  for (const worker of WORKERS) await remote.startWorker(worker, MAIN);
+}
+
+async function drill(trial: Trial, settings: object): Promise<void> {
+  const workload = new ExampleWorkload(trial.newCluster());
+  const operator = new Operator(workload.cluster, NODES);
+  const remote = await RemoteWorkload.prepare(trial, operator);
+  await workload.start((index) => ({ ...KEEP_ALL, ...settings, ...remote.settingsOf(index) }), from);
+  await workload.cluster.untilServing(fromVersion);
+  for (const worker of WORKERS) await remote.startWorker(worker, from);
+  remote.startLoad(rate, workload);
+  await workload.underLoad(EXAMPLE_LOAD, async () => {
+    await remote.untilProgress();
+    await (fromVersion >= OLDEST_VERSION ? nodeByNode(operator, remote) : fullStop(trial, operator, remote));
+    await remote.untilProgress();
+  });
+  await trial.settle();
+  await workload.finish();
+  const { submissions, lost, repetitions } = trial.ledger;
+  console.log(`${submissions.length} remote tasks: ${lost.length} lost, ${repetitions.length} repeated`);
+  if (repetitions.length > 0) throw new TrialFailure(`${repetitions[0]?.executionId} ran twice`);
+  workload.check(coordinator);
+}
 
 await runDrill(async (trial) => {
-  const workload = new ExampleWorkload(trial.newCluster());
-  await workload.start(() => settingsFor(from), from);
-  await workload.underLoad(
-    {
-      taskOf: (number) => EXAMPLE_TASKS[number] ?? REPEATED[number % REPEATED.length]!,
-      pauseMs: 300,
-      submissionsMax: 400,
-    },
-    () => upgrade(new Operator(workload.cluster, NODES), from),
-  );
-  await workload.finish();
-  workload.check('raft');
+  if (coordinator === 'raft') return drill(trial, {});
+  const etcd = await startEtcd({ folder: join(trial.folder, 'etcd') });
+  await drill(trial, { coordinator, etcd: { endpoints: etcd.endpoints } }).finally(() => etcd.close());
 });

@@ -53,7 +53,12 @@ export class Cluster extends ProcessGroup {
    */
   start(node: string, main = MAIN): void {
     const args = ['--import', FAULTY_MACHINE, main, 'node', '--config', this.configFile(node)];
-    const { child } = this.startProgram(node, [process.execPath, ...args]);
+    this.startWithEffects(node, [process.execPath, ...args]);
+  }
+
+  /** Starts a program that sends the effects of its tasks to the ledger. */
+  startWithEffects(name: string, command: CommandLine): void {
+    const { child } = this.startProgram(name, command);
     child.on('message', ({ id, effect }: FromNode) => {
       this.observations.add(SINK_NODE, this.ledger.takeEffect(effect));
       child.send({ type: 'effect-acknowledged', id } satisfies ToNode, () => undefined);

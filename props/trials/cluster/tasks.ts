@@ -12,12 +12,13 @@ export interface TrialTask {
 /**
  * Creates a task that runs for `workMs` and then has one side effect. It behaves the same on real nodes and in the
  * simulator.
+ * @param name The function that the task runs.
  */
-export function trialTask(id: string, workMs: number, schedule: 'now' | object = 'now'): TrialTask {
+export function trialTask(id: string, workMs: number, schedule: 'now' | object = 'now', name = 'work'): TrialTask {
   const task = {
     id,
     schedule,
-    run: { function: 'work', input: { workMs } },
+    run: { function: name, input: { workMs } },
     retry: { maxAttempts: 100, initial: '200ms', max: '1s' },
     simulate: { duration: `${workMs}ms` },
   };

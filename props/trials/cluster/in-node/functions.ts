@@ -15,9 +15,14 @@ process.on('message', (message: ToNode) => {
 export const work: TaskFunction = async (input, { executionId, attempt, fencingToken, signal }) => {
   const { workMs } = input as { readonly workMs: number };
   if (workMs > 0) await wait(workMs, undefined, { signal });
-  const message: FromNode = { id: ++effects, effect: { executionId, attempt, fencingToken } };
+  await applyEffect({ executionId, attempt, fencingToken });
+};
+
+/** Reports a side effect to the test process, and waits until that process has recorded it. */
+export async function applyEffect(effect: FromNode['effect']): Promise<void> {
+  const message: FromNode = { id: ++effects, effect };
   await new Promise<void>((acknowledge) => {
     waiting.set(message.id, acknowledge);
     process.send?.(message);
   });
-};
+}
