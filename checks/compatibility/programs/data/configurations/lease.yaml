@@ -56,4 +56,4 @@ executors:
   threads: threads.mjs
   http: { allow: ['*'] }
   grpc: { allow: ['*'], protos: [billing.proto], tls: { ca: ca.pem, cert: n1.pem, key: n1.key } }
-stayAtVersion: 11
+stayAtVersion: 14
