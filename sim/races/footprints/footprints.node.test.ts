@@ -194,6 +194,11 @@ const INDEPENDENT: Record<keyof typeof CLIENTS, readonly Pair[]> = {
     ['keys|l*', 'del|k1'],
     [`eval|return redis.call('get', KEYS[1])|1|k1`, 'get|k1'],
     [`eval|local key = KEYS[1] return redis.call('del', key)|1|k1`, 'get|k2'],
+    [
+      `eval|for _, key in ipairs(KEYS) do redis.call('get', key) end for _, key in ipairs(KEYS) do redis.call('del', key) end|2|k1|k3`,
+      'get|k2',
+    ],
+    [`eval|local call = redis.call return call('del', KEYS[1]) -- redis.call('del', 'k2')|1|k1`, 'get|k2'],
   ],
 };
 
@@ -210,6 +215,18 @@ const RARE: readonly Pair[] = [
   ['select count(*) from p2', 'update p set id = id + 1'],
 ];
 
+/** Each script writes `k2`, although it seems to use only `k1`. */
+const HIDDEN_KEYS: readonly Pair[] = [
+  `eval|KEYS[1] = 'k2' return redis.call('incr', KEYS[1])|1|k1`,
+  `eval|table.remove(KEYS, 1) return redis.call('incr', KEYS[1])|2|k1|k2`,
+  `eval|local KEYS = ARGV return redis.call('incr', KEYS[1])|1|k1|k2`,
+  `eval|local function key() return 1, 'k2', 5 end return redis.call('mset', KEYS[1], key())|1|k1`,
+  `eval|local rcall = redis.call return rcall('incr', 'k' .. 2)|1|jobs:k1`,
+  `eval|return _G['red' .. 'is'].call('incr', 'k2')|1|k1`,
+  `eval|local function raise(key) return redis.call('incr', key) end local key = KEYS[1] return raise('k2')|1|k1`,
+  `eval|return pcall(redis.call, 'incr', 'k2')|1|k1`,
+].map((script): Pair => [script, 'get|k2']);
+
 describe.skipIf(!hasDatabases)('what a statement touches', () => {
   test.each([
     ['postgres', SQL],
@@ -217,7 +234,7 @@ describe.skipIf(!hasDatabases)('what a statement touches', () => {
   ] as const)('on %s, the order of statements without a conflict makes no difference', async (kind, templates) => {
     const results = await compare(kind, [
       ...INDEPENDENT[kind],
-      ...(kind === 'postgres' ? RARE : []),
+      ...(kind === 'postgres' ? RARE : HIDDEN_KEYS),
       ...pairsOf(templates, sized(150, 3000)),
     ]);
     expect(results.filter(({ isMissed }) => isMissed)).toEqual([]);
