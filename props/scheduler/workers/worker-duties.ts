@@ -34,7 +34,8 @@ function dueWorkStartsPromptly(): (setup: Setup, shared: Shared) => Monitor {
       .flatMap(({ works }) =>
         works.filter((work) => work.startedMs < startedMs && work.endedMs > dueMs + START_MAX_MS / 2),
       );
-    return busy.length >= SLOTS_MIN * end.core.length
+    const workers = end.setup.nodes.filter(({ role }) => role === 'server');
+    return busy.length >= SLOTS_MIN * workers.length
       ? undefined
       : `started ${Math.round(startedMs - dueMs)} ms after it was due`;
   });
