@@ -14,6 +14,7 @@ import { mixing } from './mixing.js';
 import { upgrading } from './upgrading.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
 import { OLDEST_VERSION } from '../../scheduler/model/index.js';
+import { Turn } from '../../runtime/actor/turn.js';
 
 const clone = process.env['OTHER_BUILD'];
 if (clone === undefined)
@@ -36,6 +37,15 @@ const otherScenarios = await importFromOther<{ readonly builtInReference: typeof
   'props/built-in-scenarios',
   'testing/built-in-scenarios',
 );
+
+// The other build's actors run on this build's `Turn`, but call its internal methods by their own build's symbols.
+const otherTurn = await importFromOther<{ readonly Turn: typeof Turn }>('runtime/actor/turn');
+for (const theirs of Object.getOwnPropertySymbols(otherTurn?.Turn.prototype ?? {})) {
+  const ours = Object.getOwnPropertySymbols(Turn.prototype).find(
+    ({ description }) => description === theirs.description,
+  );
+  if (ours !== undefined) Reflect.set(Turn.prototype, theirs, Reflect.get(Turn.prototype, ours));
+}
 
 async function mixWithOtherBuild(builtIn: string, vary = (scenario: Scenario) => scenario): Promise<Scenario> {
   const otherReference = otherScenarios?.builtInReference(builtIn);
