@@ -83,7 +83,7 @@ function simulateHour(run: RunInProgress, fromMs: number): { readonly kept: numb
   for (let ms = SAMPLE_EVERY_MS; ms <= HOUR_MS; ms += SAMPLE_EVERY_MS) {
     run.advance({ atMs: fromMs + ms });
     const store = (actorNode?.stateOf('raft') as RaftState).replica.machine as Store;
-    kept = Math.max(kept, countEntriesWithin(store, { prefix: KEYS.doneExecutions }));
+    kept = Math.max(kept, countEntriesWithin(store, { prefix: KEYS.doneRuns }));
   }
   return { kept, diskBytes: [...disk.snapshotBytes().values()].reduce((sum, { length }) => sum + length, 0) };
 }

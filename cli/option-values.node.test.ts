@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatDuration } from '../runtime/parsing/duration.js';
-import { execution } from '../scheduler/single-node.fixture.js';
+import { exampleRun } from '../scheduler/single-node.fixture.js';
 import { parseShard } from '../sim/hunt/shard.js';
 import { parseInitial } from './commands/check/choose-model.js';
 import { calendarTimeMs, durationMs, wholeNumber } from '../terminal/option-values.js';
@@ -14,7 +14,7 @@ const between = (min: number, max: number): fc.Arbitrary<number> => fc.integer({
 const name = fc.stringMatching(/^[a-z][\w.-]{0,20}$/);
 const ended = fc
   .tuple(name, between(0, 2e12), between(0, 1e6))
-  .map(([id, atMs, tookMs]) => execution(`${id}=1`, 'SUCCEEDED', atMs, atMs + tookMs));
+  .map(([id, atMs, tookMs]) => exampleRun(`${id}=1`, 'SUCCEEDED', atMs, atMs + tookMs));
 const twoDigits = (value: number): string => String(value).padStart(2, '0');
 
 /** A name, a parser, and a generator of input strings with their expected values. */

@@ -2,10 +2,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Plain } from '../runtime/schema/data.js';
 import { flowOf } from '../service/node/driven-run.fixture.js';
 import type { TaskDefinition } from './model/task.js';
-import { execution } from './single-node.fixture.js';
+import { exampleRun } from './single-node.fixture.js';
 import { inNamespace } from './model/namespaces/names.js';
 import { putInPlace } from './store/places.js';
-import type { Execution } from './model/execution/records.js';
+import type { RunRecord } from './model/run/records.js';
 import { WholeNode } from './whole-node.fixture.js';
 import type { AttemptResult, WorkInput } from './model/executors/work.js';
 
@@ -25,7 +25,7 @@ class WorkingNode extends WholeNode {
     this.node.node.workDone(this.node.works.shift()!.workId, result);
     this.passMs(200, 20);
   }
-  shown(executionId = 'flow=1'): Execution | null {
+  shown(executionId = 'flow=1'): RunRecord | null {
     const answer = this.request({ type: 'show', executionId });
     return answer?.type === 'shown' ? answer.execution : null;
   }
@@ -132,7 +132,7 @@ test("a step's timeout is limited to the time that its run has left", () => {
 });
 
 test('a step that is assigned after its deadline does not start', () => {
-  node.write(putInPlace({ ...execution('late=1', 'PENDING', 1), deadlineMs: 2 }, 1, 0));
+  node.write(putInPlace({ ...exampleRun('late=1', 'PENDING', 1), deadlineMs: 2 }, 1, 0));
   expect(node.running()).toEqual([]);
   expect(node.shown('late=1')).toMatchObject({
     state: 'FAILED',

@@ -153,9 +153,9 @@ describe('a sole node takes no turns and writes nothing', () => {
     expect(node.run(DAY - 6 * MINUTE)).toEqual(NOTHING);
     node.run(5 * MINUTE);
     expect(node.run(28 * DAY)).toEqual(NOTHING);
-    expect(node.read(KEYS.doneExecutions)).toHaveLength(1);
+    expect(node.read(KEYS.doneRuns)).toHaveLength(1);
     node.run(DAY + 5 * MINUTE);
-    expect(node.read(KEYS.doneExecutions)).toEqual([]);
+    expect(node.read(KEYS.doneRuns)).toEqual([]);
     expect(node.node.node.waits()).toEqual([]);
   });
 });
@@ -182,7 +182,7 @@ describe('a sleeping node', () => {
       node.run(100);
     }
     node.run(3 * MINUTE);
-    expect(node.read(KEYS.doneExecutions)).toHaveLength(50);
+    expect(node.read(KEYS.doneRuns)).toHaveLength(50);
   });
 
   it('closes a circuit breaker that no run waits for', () => {

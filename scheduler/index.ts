@@ -59,18 +59,22 @@ export { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './model/li
 export {
   attemptOutcomeType,
   cursorType,
-  executionType,
+  runRecordType as executionType,
   tickType,
   type Attempt,
   type AttemptOutcome,
   type Cursor,
-  type Execution,
-  type ExecutionState,
+  type RunRecord as Execution,
+  type RunState as ExecutionState,
   type Tick,
   type TickOutcome,
-} from './model/execution/records.js';
-export { isTerminal, mayFollow } from './model/execution/execution.js';
-export { dedupedExecutionId, submittedExecutionId, tickExecutionId } from './model/execution/ids.js';
+} from './model/run/records.js';
+export { isTerminal, mayFollow } from './model/run/run.js';
+export {
+  dedupedRunId as dedupedExecutionId,
+  submittedRunId as submittedExecutionId,
+  tickRunId as tickExecutionId,
+} from './model/run/ids.js';
 export {
   schedulerObservation,
   type AttemptFields,

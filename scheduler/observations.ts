@@ -1,5 +1,5 @@
 import { observationReader } from '../runtime/actor/observation.js';
-import type { AttemptOutcome, Execution, ExecutionState, TickOutcome } from './model/execution/records.js';
+import type { AttemptOutcome, RunRecord, RunState, TickOutcome } from './model/run/records.js';
 
 /**
  * The events that the scheduler emits. Each node's auditor reports every store change that it sees (`tick-recorded`,
@@ -59,7 +59,7 @@ export type SchedulerObservation =
    * `execution-reaped` (from the planner) if workers claim runs themselves. `state` is FAILED if there will be no
    * retry, and otherwise PENDING. An old journal may lack it.
    */
-  | ({ readonly type: 'execution-reaped' | 'execution-taken-back'; readonly state?: ExecutionState } & AttemptId &
+  | ({ readonly type: 'execution-reaped' | 'execution-taken-back'; readonly state?: RunState } & AttemptId &
       FencedWrite &
       Partial<Loss>)
   /** `dispatcherToken` is the fencing token of the dispatcher that assigned the attempt, if it was recorded. */
@@ -160,10 +160,10 @@ export type AttemptFields = {
 type Loss = { readonly taskId: string; readonly reason: string };
 
 /** An attempt whose worker was lost, and the resulting state of its run. */
-export type LostAttempt = AttemptId & Loss & { readonly state: ExecutionState };
+export type LostAttempt = AttemptId & Loss & { readonly state: RunState };
 
 /** @param after The run after its last attempt was recorded as lost. */
-export function lostAttemptOf(after: Execution): LostAttempt {
+export function lostAttemptOf(after: RunRecord): LostAttempt {
   const { executionId, attempt, state, task, history } = after;
   return { executionId, attempt, state, taskId: task.id, reason: history.at(-1)?.detail ?? '' };
 }
@@ -200,7 +200,7 @@ export type AttemptReported = AttemptFields &
     readonly type: 'attempt-reported';
     readonly revision: number;
     readonly outcome: AttemptOutcome;
-    readonly state: ExecutionState;
+    readonly state: RunState;
   };
 
 export type ScheduleChanged = {
@@ -254,7 +254,7 @@ export type ExecutionChanged = {
   readonly createdMs?: number;
   readonly executionId: string;
   readonly taskId: string;
-  readonly state: ExecutionState;
+  readonly state: RunState;
   readonly attempt: number;
   readonly token: number;
   readonly revision: number;

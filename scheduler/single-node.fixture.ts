@@ -5,8 +5,8 @@ import { HandDrivenNode } from '../runtime/actor/hand-driven-node.fixture.js';
 import type { Calendar } from '../runtime/ports.js';
 import type { Coordinator, KeyValue, Operation } from '../protocols/coordinator/index.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, type TaskDefinition } from './model/task.js';
-import { newExecution } from './model/execution/execution.js';
-import type { Cursor, Execution, ExecutionState } from './model/execution/records.js';
+import { newRun } from './model/run/run.js';
+import type { Cursor, RunRecord, RunState } from './model/run/records.js';
 import { endedSchedule, newSchedule } from './store/schedule.js';
 
 /** A single-member cluster with selected scheduler actors. The test sends requests from another node. */
@@ -81,9 +81,9 @@ export function taskOf(id: string, schedule: TaskDefinition['schedule'] = { kind
 }
 
 /** Builds a run. Its task id is taken from the start of the run id. */
-export function execution(executionId: string, state: ExecutionState, createdMs: number, finishedMs = 0): Execution {
+export function exampleRun(executionId: string, state: RunState, createdMs: number, finishedMs = 0): RunRecord {
   const task = taskOf(/^[^=@~]+/.exec(executionId)?.[0] ?? '');
-  const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs: createdMs });
+  const created = newRun({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs: createdMs });
   return { ...created, state, finishedMs };
 }
 

@@ -1,10 +1,10 @@
-import type { Execution, TypedResult } from '../scheduler/model/index.js';
+import type { RunRecord, TypedResult } from '../scheduler/model/index.js';
 import type { LogPage, LogQuery } from '../service/run-logs/lines.js';
 import { SchedulerUnavailable } from './errors.js';
 import type { SubmittingClient } from './requests.js';
 
 /** A finished run. For a run that succeeded and has no steps, a member sends only the result. */
-export type EndedRun = Execution | ({ readonly type: 'succeeded' } & TypedResult);
+export type EndedRun = RunRecord | ({ readonly type: 'succeeded' } & TypedResult);
 
 /** The library's access to a cluster: through a node in this process, or over HTTP. */
 export interface Connection extends SubmittingClient {
@@ -14,7 +14,7 @@ export interface Connection extends SubmittingClient {
    */
   ended(runId: string): Promise<EndedRun | null>;
   /** See `Run.heldBack`. */
-  heldBack(executionId: string): Promise<string | undefined>;
+  heldBack(runId: string): Promise<string | undefined>;
   /** Resolves with null if there is no such run. */
   readLogs(query: LogQuery): Promise<LogPage | null>;
 }

@@ -1,6 +1,7 @@
 import { createCalendar } from '../runtime/node/calendar.js';
 import { findDefinitionFault } from '../scheduler/definitions/index.js';
-import { submittedExecutionId, type SchedulerRequest, type TaskDefinition } from '../scheduler/index.js';
+import type { SchedulerRequest, TaskDefinition } from '../scheduler/index.js';
+import { submittedRunId } from '../scheduler/model/index.js';
 import type { SchedulerReply } from '../service/client/scheduler-client.js';
 import type { Backend } from './backend/backend.js';
 import { withBackend } from './backend/choose-backend.js';
@@ -20,7 +21,7 @@ export async function declaredTasks(declare: (scheduler: Scheduler) => unknown):
     const { submissionId, task } = request;
     const reason = findDefinitionFault(task, calendar);
     if (reason !== undefined) return Promise.resolve({ ok: true, result: { type: 'rejected', submissionId, reason } });
-    const executionId = submittedExecutionId(task.id, submissionId);
+    const executionId = submittedRunId(task.id, submissionId);
     // As in a cluster, a schedule replaces an earlier one with the same id.
     tasks.set(task.schedule.kind === 'cron' ? task.id : executionId, task);
     const accepted = { submissionId, taskId: task.id, executionId, generation: 0, isDuplicate: false };

@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import { nextTick } from '../runtime/node/real-time.js';
-import type { AttemptOutcome, Execution, ExecutionState } from '../scheduler/index.js';
+import type { AttemptOutcome } from '../scheduler/index.js';
+import type { RunRecord, RunState } from '../scheduler/model/index.js';
 import { settledWithin } from '../service/client/settled-within.js';
 import { inCleanContext } from '../service/process/async-context.js';
 import type { TaskFunction } from '../service/executors/function/function-executor.js';
@@ -93,7 +94,7 @@ export class AttemptEvents {
    * Emits the event for an attempt whose outcome has been stored.
    * @param read Provides the details if the handler did not decide the outcome, as after a timeout.
    */
-  stored(end: AttemptEnd, state: ExecutionState, read: () => Promise<AttemptDetails>): void {
+  stored(end: AttemptEnd, state: RunState, read: () => Promise<AttemptDetails>): void {
     const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
     const known = this.#take(end);
     this.#awaited.get(end.runId)?.resolve();
@@ -110,7 +111,7 @@ export class AttemptEvents {
   }
 
   /** Calls `then` after this process has emitted the event of a finished run, if the run has one here. */
-  afterEventOf(run: Execution | null, then: () => void): void {
+  afterEventOf(run: RunRecord | null, then: () => void): void {
     const afterQueue = (): void => {
       if (this.#queue === undefined) then();
       else void this.#queue.then(then);

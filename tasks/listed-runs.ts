@@ -1,7 +1,6 @@
 import type { Plain } from '../runtime/schema/data.js';
 import type { PlaceInList } from '../scheduler/requests/index.js';
-import type { Execution, ExecutionState } from '../scheduler/index.js';
-import { EXECUTION_STATES, isTerminal, runIdOf } from '../scheduler/model/index.js';
+import { EXECUTION_STATES, isTerminal, rootRunIdOf, type RunRecord, type RunState } from '../scheduler/model/index.js';
 import type { SearchQuery } from '../service/client/node-archive.js';
 import type { Listed } from '../service/client/run-search.js';
 import { withoutUndefined } from '../service/client/without-undefined.js';
@@ -15,7 +14,7 @@ import { tunableCount } from '../runtime/node/requests/tunable.js';
 /** Selects the runs that `Scheduler.runs` lists. */
 export interface RunFilter {
   /** Use `FAILED` to list dead letters. Default: running, then pending, then finished runs. */
-  readonly state?: ExecutionState;
+  readonly state?: RunState;
   /** The name of a task or workflow, or the id of a schedule. */
   readonly task?: string;
   readonly namespace?: string;
@@ -74,12 +73,12 @@ export async function* listRuns(
         for (const { fromMs, toMs, reason } of gaps)
           filter.onGap?.({ from: new Date(fromMs), to: new Date(toMs), reason });
       }
-      for (const execution of [...open, ...done]) {
-        const { executionId, state } = execution;
-        const isWorkflowStep = runIdOf(executionId) !== executionId;
+      for (const run of [...open, ...done]) {
+        const { executionId, state } = run;
+        const isWorkflowStep = rootRunIdOf(executionId) !== executionId;
         if (isWorkflowStep || listedOpen.has(executionId)) continue;
         if (lists.length > 1 && !isTerminal(state)) listedOpen.add(executionId);
-        yield { ...runs.of(executionId), ...detailsOf(execution) };
+        yield { ...runs.of(executionId), ...detailsOf(run) };
       }
       before = next;
     } while (before !== undefined);
@@ -123,8 +122,8 @@ function queryOf(filter: RunFilter): SearchQuery {
   return withoutUndefined({ ...fields, fromMs, toMs, limit: PAGE }) as SearchQuery;
 }
 
-function detailsOf(execution: Execution): Omit<ListedRun, keyof Run<unknown>> {
-  const { task, state, attempt, finishedMs } = execution;
+function detailsOf(run: RunRecord): Omit<ListedRun, keyof Run<unknown>> {
+  const { task, state, attempt, finishedMs } = run;
   return {
     task: task.id,
     input:
@@ -132,7 +131,7 @@ function detailsOf(execution: Execution): Omit<ListedRun, keyof Run<unknown>> {
         ? (decodeValue(task.executor.input, task.executor.inputTypes) as Plain)
         : undefined,
     attempts: attempt,
-    reason: state === 'FAILED' ? whyFailed(execution) : undefined,
+    reason: state === 'FAILED' ? whyFailed(run) : undefined,
     endedAt: isTerminal(state) ? new Date(finishedMs) : undefined,
   };
 }

@@ -4,7 +4,7 @@ import {
   type SchedulerRequest,
   type Signal,
 } from '../scheduler/requests/index.js';
-import { submittedExecutionId, type TaskDefinition } from '../scheduler/model/index.js';
+import { submittedRunId, type TaskDefinition } from '../scheduler/model/index.js';
 import type { RequestFailure, SchedulerReply } from '../service/client/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { storedInput } from './input.js';
@@ -55,7 +55,7 @@ export async function submitTask(
   const answer = await sendSubmission(client, task.id, signal === undefined ? request : { ...request, signal });
   // A request is resent after a timeout. It may then find the run from its own first try, which is not a duplicate.
   // A member puts the token's namespace in front of the id.
-  const isDuplicate = answer.isDuplicate && !answer.executionId.endsWith(submittedExecutionId(task.id, submissionId));
+  const isDuplicate = answer.isDuplicate && !answer.executionId.endsWith(submittedRunId(task.id, submissionId));
   return { executionId: answer.executionId, isDuplicate };
 }
 

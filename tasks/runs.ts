@@ -1,6 +1,6 @@
-import type { Execution, ExecutionState } from '../scheduler/index.js';
+import type { ExecutionState } from '../scheduler/index.js';
 import type { Plain } from '../runtime/schema/data.js';
-import { fannedStepOf, reasonOf, stepExecutionId } from '../scheduler/model/index.js';
+import { fannedStepOf, reasonOf, stepRunId, type RunRecord } from '../scheduler/model/index.js';
 import type { AnySignals, PayloadOf, SignalArguments, SignalName } from './replay/signal-types.js';
 import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
@@ -111,8 +111,8 @@ export class Runs {
       isDuplicate,
       result: () => this.#result(id) as Promise<Result>,
       state: async () => (await this.#find(id))?.state,
-      progress: (step) => this.#progress(executionIdOf(id, step)),
-      heldBack: async (step) => this.client().heldBack(executionIdOf(id, step)),
+      progress: (step) => this.#progress(runOrStepIdOf(id, step)),
+      heldBack: async (step) => this.client().heldBack(runOrStepIdOf(id, step)),
       logs: (options = {}) => this.#logs(id, options),
       cancel: async (options) => {
         const request = { type: 'cancel', executionId: id, ...(options?.force === true && { force: true }) } as const;
@@ -141,14 +141,14 @@ export class Runs {
     yield* (await import('./reporting/run-logs.js')).readRunLogs(this.client, this.clock, id, options);
   }
 
-  async #progress<Value>(executionId: string): Promise<RunProgress<Value> | undefined> {
-    const progress = (await this.#find(executionId))?.progress;
+  async #progress<Value>(runId: string): Promise<RunProgress<Value> | undefined> {
+    const progress = (await this.#find(runId))?.progress;
     if (progress === undefined) return undefined;
     const { value, types, attempt, atMs } = progress;
     return { value: decodeValue(value, types) as Value, attempt, at: new Date(atMs) };
   }
 
-  async #find(executionId: string): Promise<Execution | null> {
+  async #find(executionId: string): Promise<RunRecord | null> {
     const response = unwrapReply(await this.client().ask({ type: 'show', executionId }));
     return response.type === 'shown' ? response.execution : null;
   }
@@ -159,12 +159,12 @@ function withoutMethods(this: object): object {
   return Object.fromEntries(Object.entries(this).filter(([, field]) => typeof field !== 'function'));
 }
 
-function executionIdOf(runId: string, step: string | undefined): string {
-  return step === undefined ? runId : stepExecutionId(runId, step);
+function runOrStepIdOf(runId: string, step: string | undefined): string {
+  return step === undefined ? runId : stepRunId(runId, step);
 }
 
 /** The reason for which a run failed, which is usually that of its last attempt. */
-export function whyFailed({ history, createdMs, reason }: Execution): string {
+export function whyFailed({ history, createdMs, reason }: RunRecord): string {
   // A run without a creation time has left the history. Only a summary remains: a receipt, or the marker of a dedupe
   // key.
   if (createdMs === 0) return reason ?? 'the reason is no longer stored';
@@ -173,16 +173,16 @@ export function whyFailed({ history, createdMs, reason }: Execution): string {
 }
 
 /** The result of a finished run. Throws TaskFailed unless the run succeeded. */
-export function resultOf(execution: Execution): unknown {
-  const { executionId, task, state, steps } = execution;
+export function resultOf(run: RunRecord): unknown {
+  const { executionId, task, state, steps } = run;
   if (state === 'SUCCEEDED') {
-    if (steps === undefined) return decodedResult(execution);
+    if (steps === undefined) return decodedResult(run);
     // A sharded or broadcast task is stored as a workflow with one step.
     if (fannedStepOf(task) !== undefined) return decodedResult(steps[0] ?? { result: null });
     return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));
   }
-  const hasReason = execution.undo?.state === 'UNDO_FAILED' || execution.reason !== undefined;
-  const cancelDetail = hasReason ? `: ${whyFailed(execution)}` : '';
-  const why = state === 'CANCELLED' ? `was cancelled${cancelDetail}` : `failed: ${whyFailed(execution)}`;
+  const hasReason = run.undo?.state === 'UNDO_FAILED' || run.reason !== undefined;
+  const cancelDetail = hasReason ? `: ${whyFailed(run)}` : '';
+  const why = state === 'CANCELLED' ? `was cancelled${cancelDetail}` : `failed: ${whyFailed(run)}`;
   throw new TaskFailed(`${executionId} ${why}`, executionId, state === 'CANCELLED' ? state : 'FAILED');
 }

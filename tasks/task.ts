@@ -1,7 +1,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import {
   ABSENT_INPUT,
-  dedupedExecutionId,
+  dedupedRunId,
   fannedOut,
   inNamespace,
   namespaceOf,
@@ -152,7 +152,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
   ): Promise<void> {
     requireKnown(options, { key: true, namespace: true });
     const { namespace = '', ...own } = options;
-    const runId = dedupedExecutionId(qualified(namespace, this.name), keyOf('runKey', runKey));
+    const runId = dedupedRunId(qualified(namespace, this.name), keyOf('runKey', runKey));
     await sendSignal(this.submitter.client, runId, [name, payload, own]);
   }
 

@@ -2,7 +2,7 @@ import { assert } from '../runtime/assert.js';
 import { isInstance } from '../runtime/schema/lost-contents.js';
 import { findDefinitionFault } from '../scheduler/definitions/index.js';
 import {
-  executionIdOf,
+  runIdOfSubmission,
   hasReusableKey,
   inNamespace,
   namespaceOf,
@@ -105,7 +105,7 @@ function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
     );
   }
   const id = client.nextSubmissionId();
-  return { id, runId: executionIdOf(task, id), task };
+  return { id, runId: runIdOfSubmission(task, id), task };
 }
 
 /** The application's database runs in real time. So on a virtual clock, a pause also ends when the real time has passed. */

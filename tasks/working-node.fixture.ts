@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import { createCalendar } from '../runtime/node/calendar.js';
-import { isTerminal, schedulerObservation, type Execution } from '../scheduler/index.js';
+import { isTerminal, schedulerObservation } from '../scheduler/index.js';
+import type { RunRecord } from '../scheduler/model/index.js';
 import { NEWEST_VERSION } from '../scheduler/model/cluster-versions.js';
 import { randomSubmissionIds, submitTask, unwrapReply } from './requests.js';
 import { readConfig, singleNodeConfig } from '../service/config/config.js';
@@ -56,7 +57,7 @@ export class WorkingNode {
   }
 
   /** Waits until the run satisfies `holds`, and returns it. By default, waits until the run has finished. */
-  until(executionId: string, holds = ({ state }: Execution) => isTerminal(state)): Promise<Execution> {
+  until(executionId: string, holds = ({ state }: RunRecord) => isTerminal(state)): Promise<RunRecord> {
     return vi.waitUntil(async () => {
       const response = unwrapReply(await this.#client.ask({ type: 'show', executionId }));
       return (
@@ -65,7 +66,7 @@ export class WorkingNode {
     }, WAIT);
   }
 
-  async run(work: object): Promise<Execution> {
+  async run(work: object): Promise<RunRecord> {
     return this.until(await this.submit(work));
   }
 

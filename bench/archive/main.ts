@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { archived, finishedRun, openArchive } from '../../service/archive/runs.fixture.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
 import { parseFlags, wholeNumbers } from '../flags.js';
@@ -30,7 +30,7 @@ const { values } = parseFlags({
   },
 });
 
-function runNumbered(number: number, endedMs: number): Execution {
+function runNumbered(number: number, endedMs: number): RunRecord {
   const task = `${number % 100 >= 90 ? 'acme:' : ''}task-${number % 100}`;
   const tagged = { dedupeKey: `order-${number}`, attributes: { customer: String(number % 997) } };
   return finishedRun({

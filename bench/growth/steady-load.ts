@@ -1,6 +1,6 @@
 import { task } from '../../props/scheduler/workloads/tasks/default-tasks.js';
-import { DEFAULT_LEASE_MS, type Step } from '../../scheduler/model/index.js';
-import { submittedExecutionId, type TaskDefinition } from '../../scheduler/index.js';
+import { DEFAULT_LEASE_MS, type Step, submittedRunId } from '../../scheduler/model/index.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
 import type { WorkItem } from '../../sim/index.js';
 
 /**
@@ -44,7 +44,7 @@ export function steadyLoad(to: string, forMs: number, everyMs: number, stretch: 
     const submissionId = `s${n}`;
     const submission = { atMs: n * everyMs, to, message: { type: 'submit-task', submissionId, task: submitted } };
     if (submitted.id !== 'cancelled') return [submission];
-    const message = { type: 'cancel-execution', executionId: submittedExecutionId(submitted.id, submissionId) };
+    const message = { type: 'cancel-execution', executionId: submittedRunId(submitted.id, submissionId) };
     return [submission, { atMs: (n + 1) * everyMs, to, message }];
   }).flat();
 }

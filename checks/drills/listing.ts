@@ -1,9 +1,9 @@
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import type { ControlRequestBody, ControlResult } from '../../service/control/control-protocol.js';
 
 interface Listed {
-  readonly open: readonly Execution[];
-  readonly done: readonly Execution[];
+  readonly open: readonly RunRecord[];
+  readonly done: readonly RunRecord[];
   /** The cursor for the next page. Absent on the last page. */
   readonly next?: { readonly atMs: number; readonly executionId: string };
 }
@@ -13,8 +13,8 @@ const PAGES_MAX = 1000;
 
 /** Lists all runs, page by page. */
 export async function listAll(ask: (request: ControlRequestBody) => Promise<ControlResult>): Promise<Listed> {
-  const open: Execution[] = [];
-  const done: Execution[] = [];
+  const open: RunRecord[] = [];
+  const done: RunRecord[] = [];
   let before: Listed['next'];
   for (let page = 0; page < PAGES_MAX; page++) {
     const asked = { verb: 'list', limit: 1000, ...(before === undefined ? {} : { before }) } as const;

@@ -127,8 +127,8 @@ async function killOne(cluster: Cluster, isLeader: boolean): Promise<Death> {
   return { node, isLeader, atUs, held: held.filter(isLong) };
 }
 
-function isLong(executionId: string): boolean {
-  return executionId.startsWith(long.id);
+function isLong(runId: string): boolean {
+  return runId.startsWith(long.id);
 }
 
 /** Asks the node `asked` which runs are assigned to `worker`. */

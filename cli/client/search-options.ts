@@ -1,5 +1,5 @@
 import { InvalidArgumentError, type Command } from 'commander';
-import type { ExecutionState } from '../../scheduler/index.js';
+import type { RunState } from '../../scheduler/model/index.js';
 import type { MatchingChange } from '../../service/client/matching-runs.js';
 import { calendarTimeMs, durationMs } from '../../terminal/option-values.js';
 import { addAttribute } from './attributes.js';
@@ -36,7 +36,7 @@ export function addRangeOptions(command: Command, event = 'ended'): Command {
 
 export function filterOf(flags: MatchingFlags): Omit<MatchingChange, 'change'> {
   const { task, namespace, name, key, error, attribute: attributes, since: fromMs, until: toMs } = flags;
-  const state = flags.state?.toUpperCase() as ExecutionState | undefined;
+  const state = flags.state?.toUpperCase() as RunState | undefined;
   return { state, task, namespace, name, key, error, attributes, fromMs, toMs };
 }
 

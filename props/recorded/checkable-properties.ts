@@ -4,7 +4,7 @@ import type { TaskDefinition } from '../../scheduler/index.js';
 import { factOf } from '../scheduler/index.js';
 import { findUnrecordedPast, type IncarnationHistory } from './incarnation-history.js';
 
-const NEED_ALL_EXECUTIONS = Object.freeze([
+const NEED_ALL_RUNS = Object.freeze([
   'overlaps-skipped',
   'ticks-make-executions',
   'steps-come-in-order',
@@ -19,14 +19,14 @@ const NEED_THE_PAST = Object.freeze([
   'terms-begin-with-candidates',
   'received-votes-are-durable',
   'committed-is-on-majority',
-  ...NEED_ALL_EXECUTIONS,
+  ...NEED_ALL_RUNS,
 ]);
 /**
  * Each node has an auditor actor that watches the store. It logs every change to a run or a schedule tick. An auditor
  * pauses if the store grows too large. The properties in this list would then report false violations.
  */
 const NEED_THE_AUDITORS = Object.freeze([
-  ...NEED_ALL_EXECUTIONS,
+  ...NEED_ALL_RUNS,
   'ticks-fall-to-one-edition',
   'elements-keep-their-number',
   'limits-kept',

@@ -9,7 +9,12 @@ import type { Observed } from '../scheduler/observations.fixture.js';
 
 // Correct runs that a property once rejected, each with a similar run that the property must reject.
 
-const retry = (sentMs: number): Observed => ['n1', 5_000, 'paced-start-sent', { executionId: 't=1', attempt: 2, sentMs }];
+const retry = (sentMs: number): Observed => [
+  'n1',
+  5_000,
+  'paced-start-sent',
+  { executionId: 't=1', attempt: 2, sentMs },
+];
 
 test.each([
   ['open-breakers-hold', { breaker: { pauseMs: 1_000 } }],
@@ -31,7 +36,10 @@ test.each([
 
 test('registers-converge allows an expired tombstone to be gone before its removal is reported', () => {
   const violationWith = (registerTombstoneMs: number) => {
-    const holding = (held: object) => ({ options: { registerTombstoneMs }, replica: { held: new Map(Object.entries(held)) } });
+    const holding = (held: object) => ({
+      options: { registerTombstoneMs },
+      replica: { held: new Map(Object.entries(held)) },
+    });
     return violationIn({ eventually: { registersConverge } }, 'registersConverge', {
       seen: [['n1', 0, 'register-written', { key: 'k', deleted: true }]],
       states: { 'n1/coordinator': holding({ k: { register: { deleted: true } } }), 'n2/coordinator': holding({}) },

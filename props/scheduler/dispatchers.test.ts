@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import type { Monitor } from '../../sim/index.js';
-import { tokensDiffer } from './executions.js';
+import { tokensDiffer } from './runs.js';
 import { deposedDispatchersCommitNothing } from './planners.js';
 
 type Observed = { readonly type: string; readonly [field: string]: Plain };

@@ -37,7 +37,7 @@ function describe({ attempt, token }: AttemptFields): string {
 }
 
 /** A submission creates one run, however often it is retried and whichever nodes receive it. */
-export function submissionIsOneExecution(): Monitor {
+export function submissionIsOneRun(): Monitor {
   const made = new Map<string, string>();
   return watching(['task-accepted'], (fact) => {
     const submission = `${fact.taskId} ${fact.submissionId}`;

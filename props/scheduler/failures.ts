@@ -10,9 +10,9 @@ import { withExemptions } from '../exemptions.js';
 const HAND_OVERS_MAX = 100;
 
 /** Returns a function that finds the task of a run that was submitted without a dedupe key. */
-function taskFinder(setup: Setup): (executionId: string) => TaskDefinition | undefined {
+function taskFinder(setup: Setup): (runId: string) => TaskDefinition | undefined {
   const tasks = tasksOf(setup);
-  return (executionId) => tasks.get(executionId.slice(0, executionId.indexOf('=')));
+  return (runId) => tasks.get(runId.slice(0, runId.indexOf('=')));
 }
 
 /**
@@ -85,10 +85,10 @@ function openBreakersHold(setup: Setup): Monitor {
     'paced-start-sent',
     'execution-changed',
   ] as const;
-  const noteSuccess = (executionId: string): undefined => {
-    if (succeeded.has(executionId)) return;
-    succeeded.add(executionId);
-    const breaker = open.get(taskOf(executionId)?.limit?.key ?? '');
+  const noteSuccess = (runId: string): undefined => {
+    if (succeeded.has(runId)) return;
+    succeeded.add(runId);
+    const breaker = open.get(taskOf(runId)?.limit?.key ?? '');
     if (breaker !== undefined) breaker.hasSucceeded = true;
   };
   return withExemptions((excuses) =>

@@ -1,28 +1,28 @@
 import type { Guarantees } from '../../protocols/coordinator/index.js';
 import { schedulerPromise } from '../../scheduler/index.js';
 import type { Properties } from '../../sim/properties/property.js';
-import { effectAtMostOnce, effectTokensRise, submissionIsOneExecution } from './effects.js';
+import { effectAtMostOnce, effectTokensRise, submissionIsOneRun } from './effects.js';
 import {
   attemptsBounded,
   overlapsSkipped,
   claimsExclusive,
-  executionEndsOnce,
+  runEndsOnce,
   recordsReadable,
   reportsExclusive,
   tokensDiffer,
   transitionsLegal,
-} from './executions.js';
+} from './runs.js';
 import { onceFormed } from './formation.js';
 import { backlogOutgrewMemory, historyKeepsToItsBounds } from './retention/bounds.js';
 import { deadWorkersGetNoWork } from './workers/dead-workers.js';
 import { limitsKept, limitsRefused } from './limits/limits.js';
-import { executionsHaveOnePlace } from './places.js';
+import { runsHaveOnePlace } from './places.js';
 import { deposedDispatchersCommitNothing, deposedPlannersCommitNothing, mandatesExclusive } from './planners.js';
 import {
   acceptedTasksEnd,
   acceptedTasksThatSpreadEnd,
-  executionsEnd,
-  executionsThatSpreadEnd,
+  runsEnd,
+  runsThatSpreadEnd,
   onePlannerAtLast,
   schedulesKeepUp,
   submissionsEnd,
@@ -40,7 +40,7 @@ import {
   ticksAccounted,
   ticksAccountedAtLast,
   ticksKnown,
-  ticksMakeExecutions,
+  ticksMakeRuns,
 } from './schedules/ticks.js';
 import { moreUrgentFirst } from './limits/priorities.js';
 
@@ -72,7 +72,7 @@ export { drawLimits, drawPriorities, drawUnenforceableLimits } from './workloads
  */
 const always: Properties['always'] = Object.freeze({
   'effect-at-most-once': effectAtMostOnce,
-  'submission-is-one-execution': submissionIsOneExecution,
+  'submission-is-one-execution': submissionIsOneRun,
   'attempts-bounded': attemptsBounded,
   'records-readable': recordsReadable,
   'ticks-known': ticksKnown,
@@ -82,7 +82,7 @@ const always: Properties['always'] = Object.freeze({
 const alwaysLinearizable: Properties['always'] = Object.freeze({
   'effect-tokens-rise': effectTokensRise,
   'transitions-legal': transitionsLegal,
-  'execution-ends-once': executionEndsOnce,
+  'execution-ends-once': runEndsOnce,
   'claims-exclusive': claimsExclusive,
   'tokens-differ': tokensDiffer,
   'reports-exclusive': reportsExclusive,
@@ -90,7 +90,7 @@ const alwaysLinearizable: Properties['always'] = Object.freeze({
   'tick-has-one-outcome': tickHasOneOutcome,
   'ticks-accounted': ticksAccounted,
   'ticks-fall-to-one-edition': ticksFallToOneEdition,
-  'ticks-make-executions': ticksMakeExecutions,
+  'ticks-make-executions': ticksMakeRuns,
   'ended-schedules-rest': endedSchedulesRest,
   'missed-ticks-run': missedTicksRun,
   'deposed-planners-commit-nothing': deposedPlannersCommitNothing,
@@ -108,7 +108,7 @@ const alwaysLinearizable: Properties['always'] = Object.freeze({
 
 const eventually: Properties['eventually'] = Object.freeze({
   'accepted-tasks-end': acceptedTasksEnd,
-  'executions-end': executionsEnd,
+  'executions-end': runsEnd,
   'submissions-end': () => onceFormed(submissionsEnd()),
   'one-planner-at-last': () => onceFormed(onePlannerAtLast()),
   'ticks-go-on': ticksGoOn,
@@ -122,7 +122,7 @@ const eventually: Properties['eventually'] = Object.freeze({
 const eventuallyOnceSpread: Properties['eventually'] = Object.freeze({
   ...eventually,
   'accepted-tasks-end': acceptedTasksThatSpreadEnd,
-  'executions-end': executionsThatSpreadEnd,
+  'executions-end': runsThatSpreadEnd,
   'ticks-accounted-at-last': ticksAccountedAtLast,
 });
 
@@ -131,13 +131,13 @@ const sometimes: Properties['sometimes'] = Object.freeze({
   'worker-died-holding-task': reachability.workerDiedHoldingTask,
   'worker-lease-warned': reachability.leaseWarned,
   'worker-lease-lost': reachability.leaseLost,
-  'execution-reaped': reachability.executionReaped,
+  'execution-reaped': reachability.runReaped,
   'stale-effect-refused': reachability.staleEffectRefused,
   'duplicate-effect-refused': reachability.duplicateEffectRefused,
   'attempt-retried': reachability.attemptRetried,
   'attempt-timed-out': reachability.attemptTimedOut,
   'attempts-exhausted': reachability.attemptsExhausted,
-  'execution-cancelled': reachability.executionCancelled,
+  'execution-cancelled': reachability.runCancelled,
   'submission-deduplicated': reachability.submissionDeduplicated,
   'submission-repeated': reachability.submissionRepeated,
   'report-refused': reachability.reportRefused,
@@ -155,14 +155,14 @@ export function schedulerProperties({ consistency }: Guarantees): Properties {
       always: { ...always, ...alwaysLinearizable },
       eventually: {
         ...eventually,
-        'executions-have-one-place': executionsHaveOnePlace,
+        'executions-have-one-place': runsHaveOnePlace,
         'history-keeps-to-its-bounds': historyKeepsToItsBounds,
         'steps-end-with-their-run': stepsEndWithTheirRun,
       },
       sometimes: {
         ...sometimes,
         'dispatcher-changed': reachability.dispatcherChanged,
-        'executions-assigned-together': reachability.executionsAssigned,
+        'executions-assigned-together': reachability.runsAssigned,
         'paced-by-two-dispatchers': pacedByTwoDispatchers,
         'backlog-outgrew-memory': backlogOutgrewMemory,
         'conductor-changed': conductorChanged,

@@ -1,22 +1,22 @@
 import { describe, expect, test } from 'vitest';
 import type { EndOfRun } from '../../sim/properties/property.js';
-import { effectAtMostOnce, effectTokensRise, submissionIsOneExecution } from './effects.js';
+import { effectAtMostOnce, effectTokensRise, submissionIsOneRun } from './effects.js';
 import {
   attemptsBounded,
   claimsExclusive,
-  executionEndsOnce,
+  runEndsOnce,
   overlapsSkipped,
   recordsReadable,
   reportsExclusive,
   transitionsLegal,
-} from './executions.js';
+} from './runs.js';
 import { schedulerFigures } from './figures.js';
 import { deposedPlannersCommitNothing, mandatesExclusive } from './planners.js';
 import {
   acceptedTasksEnd,
   acceptedTasksThatSpreadEnd,
-  executionsEnd,
-  executionsThatSpreadEnd,
+  runsEnd,
+  runsThatSpreadEnd,
   onePlannerAtLast,
   submissionsEnd,
   schedulesKeepUp,
@@ -68,7 +68,7 @@ const cases: readonly PropertyCase[] = [
   ],
   [
     'execution-ends-once',
-    executionEndsOnce,
+    runEndsOnce,
     [changed(DONE), changed(DONE, 'n2')],
     [changed(DONE), changed({ ...DONE, revision: 8 })],
   ],
@@ -151,7 +151,7 @@ const cases: readonly PropertyCase[] = [
   ],
   [
     'submission-is-one-execution',
-    submissionIsOneExecution,
+    submissionIsOneRun,
     [
       ['n1', 0, 'task-accepted', { submissionId: 's', taskId: 't', executionId: 'e', isDuplicate: false }],
       ['n2', 0, 'task-accepted', { submissionId: 's', taskId: 't', executionId: 'e', isDuplicate: true }],
@@ -228,7 +228,7 @@ describe('progress', () => {
     expect(violationOf(acceptedTasksEnd(), [time, accepted, changed(DONE)])).toBeUndefined();
     expect(violationOf(acceptedTasksEnd(), [time, accepted])).toMatch(/no node has ever seen it/);
     expect(violationOf(acceptedTasksEnd(), [time, accepted, changed(RUNNING)])).toMatch(/is RUNNING/);
-    expect(violationOf(executionsEnd(), [time, changed(RUNNING)])).toMatch(/is RUNNING/);
+    expect(violationOf(runsEnd(), [time, changed(RUNNING)])).toMatch(/is RUNNING/);
   });
 
   test('a run need not have ended if it is not due or changed only recently', () => {
@@ -251,11 +251,11 @@ describe('progress', () => {
       expect(violationOf(acceptedTasksThatSpreadEnd(), facts, left)).toBeUndefined();
       expect(violationOf(acceptedTasksThatSpreadEnd(), facts)).toBeDefined();
     }
-    expect(violationOf(executionsThatSpreadEnd(), [time, changed(RUNNING)], left)).toBeUndefined();
-    expect(violationOf(executionsThatSpreadEnd(), [time, changed(RUNNING)])).toMatch(/is RUNNING/);
+    expect(violationOf(runsThatSpreadEnd(), [time, changed(RUNNING)], left)).toBeUndefined();
+    expect(violationOf(runsThatSpreadEnd(), [time, changed(RUNNING)])).toMatch(/is RUNNING/);
     const spread: readonly Observed[] = [time, accepted, changed(PENDING, 'n2'), changed(RUNNING, 'n1')];
     expect(violationOf(acceptedTasksThatSpreadEnd(), spread, left)).toMatch(/is RUNNING/);
-    expect(violationOf(executionsThatSpreadEnd(), spread, left)).toMatch(/is RUNNING/);
+    expect(violationOf(runsThatSpreadEnd(), spread, left)).toMatch(/is RUNNING/);
   });
 
   test('schedules keep ticking after healing', () => {

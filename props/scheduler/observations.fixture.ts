@@ -58,8 +58,8 @@ export const RETRIED = { state: 'PENDING', attempt: 1, revision: 3, version: 3, 
 export const DONE = { state: 'SUCCEEDED', attempt: 1, revision: 4, version: 1, token: 0, outcome: 'succeeded' };
 
 export function changed(fields: Fields, node = 'n1', atMs = 0): Observed {
-  const execution = { executionId: 'e', taskId: 'every-second', nominalMs: 1_000, generation: 1, notBeforeMs: 1 };
-  return [node, atMs, 'execution-changed', { ...execution, ...fields }];
+  const run = { executionId: 'e', taskId: 'every-second', nominalMs: 1_000, generation: 1, notBeforeMs: 1 };
+  return [node, atMs, 'execution-changed', { ...run, ...fields }];
 }
 
 export const tick = {

@@ -12,7 +12,7 @@ const MIRROR = 'all';
  * assigned. An index entry holds the current key. The record and the index entry must both exist and have the same
  * revision. This shows that they were written atomically. The check reads each node's final snapshot of the store.
  */
-export function executionsHaveOnePlace(): Monitor {
+export function runsHaveOnePlace(): Monitor {
   return {
     end(end) {
       for (const node of end.core) {
@@ -40,7 +40,7 @@ export function findMisplaced(entries: ReadonlyMap<string, KeyValue>): string | 
       if (indexEntry === undefined || placeIn(indexEntry) !== key) return `no index entry points to ${key}`;
       if (indexEntry.modRevision !== modRevision)
         return `${key} has revision ${modRevision}, but its index entry has revision ${indexEntry.modRevision}`;
-    } else if (key.startsWith(KEYS.openExecutions)) {
+    } else if (key.startsWith(KEYS.openRuns)) {
       const place = placeIn({ key, value });
       if (place !== undefined && !entries.has(place)) return `${key} points to ${place}, which does not exist`;
     }

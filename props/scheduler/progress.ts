@@ -64,23 +64,23 @@ export function acceptedTasksLost(required: RequiredRuns = 'all'): {
   end(end: EndOfRun, excuses?: Excuses): readonly string[];
 } {
   const accepted = new Set<string>();
-  const executions = new LastFacts(required);
+  const runs = new LastFacts(required);
   return {
     observe(record) {
       const acceptance = factOf(record, 'task-accepted');
       if (acceptance !== undefined && acceptance.executionId !== '') {
         accepted.add(acceptance.executionId);
-        executions.reached(acceptance.executionId, record.node);
+        runs.reached(acceptance.executionId, record.node);
       }
-      executions.observe(record);
+      runs.observe(record);
     },
     end(end, excuses = (_name, isExcused) => isExcused) {
       const reasons: string[] = [];
-      for (const executionId of accepted) {
-        if (excuses(EXEMPTION, executions.isExcused(executionId, end))) continue;
-        const fact = executions.last(executionId);
-        const delay = fact === undefined ? 'no node has ever seen it' : executions.findDelay(fact);
-        if (delay !== undefined) reasons.push(`${executionId} was accepted, but ${delay}`);
+      for (const runId of accepted) {
+        if (excuses(EXEMPTION, runs.isExcused(runId, end))) continue;
+        const fact = runs.last(runId);
+        const delay = fact === undefined ? 'no node has ever seen it' : runs.findDelay(fact);
+        if (delay !== undefined) reasons.push(`${runId} was accepted, but ${delay}`);
       }
       return reasons;
     },
@@ -88,26 +88,26 @@ export function acceptedTasksLost(required: RequiredRuns = 'all'): {
 }
 
 /** No run is stuck: every run has ended, unless it became due shortly before the end of the simulation. */
-export function executionsEnd(): Monitor {
-  return executionsEndAs('all');
+export function runsEnd(): Monitor {
+  return runsEndAs('all');
 }
 
 /** No run is stuck, unless it was seen only by members that failed permanently. */
-export function executionsThatSpreadEnd(): Monitor {
-  return executionsEndAs('whom-it-reached');
+export function runsThatSpreadEnd(): Monitor {
+  return runsEndAs('whom-it-reached');
 }
 
-function executionsEndAs(required: RequiredRuns): Monitor {
-  const executions = new LastFacts(required);
+function runsEndAs(required: RequiredRuns): Monitor {
+  const runs = new LastFacts(required);
   return withExemptions((excuses) => ({
     observe(record) {
-      executions.observe(record);
+      runs.observe(record);
       return undefined;
     },
     end(end) {
-      for (const fact of executions.all()) {
-        if (excuses(EXEMPTION, executions.isExcused(fact.executionId, end))) continue;
-        const delay = executions.findDelay(fact);
+      for (const fact of runs.all()) {
+        if (excuses(EXEMPTION, runs.isExcused(fact.executionId, end))) continue;
+        const delay = runs.findDelay(fact);
         if (delay !== undefined) return `${fact.executionId}: ${delay}`;
       }
       return undefined;
@@ -136,21 +136,21 @@ class LastFacts {
     this.facts.set(fact.executionId, { fact, atMs: Math.floor(record.atUs / 1000) });
   }
 
-  reached(executionId: string, node: string): void {
-    const nodes = this.nodes.get(executionId) ?? new Set();
-    this.nodes.set(executionId, nodes.add(node));
+  reached(runId: string, node: string): void {
+    const nodes = this.nodes.get(runId) ?? new Set();
+    this.nodes.set(runId, nodes.add(node));
   }
 
-  isExcused(executionId: string, { core, simulatedMs }: EndOfRun): boolean {
-    if (this.required !== 'all' && !core.some((node) => this.nodes.get(executionId)?.has(node) === true)) return true;
-    const last = this.facts.get(executionId);
+  isExcused(runId: string, { core, simulatedMs }: EndOfRun): boolean {
+    if (this.required !== 'all' && !core.some((node) => this.nodes.get(runId)?.has(node) === true)) return true;
+    const last = this.facts.get(runId);
     if (last === undefined || isTerminal(last.fact.state)) return false;
     const nowMs = this.time.at(simulatedMs) ?? -Infinity;
     return last.fact.notBeforeMs + DUE_BEFORE_END_MS >= nowMs || simulatedMs - last.atMs < DUE_BEFORE_END_MS;
   }
 
-  last(executionId: string): ExecutionChanged | undefined {
-    return this.facts.get(executionId)?.fact;
+  last(runId: string): ExecutionChanged | undefined {
+    return this.facts.get(runId)?.fact;
   }
 
   *all(): Iterable<ExecutionChanged> {

@@ -23,7 +23,7 @@ export const slotsRevoked = (): Lookout => {
   });
 };
 
-export const executionsAssigned = (): Lookout => watching(['executions-assigned'], ({ count }) => count > 1);
+export const runsAssigned = (): Lookout => watching(['executions-assigned'], ({ count }) => count > 1);
 
 export const plannerChanged = (): Lookout => {
   const planners = new Set<string>();
@@ -35,11 +35,11 @@ export const workerDiedHoldingTask = (): Lookout => {
   const held = new Map<string, Set<string>>();
   const types = ['attempt-started', 'attempt-reported', 'attempt-preempted', 'report-refused', 'node-crashed'] as const;
   return watching(types, (fact, { node }) => {
-    const executions = held.get(node) ?? new Set<string>();
-    held.set(node, executions);
-    if (fact.type === 'node-crashed') return executions.size > 0;
-    if (fact.type === 'attempt-started') executions.add(fact.executionId);
-    else executions.delete(fact.executionId);
+    const runs = held.get(node) ?? new Set<string>();
+    held.set(node, runs);
+    if (fact.type === 'node-crashed') return runs.size > 0;
+    if (fact.type === 'attempt-started') runs.add(fact.executionId);
+    else runs.delete(fact.executionId);
     return false;
   });
 };
@@ -63,8 +63,8 @@ export const attemptRetried = (): Lookout =>
   watching(['execution-changed'], ({ state, outcome }) => state === 'PENDING' && outcome === 'failed');
 export const attemptTimedOut = (): Lookout => watching(['execution-changed'], ({ outcome }) => outcome === 'timed-out');
 export const attemptsExhausted = (): Lookout => watching(['execution-changed'], ({ state }) => state === 'FAILED');
-export const executionCancelled = (): Lookout => watching(['execution-changed'], ({ state }) => state === 'CANCELLED');
-export const executionReaped = (): Lookout => watching(['execution-reaped', 'execution-taken-back'], () => true);
+export const runCancelled = (): Lookout => watching(['execution-changed'], ({ state }) => state === 'CANCELLED');
+export const runReaped = (): Lookout => watching(['execution-reaped', 'execution-taken-back'], () => true);
 export const submissionDeduplicated = (): Lookout => watching(['task-accepted'], ({ isDuplicate }) => isDuplicate);
 export const submissionRepeated = (): Lookout => watching(['submission-sent'], ({ tries }) => tries > 1);
 export const reportRefused = (): Lookout => watching(['report-refused'], () => true);

@@ -1,7 +1,7 @@
 import { observationReader, type ObservedRecord } from '../../runtime/actor/observation.js';
 import { isTerminal, type ExecutionChanged, type SchedulerObservation, type WorkInput } from '../../scheduler/index.js';
 import type { AttemptReported } from '../../scheduler/observations.js';
-import { runIdOf, type AttemptResult } from '../../scheduler/model/index.js';
+import { rootRunIdOf, type AttemptResult } from '../../scheduler/model/index.js';
 import type { Observer, Setup } from '../../sim/index.js';
 import type { LifecycleObservation } from '../../sim/world/host/node-recorder.js';
 import type { WorkObservation } from './workloads/instrumented.js';
@@ -125,8 +125,8 @@ export class RunLog implements Observer {
   }
 
   /** Returns undefined if the run is unknown, or if its id was reused after retention removed it. */
-  get(executionId: string): LoggedRun | undefined {
-    return this.wasReused(executionId) ? undefined : this.#runs.get(executionId);
+  get(runId: string): LoggedRun | undefined {
+    return this.wasReused(runId) ? undefined : this.#runs.get(runId);
   }
 
   /** Returns all runs whose id was not reused. */
@@ -152,8 +152,8 @@ export class RunLog implements Observer {
     );
   }
 
-  wasReused(executionId: string): boolean {
-    const states = this.#runs.get(runIdOf(executionId))?.states ?? [];
+  wasReused(runId: string): boolean {
+    const states = this.#runs.get(rootRunIdOf(runId))?.states ?? [];
     return states.slice(0, -1).some(({ state }) => isTerminal(state));
   }
 

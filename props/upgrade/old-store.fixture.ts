@@ -20,15 +20,15 @@ import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema/schema.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { claimed } from '../../scheduler/model/execution/execution.js';
-import type { Execution } from '../../scheduler/model/execution/records.js';
-import { execution, withHandlers } from '../../scheduler/single-node.fixture.js';
+import { claimed } from '../../scheduler/model/run/run.js';
+import type { RunRecord } from '../../scheduler/model/run/records.js';
+import { exampleRun, withHandlers } from '../../scheduler/single-node.fixture.js';
 import { endedRunsIn, withEndListed } from '../../scheduler/store/ended-runs.js';
 import { claimKey, doneKey, KEYS, openKey } from '../../scheduler/store/keys.js';
 import { isAbsent, put } from '../../scheduler/store/operations.js';
 import { consumePage, nextPage, startScan, type Reading } from '../../scheduler/store/pages.js';
 import { decodePlaced, placeIn } from '../../scheduler/store/places.js';
-import { executionIn } from '../../scheduler/store/stored-execution.js';
+import { runIn } from '../../scheduler/store/stored-run.js';
 import { UPGRADER_ACTOR } from '../../scheduler/upgrade/index.js';
 import { storeUpgrader, upgrader } from '../../scheduler/upgrade/upgrader.js';
 import { scenario, type Monitor, type Scenario, type Setup } from '../../sim/index.js';
@@ -48,19 +48,19 @@ function many<T>(task: string, length: number, make: (id: string, n: number) => 
   return Array.from({ length }, (_, n) => make(`${task}=${n}`, n));
 }
 
-function running(id: string, maxAttempts: number): Execution {
-  const run = execution(id, 'PENDING', 1);
+function running(id: string, maxAttempts: number): RunRecord {
+  const run = exampleRun(id, 'PENDING', 1);
   return claimed({ ...run, task: { ...run.task, retry: { ...run.task.retry, maxAttempts } } }, CLAIM);
 }
 
-const WAITING = many('waits', 40, (id, n) => execution(id, 'PENDING', 1_000 + n));
+const WAITING = many('waits', 40, (id, n) => exampleRun(id, 'PENDING', 1_000 + n));
 const RETRIED = many('retried', 3, (id) => running(id, 3));
 const EXHAUSTED = many('exhausted', 2, (id) => running(id, 1));
-const UNLISTED = many('unlisted', 40, (id, n) => execution(id, 'SUCCEEDED', 1, 2_000 + n));
-const LISTED = many('listed', 5, (id, n) => execution(id, 'SUCCEEDED', 1, 3_000 + n));
+const UNLISTED = many('unlisted', 40, (id, n) => exampleRun(id, 'SUCCEEDED', 1, 2_000 + n));
+const LISTED = many('listed', 5, (id, n) => exampleRun(id, 'SUCCEEDED', 1, 3_000 + n));
 
 function oldRecords(): readonly Operation[] {
-  const stored = (run: Execution): Operation => put(doneKey(run.executionId), run);
+  const stored = (run: RunRecord): Operation => put(doneKey(run.executionId), run);
   return [
     ...[...WAITING, ...RETRIED, ...EXHAUSTED].map((run) => put(openKey(run.executionId), run)),
     ...[...RETRIED, ...EXHAUSTED].map(({ executionId }) => put(claimKey(executionId), CLAIM)),
@@ -72,13 +72,13 @@ function oldRecords(): readonly Operation[] {
 
 /** Describes the first record that is not as the scheduler expects it. */
 function findUnmigrated(entries: ReadonlyMap<string, KeyValue>): string | undefined {
-  const runOf = ({ executionId }: Execution): Execution | undefined => {
+  const runOf = ({ executionId }: RunRecord): RunRecord | undefined => {
     const [open, done] = [entries.get(openKey(executionId)), entries.get(doneKey(executionId))];
-    if (open === undefined) return done && executionIn(done)?.value;
+    if (open === undefined) return done && runIn(done)?.value;
     const placed = done === undefined ? entries.get(placeIn(open) ?? '') : undefined;
     return placed && decodePlaced(placed)?.value.execution;
   };
-  const isLostOnce = (run: Execution | undefined, state: string): boolean =>
+  const isLostOnce = (run: RunRecord | undefined, state: string): boolean =>
     run?.state === state && run.history.map(({ outcome }) => outcome).join() === 'lost';
   const listedIds = [...entries.values()].filter(({ key }) => key.startsWith(KEYS.ended)).flatMap(endedRunsIn);
   const wrong =

@@ -1,6 +1,6 @@
 // The API actor attaches a continuation to each store request. It is plain data that says how to handle the response.
 
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 import type { Caller, Submitter } from '../requests/responses.js';
 import type { KnownSchedule, RequestOf, ScheduleChange, SchedulerAnswer } from '../requests/messages.js';
 import type { Reading } from '../store/pages.js';
@@ -15,7 +15,7 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import type { Signal } from '../requests/durable.js';
 
-export type ExecutionContinuation = Caller & {
+export type RunContinuation = Caller & {
   readonly kind: 'show' | 'cancel' | 'cancelled';
   readonly executionId: string;
   readonly triesLeft: number;
@@ -54,7 +54,7 @@ export type CopyContinuation = Caller & { readonly kind: 'copy-journal'; readonl
 /** Reads the holder of the dedupe key that a retry from a failed step is about to take. */
 export type RetryKeyContinuation = Submitter & {
   readonly kind: 'retry-key';
-  readonly execution: Execution;
+  readonly execution: RunRecord;
   readonly failedId: string;
   readonly holderId?: string;
 };
@@ -205,7 +205,7 @@ export type FurtherWrites = Pick<Transaction, 'compare' | 'then'>;
 /** A submission whose run is being written to the store. */
 export type CreateContinuation = Submitter & {
   readonly kind: 'create';
-  readonly execution: Execution;
+  readonly execution: RunRecord;
   readonly triesLeft: number;
   readonly keepsSchedule?: true;
   readonly signal?: Signal;
@@ -241,7 +241,7 @@ export type ApiContinuation =
   | DebounceContinuation
   | OutboxContinuation
   | RegisterContinuation
-  | ExecutionContinuation
+  | RunContinuation
   | ListingContinuation
   | ListedInputsContinuation
   | SpaceContinuation

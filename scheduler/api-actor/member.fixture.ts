@@ -26,7 +26,7 @@ export class Member extends SingleNode {
     this.node.node.workDone(this.node.works.shift()!.workId, { ok: true, value: null });
     this.passMs(10);
   }
-  /** The ids of the running executions, in start order. */
+  /** The ids of the runs with a running attempt, in start order. */
   get running(): readonly string[] {
     return this.node.works.map(({ input }) => (input as { readonly executionId: string }).executionId);
   }

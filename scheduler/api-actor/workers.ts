@@ -1,6 +1,6 @@
 import { readStore, type Completed } from '../../protocols/recipes/client/client.js';
 import { KEYS, lastPartOf } from '../store/keys.js';
-import { announcementType, decode } from '../model/execution/records.js';
+import { announcementType, decode } from '../model/run/records.js';
 import type { ApiContext, ApiState } from './state.js';
 import { respond } from '../requests/responses.js';
 import { entriesIn } from '../store/pages.js';

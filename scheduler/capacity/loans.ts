@@ -1,7 +1,7 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
-import { decode, type Execution } from '../model/execution/records.js';
-import { accountType, type Account } from '../model/execution/room.js';
+import { decode, type RunRecord } from '../model/run/records.js';
+import { accountType, type Account } from '../model/run/room.js';
 import { hashOf } from '../model/user-key.js';
 import { loanKey, openKey, resultLoansPrefix } from '../store/keys.js';
 import { isPresent, put } from '../store/operations.js';
@@ -32,14 +32,14 @@ export function loanIn(entry: KeyValue | undefined): Loan | undefined {
   return entry && decode(loanType, entry)?.value;
 }
 
-export function putLoan(run: Execution, account: Account, bytes: number): Operation {
+export function putLoan(run: RunRecord, account: Account, bytes: number): Operation {
   const { root, depth } = ancestryOf(run);
   const loan: Loan = { account, bytes: Math.max(LOAN_BYTES, bytes), borrower: run.executionId, root, depth };
   return put(loanKey(run.executionId, account), loan);
 }
 
 /** The result of a child or a workflow step outlives its run, so the run's owner takes over the loan. */
-export function passLoanOn(run: Execution, account: Account, bytes: number): Operation | undefined {
+export function passLoanOn(run: RunRecord, account: Account, bytes: number): Operation | undefined {
   const borrower = ownerOf(run);
   if (borrower === undefined || bytes < LOAN_BYTES) return undefined;
   const { root, depth } = ancestryOf(run);

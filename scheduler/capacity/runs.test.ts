@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 import { accountOf, afterMessages } from './runs.js';
 
 test.each([
@@ -13,12 +13,12 @@ test.each([
     attempt: 1,
     history: [{ outcome: 'failed' }],
     room: { awaits: 'started', bytes },
-  } as unknown as Execution;
+  } as unknown as RunRecord;
   expect(accountOf(afterMessages(run, false, true))).toBe(account);
 });
 
 test('a run that was submitted by name and lost its first attempt leaves the retries when it gets a signal', () => {
-  const run = { task: { executor: { kind: 'function' } }, room: { awaits: 'retry' } } as unknown as Execution;
+  const run = { task: { executor: { kind: 'function' } }, room: { awaits: 'retry' } } as unknown as RunRecord;
   const accounts = [false, true].map((isSignalled) => accountOf(afterMessages(run, false, isSignalled)));
   expect(accounts).toEqual(['retry', 'signalled-task']);
 });

@@ -29,7 +29,7 @@ import {
 import { clockKey, KEYS, lastPartOf } from '../store/keys.js';
 import { openMirror } from '../../protocols/recipes/client/mirror.js';
 import { put } from '../store/operations.js';
-import { clockType, decode } from '../model/execution/records.js';
+import { clockType, decode } from '../model/run/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { clusterTimeUsers, timeRequests, type RevisionUpdate, type TimeUpdate } from './cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';

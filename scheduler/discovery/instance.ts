@@ -2,7 +2,7 @@ import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { ID_FORM, isTaskId } from '../model/limits.js';
 import { validateRange } from '../model/field-spec.js';
-import { decode } from '../model/execution/records.js';
+import { decode } from '../model/run/records.js';
 import { healthFields, registrationType, type Registration, type ServiceInstance } from '../requests/services.js';
 
 export const SERVICE_LIMITS = Object.freeze({

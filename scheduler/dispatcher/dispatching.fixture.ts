@@ -3,7 +3,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../model/task.js';
-import { execution, SingleNode, withClockAhead, withHandlers } from '../single-node.fixture.js';
+import { exampleRun, SingleNode, withClockAhead, withHandlers } from '../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import type { Offer } from '../model/routing/offer.js';
 import { KEYS, workerKey } from '../store/keys.js';
@@ -66,7 +66,7 @@ export class Dispatching extends WithWorkers {
     this.passMs(2_000, 20);
   }
   submit(taskId: string, task: Partial<TaskDefinition> = {}, count = 1): void {
-    const runs = Array.from({ length: count }, () => execution(`${taskId}=${this.#dueMs}`, 'PENDING', ++this.#dueMs));
+    const runs = Array.from({ length: count }, () => exampleRun(`${taskId}=${this.#dueMs}`, 'PENDING', ++this.#dueMs));
     this.write(runs.flatMap((run) => putInPlace({ ...run, task: { ...run.task, ...task } }, 1, 0)));
   }
   /** The dispatcher receives no watch events while `action` runs. */

@@ -3,10 +3,10 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../model/task.js';
-import { execution } from '../single-node.fixture.js';
+import { exampleRun } from '../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS as params } from '../options.js';
 import { ownerOf, ringOf } from '../model/routing/ring.js';
-import { succeeded } from '../model/execution/execution.js';
+import { succeeded } from '../model/run/run.js';
 import { KEYS, quotaKey, workerKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace } from '../store/places.js';
@@ -26,7 +26,7 @@ class Cluster extends WithWorkers {
     this.passMs(2_000, 20);
   }
   submit(taskId: string, task: Partial<TaskDefinition> = {}, count = 1): void {
-    const plain = Array.from({ length: count }, (_, n) => execution(`${taskId}=${n}`, 'PENDING', ++this.#dueMs));
+    const plain = Array.from({ length: count }, (_, n) => exampleRun(`${taskId}=${n}`, 'PENDING', ++this.#dueMs));
     this.write(plain.flatMap((one) => putInPlace({ ...one, task: { ...one.task, ...task } }, 1, 0)));
   }
   end(place: string): void {

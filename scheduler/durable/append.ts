@@ -7,8 +7,8 @@ import { childRunId } from '../model/durable/child-ids.js';
 import { scopeOf, withStableKeys } from '../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import type { JournalCallOf } from '../model/durable/protocol.js';
-import { newExecution } from '../model/execution/execution.js';
-import type { Execution } from '../model/execution/records.js';
+import { newRun } from '../model/run/run.js';
+import type { RunRecord } from '../model/run/records.js';
 import { LIMITS } from '../model/limits.js';
 import { isFullTaskId, namespaceOf } from '../model/namespaces/names.js';
 import type { TaskDefinition } from '../model/task.js';
@@ -56,11 +56,11 @@ export function appendTransaction(
   append: Append,
   { nowMs, positionMs, heldBytes }: Circumstances,
 ): Transaction | string {
-  const { execution } = assignment.value;
+  const { execution: run } = assignment.value;
   const { executionId, at, records, consume = [], children = [], cancel = [] } = append;
   const packed = packedText(records, DURABLE_LIMITS.appendLength);
   const fits = packed !== undefined || (records.length === 1 && plainSizeBytes(records) <= RECORD_BYTES);
-  const error = validateRecords(append, fits) ?? validateChanges(execution, append);
+  const error = validateRecords(append, fits) ?? validateChanges(run, append);
   if (error !== undefined) return error;
   const [open, key] = [openKey(executionId), journalKey(executionId, at)];
   const compare = [isUnchanged(open, assignment.revision), isAbsent(key)];
@@ -71,18 +71,13 @@ export function appendTransaction(
     if (id === CANCEL_MESSAGE) continue;
     then.push({ kind: 'delete', key: inboxKey(executionId, id) });
     then.push({ kind: 'delete', key: listed + id.slice(TIME_DIGITS + 1) });
-    if (execution.task.dedupeWhileOpen === true)
-      then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
+    if (run.task.dedupeWhileOpen === true) then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
   }
   const positions = new Map<string, number>();
   for (const { step, task, retryOf } of children) {
     const queue = orderQueueOf(task);
-    const created = newChild(execution, step, withOpaqueInput(task), nowMs);
-    let child = withAncestry(
-      retryOf === undefined ? withStableKeys(created) : { ...created, retryOf },
-      execution,
-      heldBytes,
-    );
+    const created = newChild(run, step, withOpaqueInput(task), nowMs);
+    let child = withAncestry(retryOf === undefined ? withStableKeys(created) : { ...created, retryOf }, run, heldBytes);
     if (queue !== undefined) {
       child = { ...child, notBeforeMs: positions.get(queue) ?? positionMs };
       positions.set(queue, child.notBeforeMs + 1);
@@ -97,8 +92,7 @@ export function appendTransaction(
     compare.push(endsBefore(queue, positionMs));
     reads.push(readLastFrom(queue, positionMs));
   }
-  for (const { step, taskId } of cancel)
-    then.push(putMarker(childRunId(scopeOf(execution), step, taskId), CANCEL_CHILD));
+  for (const { step, taskId } of cancel) then.push(putMarker(childRunId(scopeOf(run), step, taskId), CANCEL_CHILD));
   return { compare, then, else: reads };
 }
 
@@ -123,14 +117,14 @@ function readKey(key: string): Operation {
   return { kind: 'get', key, keysOnly: true };
 }
 
-function newChild(parent: Execution, step: string, given: TaskDefinition, createdMs: number): Execution {
+function newChild(parent: RunRecord, step: string, given: TaskDefinition, createdMs: number): RunRecord {
   const { fairnessKey, fairnessWeight } = parent.task;
   const inherits = fairnessKey !== undefined && given.fairnessKey === undefined;
   const task = inherits ? { ...given, fairnessKey, ...(fairnessWeight !== undefined && { fairnessWeight }) } : given;
   const executionId = childRunId(scopeOf(parent), step, task.id);
   const notBeforeMs = createdMs + (task.schedule.kind === 'delay' ? task.schedule.delayMs : 0);
   return {
-    ...newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs }),
+    ...newRun({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs }),
     parent: { executionId: parent.executionId, step },
     ...(parent.trace !== undefined && { trace: parent.trace }),
   };
@@ -145,7 +139,7 @@ function validateRecords({ at, records }: Append, isKnownToFit: boolean): string
   return isKnownToFit ? undefined : validateLength('records', jsonLength(records), appendLength);
 }
 
-function validateChanges(parent: Execution, { consume = [], children = [], cancel = [] }: Append): string | undefined {
+function validateChanges(parent: RunRecord, { consume = [], children = [], cancel = [] }: Append): string | undefined {
   const { appendChanges, childrenLength, stepLength } = DURABLE_LIMITS;
   const count = consume.length + children.length + cancel.length;
   if (count === 0) return undefined;

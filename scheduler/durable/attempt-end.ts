@@ -11,11 +11,11 @@ import {
   withStableKeys,
 } from '../model/durable/durable-run.js';
 import type { DurableEnd } from '../model/durable/protocol.js';
-import { withEffect } from '../model/execution/attempt-effect.js';
-import { attemptFailed, cancelled, isTerminal } from '../model/execution/execution.js';
-import { runIdOf, tickGenerationOf } from '../model/execution/ids.js';
-import type { Execution } from '../model/execution/records.js';
-import { snoozed } from '../model/execution/snooze.js';
+import { withEffect } from '../model/run/attempt-effect.js';
+import { attemptFailed, cancelled, isTerminal } from '../model/run/run.js';
+import { rootRunIdOf, tickGenerationOf } from '../model/run/ids.js';
+import type { RunRecord } from '../model/run/records.js';
+import { snoozed } from '../model/run/snooze.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import { functionCall } from '../model/values/function-call.js';
 import { withOpaqueInput } from '../model/values/opaque.js';
@@ -32,16 +32,16 @@ export const NEEDS_DISPATCHER =
 
 /** The run's next state after an attempt in which its durable function did not return. */
 export function afterDurableEnd(
-  before: Execution,
+  before: RunRecord,
   end: DurableEnd,
   reason: string,
   atMs: number,
   random: Random,
-): Execution {
+): RunRecord {
   // A producer need not know that the function is durable. The first attempt then only marks the run.
   const run =
     before.task.durable === true ? withoutLastStep(before) : { ...before, task: { ...before.task, durable: true } };
-  const failed = (detail: string): Execution =>
+  const failed = (detail: string): RunRecord =>
     withEffect(attemptFailed(run, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true);
   switch (end.kind) {
     case 'suspended':
@@ -65,7 +65,7 @@ export function afterDurableEnd(
 }
 
 /** Adds the hints for the next attempt, the circuit breaker and the retry budget to the result of `afterDurableEnd`. */
-export function withHints(before: Execution, given: Execution, end: DurableEnd): Execution {
+export function withHints(before: RunRecord, given: RunRecord, end: DurableEnd): RunRecord {
   const after = 'lastStep' in end ? { ...given, lastStep: end.lastStep } : given;
   if (after.state !== 'PENDING') return after;
   if (end.kind === 'continued') return unstarted({ ...after, task: withOpaqueInput(after.task) });
@@ -74,14 +74,14 @@ export function withHints(before: Execution, given: Execution, end: DurableEnd):
 }
 
 /** Whether a restored cluster creates this run again with the same id: a child, a tick, or a step of a tick. */
-function isChildOrScheduled({ executionId, parent }: Execution): boolean {
-  return parent !== undefined || tickGenerationOf(runIdOf(executionId)) !== undefined;
+function isChildOrScheduled({ executionId, parent }: RunRecord): boolean {
+  return parent !== undefined || tickGenerationOf(rootRunIdOf(executionId)) !== undefined;
 }
 
 /** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */
 export function operationsOnReport(
-  before: Execution,
-  after: Execution,
+  before: RunRecord,
+  after: RunRecord,
   seen: number,
   token: number,
 ): readonly Operation[] {

@@ -1,7 +1,7 @@
 import type { Message, Plain } from '../../runtime/schema/data.js';
 import { MAIL, Member } from '../api-actor/member.fixture.js';
 import type { DurableEnd, JournalCall, JournalReply } from '../model/durable/protocol.js';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 import type { AttemptResult, WorkInput } from '../model/executors/work.js';
 import type { JournalReplies } from '../model/worker-messages.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../requests/messages.js';
@@ -24,8 +24,8 @@ export class DurableMember extends Member {
     this.request({ type: 'submit', submissionId, task } as SchedulerRequest);
     return this.attemptOf(`order=${submissionId}`)!;
   }
-  attemptOf(executionId: string): WorkInput | undefined {
-    return this.node.works.map(({ input }) => input as WorkInput).find((work) => work.executionId === executionId);
+  attemptOf(runId: string): WorkInput | undefined {
+    return this.node.works.map(({ input }) => input as WorkInput).find((work) => work.executionId === runId);
   }
   /** Makes a call, and returns a function that finds its reply. */
   call({ executionId, fencingToken }: WorkInput, fields: WithoutId<JournalCall>): () => JournalReply | undefined {
@@ -51,8 +51,8 @@ export class DurableMember extends Member {
   signal(executionId: string, id: string, value: Plain = id, fields: object = {}): SchedulerAnswer {
     return this.request({ type: 'signal', executionId, signal: { id, name: 'review', value, ...fields } });
   }
-  show(executionId: string): Execution {
-    return (this.request({ type: 'show', executionId }) as { readonly execution: Execution }).execution;
+  show(executionId: string): RunRecord {
+    return (this.request({ type: 'show', executionId }) as { readonly execution: RunRecord }).execution;
   }
   /** Reads all pages of an inbox through the API. */
   inbox(executionId: string): Extract<SchedulerAnswer, { type: 'inbox' }>['messages'] {

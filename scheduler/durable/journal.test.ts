@@ -11,7 +11,7 @@ import { DurableMember, ORDER } from './durable-member.fixture.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { schedulerActors } from '../program.js';
 import type { SchedulerRequest } from '../requests/messages.js';
-import { execution, SingleNode } from '../single-node.fixture.js';
+import { exampleRun, SingleNode } from '../single-node.fixture.js';
 
 it('an append is stored once, leaves the run unchanged, and is read back in pages', () => {
   const member = new DurableMember();
@@ -120,7 +120,7 @@ it.each([
   ['order~a@1000.1', 2],
 ])('%s has %i scopes if it is created twice, and marked as durable by its first attempt', (id, scopeCount) => {
   const scopes = [1_000, 2_000].map((createdMs) => {
-    const before = execution(id, 'RUNNING', createdMs);
+    const before = exampleRun(id, 'RUNNING', createdMs);
     const end = { kind: 'suspended', untilMs: 0, seen: 0 } as const;
     return scopeOf(withHints(before, afterDurableEnd(before, end, '', 3_000, randomStream('retry')), end));
   });

@@ -4,8 +4,8 @@ import { messageIdOf, putMessage } from '../store/inbox.js';
 import { KEYS } from '../store/keys.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
 
-const valuesIn = (member: DurableMember, executionId: string) =>
-  member.inbox(executionId).map(({ body }) => ('value' in body ? body.value : body.kind));
+const valuesIn = (member: DurableMember, runId: string) =>
+  member.inbox(runId).map(({ body }) => ('value' in body ? body.value : body.kind));
 
 it('a signal wakes a suspended run, and stays until an append consumes it', () => {
   const member = new DurableMember();

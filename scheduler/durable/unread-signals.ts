@@ -1,6 +1,6 @@
 import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import { t } from '../../runtime/schema/schema.js';
-import { decode, type Execution } from '../model/execution/records.js';
+import { decode, type RunRecord } from '../model/run/records.js';
 import { taskDefinitionType } from '../model/task.js';
 import { hashOf } from '../model/user-key.js';
 import { signalType } from '../requests/durable.js';
@@ -24,17 +24,17 @@ type NextAction =
   | { readonly kind: 'read-more'; readonly after: number }
   | { readonly kind: 'report'; readonly names: readonly string[] };
 
-export function readUnread(executionId: string, after: number): readonly Operation[] {
+export function readUnread(runId: string, after: number): readonly Operation[] {
   return [
-    { kind: 'range', prefix: submissionsPrefix(executionId), limit: 1, sort: { by: 'create', order: 'ascending' } },
-    { kind: 'get', key: inboxKey(executionId, CANCEL_MESSAGE), keysOnly: true },
-    readInbox(executionId, after),
+    { kind: 'range', prefix: submissionsPrefix(runId), limit: 1, sort: { by: 'create', order: 'ascending' } },
+    { kind: 'get', key: inboxKey(runId, CANCEL_MESSAGE), keysOnly: true },
+    readInbox(runId, after),
   ];
 }
 
 /** Interprets the results of `readUnread`. */
 export function nextAction(
-  run: Execution | undefined,
+  run: RunRecord | undefined,
   [joined, cancel, inbox]: readonly OperationResult[],
 ): NextAction {
   const [entry] = entriesIn(joined);

@@ -14,19 +14,19 @@ import type { Context } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { clusterMs, type KnowsTime } from '../clock/cluster-time-user.js';
 import { urgent, waitOf, woken } from '../model/durable/durable-run.js';
-import { cancelled } from '../model/execution/execution.js';
-import { isSnoozing } from '../model/execution/snooze.js';
+import { cancelled } from '../model/run/run.js';
+import { isSnoozing } from '../model/run/snooze.js';
 import type { SchedulerObservation } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { SCHEDULER_ACTOR, type SchedulerRequest } from '../requests/messages.js';
-import { findExecution, lookupOperations, type Found } from '../store/find-execution.js';
+import { findRun, lookupOperations, type Found } from '../store/find-run.js';
 import { messageIn, CANCEL_CHILD, CANCEL_MESSAGE, putMarker, RUN_ENDED } from '../store/inbox.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
 import { inboxPrefix, childrenPrefix, doneKey, inboxKey, KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
 import { decodePlaced, rewriteWaiting } from '../store/places.js';
 import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
-import { announcementType, decode, type Announcement, type Execution } from '../model/execution/records.js';
+import { announcementType, decode, type Announcement, type RunRecord } from '../model/run/records.js';
 import { entriesIn, nextAction, readUnread } from './unread-signals.js';
 import { afterMessages } from '../capacity/runs.js';
 import { cancelPlaced } from '../store/end-run.js';
@@ -124,9 +124,9 @@ export function forgetMarkers(wakes: Wakes): void {
 }
 
 function noteMarker({ markers, waiting, inFlight }: Wakes, { key, modRevision }: KeyValue): void {
-  const executionId = lastPartOf(key);
-  markers.set(executionId, (markers.get(executionId) ?? new Map<string, number>()).set(key, modRevision));
-  if (!inFlight.has(executionId)) waiting.add(executionId);
+  const runId = lastPartOf(key);
+  markers.set(runId, (markers.get(runId) ?? new Map<string, number>()).set(key, modRevision));
+  if (!inFlight.has(runId)) waiting.add(runId);
 }
 
 /** Call when markers have been noted, and when the cluster time has become known. */
@@ -173,7 +173,7 @@ export function wakeSettled(context: WakerContext, state: WakerState, wake: Wake
   const markers = settled.results.slice(0, keys.length).flatMap((result) => foundIn(result) ?? []);
   if (markers.length === 0) return finish(context, state, wake, settled.revision);
   const further = settled.results.slice(keys.length, keys.length + furtherReads(wake).length);
-  const found = findExecution(settled.results.slice(keys.length + further.length));
+  const found = findRun(settled.results.slice(keys.length + further.length));
   if (found.movedTo !== undefined) return read(context, state, wake, found.movedTo);
   if (isFor(wake, CANCEL_MESSAGE) && cancelsChildren(context, state, wake, entriesIn(further[0]))) return;
   if (isFor(wake, RUN_ENDED) && found.open === undefined && handlesUnread(context, state, wake, found, further)) return;
@@ -286,10 +286,10 @@ function changeOf(
 }
 
 function withMessagesNoted(
-  run: Execution,
+  run: RunRecord,
   wake: WakeContinuation,
   [cancel, newest]: readonly OperationResult[],
-): Execution {
+): RunRecord {
   if (run.room?.awaits === undefined) return run;
   if (wake.readsInbox !== true) return afterMessages(run, isFor(wake, CANCEL_MESSAGE), false);
   const isSignalled = entriesIn(newest).some((entry) => messageIn(entry)?.body.kind === 'signal');

@@ -74,7 +74,7 @@ function onEffect(context: Context<SinkMessage>, state: SinkState, effect: SinkM
   context.reply({ type: 'effect-judged', executionId, fencingToken, verdict: verdict.kind, position });
 }
 
-function positionOf(state: SinkState, executionId: string): number {
-  const result: Plain = state.fence.executions.get(executionId)?.result ?? 0;
+function positionOf(state: SinkState, runId: string): number {
+  const result: Plain = state.fence.executions.get(runId)?.result ?? 0;
   return typeof result === 'number' ? result : 0;
 }

@@ -3,7 +3,7 @@ import { DEFAULT_PRIORITY } from '../model/fields.js';
 import { paceOf } from '../dispatcher/limits/pace.js';
 import { isOldestFirstPosition } from '../dispatcher/assign/fair-order.js';
 import { forgetDue, newDueTimes, nextDue, setDue, type DueTimes } from '../../runtime/collections/timer-heap.js';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 
 /** How long an attempt waited after it became due, split by cause. */
 export interface Wait {
@@ -21,7 +21,7 @@ interface Queue {
 }
 
 interface Waiting {
-  readonly execution: Execution;
+  readonly execution: RunRecord;
   readonly queue: Queue;
   readonly sinceMs: number;
   readonly heldBeforeMs: number;
@@ -60,29 +60,29 @@ export class Backlog {
     return nextMs;
   }
 
-  add(execution: Execution): void {
-    const { priority = DEFAULT_PRIORITY, limit } = execution.task;
+  add(run: RunRecord): void {
+    const { priority = DEFAULT_PRIORITY, limit } = run.task;
     const name = `${limit?.key ?? ''}/${priority}`;
     const queue = this.#queues.get(name) ?? { name, priority, due: newDueTimes(), heldMs: 0 };
     this.#queues.set(name, queue);
-    setDue(queue.due, execution.executionId, execution.notBeforeMs);
-    this.#waiting.set(execution.executionId, { execution, queue, sinceMs: this.nowMs, heldBeforeMs: queue.heldMs });
+    setDue(queue.due, run.executionId, run.notBeforeMs);
+    this.#waiting.set(run.executionId, { execution: run, queue, sinceMs: this.nowMs, heldBeforeMs: queue.heldMs });
   }
 
   /** Returns undefined if the run was not waiting. */
-  remove(executionId: string): Wait | undefined {
-    const waiting = this.#waiting.get(executionId);
+  remove(runId: string): Wait | undefined {
+    const waiting = this.#waiting.get(runId);
     if (waiting === undefined) return undefined;
     const { queue, sinceMs, heldBeforeMs } = waiting;
-    this.#waiting.delete(executionId);
-    forgetDue(queue.due, executionId);
+    this.#waiting.delete(runId);
+    forgetDue(queue.due, runId);
     if (queue.due.timesMs.size === 0) this.#queues.delete(queue.name);
     const forLimitMs = queue.heldMs - heldBeforeMs;
     return { forLimitMs, forSlotMs: this.nowMs - sinceMs - forLimitMs };
   }
 
   /** The run to start next, or undefined if none can start now. */
-  next(): Execution | undefined {
+  next(): RunRecord | undefined {
     if (this.running >= this.slots) return undefined;
     const isOldestFirst = isOldestFirstPosition(this.#turns + 1);
     let best: Waiting | undefined;

@@ -1,6 +1,6 @@
-import { isTerminal } from '../model/execution/execution.js';
-import { runIdOf } from '../model/execution/ids.js';
-import type { Execution, Tick } from '../model/execution/records.js';
+import { isTerminal } from '../model/run/run.js';
+import { rootRunIdOf } from '../model/run/ids.js';
+import type { RunRecord, Tick } from '../model/run/records.js';
 import type { Wait } from './backlog.js';
 import { IdealCluster, type Listener, type Premises } from './ideal-cluster.js';
 
@@ -71,14 +71,14 @@ class Tally implements Listener {
     if (outcome !== 'ran') note(schedule.skipped, nominalMs);
   }
 
-  waited({ task }: Execution, { forSlotMs, forLimitMs }: Wait): void {
-    // A step's task id has the same form as its run id, so `runIdOf` returns the workflow's task id.
-    const schedule = this.schedules.get(runIdOf(task.id))!;
+  waited({ task }: RunRecord, { forSlotMs, forLimitMs }: Wait): void {
+    // A step's task id has the same form as its run id, so `rootRunIdOf` returns the workflow's task id.
+    const schedule = this.schedules.get(rootRunIdOf(task.id))!;
     schedule.longestWaitForSlotMs = Math.max(schedule.longestWaitForSlotMs, forSlotMs);
     schedule.longestWaitForLimitMs = Math.max(schedule.longestWaitForLimitMs, forLimitMs);
   }
 
-  run({ task, state, nominalMs, finishedMs, history }: Execution): void {
+  run({ task, state, nominalMs, finishedMs, history }: RunRecord): void {
     const schedule = this.schedules.get(task.id)!;
     const tookMs = (isTerminal(state) ? finishedMs : this.premises.untilMs) - nominalMs;
     schedule.longestRunMs = Math.max(schedule.longestRunMs, tookMs);

@@ -3,14 +3,14 @@ import { randomStream } from '../../runtime/random.js';
 import type { TaskDefinition } from '../model/task.js';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
 import { nextDueMs, planTicks } from '../schedules/planner/plan-ticks.js';
-import { attemptFailed, cancelled, claimed, isTerminal, succeeded } from '../model/execution/execution.js';
-import { runIdOf } from '../model/execution/ids.js';
-import type { Cursor, Execution, Tick } from '../model/execution/records.js';
+import { attemptFailed, cancelled, claimed, isTerminal, succeeded } from '../model/run/run.js';
+import { rootRunIdOf } from '../model/run/ids.js';
+import type { Cursor, RunRecord, Tick } from '../model/run/records.js';
 import { cronOf, newSchedule, nextTickOf } from '../store/schedule.js';
 import { endOf } from '../store/workflow-events.js';
 import { startWorkflowRun, moveRun, nextDeadlineMsOf, type EndedStep } from '../workflows/progress.js';
 import type { Progress } from '../workflows/turn.js';
-import { openExecutionsOf } from '../model/workflow/steps.js';
+import { openRunsOf } from '../model/workflow/steps.js';
 import { Backlog, type Wait } from './backlog.js';
 import type { RecordedWork } from './recorded-work.js';
 
@@ -29,9 +29,9 @@ export interface Premises {
 /** Receives the simulated events in chronological order. */
 export interface Listener {
   tick(tick: Tick): void;
-  waited(execution: Execution, wait: Wait): void;
+  waited(run: RunRecord, wait: Wait): void;
   /** Called when a tick's run has finished, or is still unfinished at the end of the forecast. */
-  run(execution: Execution): void;
+  run(run: RunRecord): void;
   load(fromMs: number, untilMs: number, running: number, waiting: number): void;
 }
 
@@ -43,7 +43,7 @@ export class IdealCluster {
   #nowMs: number;
   readonly #backlog: Backlog;
   readonly #cursors = new Map<string, Cursor>();
-  readonly #open = new Map<string, Execution>();
+  readonly #open = new Map<string, RunRecord>();
   /** Unprocessed step results, grouped by the id of their workflow run. */
   readonly #stepResults = new Map<string, Map<string, EndedStep>>();
   /** The next check times of schedules and open runs. */
@@ -75,18 +75,18 @@ export class IdealCluster {
       if (this.#nowMs === this.premises.untilMs) break;
       this.#advance();
     }
-    for (const execution of this.#open.values()) {
-      this.#endWait(execution);
-      if (execution.stepsBefore === undefined) this.listener.run(execution);
+    for (const run of this.#open.values()) {
+      this.#endWait(run);
+      if (run.stepsBefore === undefined) this.listener.run(run);
     }
     return this.#nowMs;
   }
 
   /** Handles one event that is due now. Returns false if there was none. */
   #takeEvent(): boolean {
-    const executionId = takeDue(this.#events, this.#nowMs);
-    if (executionId !== undefined) {
-      this.#check(this.#open.get(executionId)!);
+    const runId = takeDue(this.#events, this.#nowMs);
+    if (runId !== undefined) {
+      this.#check(this.#open.get(runId)!);
       return true;
     }
     const taskId = takeDue(this.#plans, this.#nowMs);
@@ -120,7 +120,7 @@ export class IdealCluster {
       existing: new Map(),
       plannerToken: 0,
       maxTicks: Infinity,
-      maxExecutions: Infinity,
+      maxRuns: Infinity,
       missedMs: fromMs,
       retentionMs: Infinity,
     });
@@ -128,7 +128,7 @@ export class IdealCluster {
       this.#cursors.set(cursor.task.id, plan.cursor);
       if (plan.replacesLast === true) this.#cancel(cursor.lastExecutionId);
       for (const tick of plan.ticks) this.listener.tick(tick);
-      for (const execution of plan.executions) this.#put(execution);
+      for (const run of plan.runs) this.#put(run);
     }
     const dueMs = nextDueMs(plan?.cursor ?? cursor, calendar) ?? 0;
     // If a due tick was not planned, it is blocked. Check again when the previous run ends or the next tick is due.
@@ -136,17 +136,17 @@ export class IdealCluster {
     if (nextMs !== undefined) setDue(this.#plans, cursor.task.id, nextMs);
   }
 
-  #check(execution: Execution): void {
-    const { executionId, state, task } = execution;
+  #check(run: RunRecord): void {
+    const { executionId, state, task } = run;
     if (task.executor.kind !== 'workflow') {
-      return state === 'PENDING' ? this.#backlog.add(execution) : this.#endAttempt(execution);
+      return state === 'PENDING' ? this.#backlog.add(run) : this.#endAttempt(run);
     }
-    if (state === 'PENDING') return this.#moved(startWorkflowRun(execution, this.#nowMs, this.#random));
+    if (state === 'PENDING') return this.#moved(startWorkflowRun(run, this.#nowMs, this.#random));
     const ends = this.#stepResults.get(executionId) ?? new Map<string, EndedStep>();
     this.#stepResults.delete(executionId);
-    const progress = moveRun(execution, ends, this.#nowMs, this.#random);
+    const progress = moveRun(run, ends, this.#nowMs, this.#random);
     if (progress !== undefined) this.#moved(progress);
-    else if (execution.undo === undefined) setDue(this.#events, executionId, nextDeadlineMsOf(execution));
+    else if (run.undo === undefined) setDue(this.#events, executionId, nextDeadlineMsOf(run));
   }
 
   #moved({ run, started }: Progress): void {
@@ -154,7 +154,7 @@ export class IdealCluster {
     for (const step of started) this.#put(step);
   }
 
-  #startAttempt(waiting: Execution): void {
+  #startAttempt(waiting: RunRecord): void {
     const { executionId, task } = waiting;
     this.#endWait(waiting);
     this.#backlog.occupy(task.limit);
@@ -164,7 +164,7 @@ export class IdealCluster {
     setDue(this.#events, executionId, this.#nowMs + Math.min(durationMs, task.timeoutMs));
   }
 
-  #endAttempt(running: Execution): void {
+  #endAttempt(running: RunRecord): void {
     const { executionId, attempt, task } = running;
     this.#backlog.release(task.limit);
     const { durationMs, outcome: expected, reason, classes, result } = this.premises.work.attemptOf(running);
@@ -174,50 +174,50 @@ export class IdealCluster {
     this.#put(attemptFailed(running, outcome, this.#nowMs, reason, jitter, outcome === 'failed' ? { classes } : {}));
   }
 
-  #endWait(execution: Execution): void {
-    const wait = this.#backlog.remove(execution.executionId);
-    if (wait !== undefined) this.listener.waited(execution, wait);
+  #endWait(run: RunRecord): void {
+    const wait = this.#backlog.remove(run.executionId);
+    if (wait !== undefined) this.listener.waited(run, wait);
   }
 
-  #cancel(executionId: string): void {
-    const execution = this.#open.get(executionId);
-    if (execution === undefined) return;
-    const { state, task } = execution;
-    this.#endWait(execution);
+  #cancel(runId: string): void {
+    const run = this.#open.get(runId);
+    if (run === undefined) return;
+    const { state, task } = run;
+    this.#endWait(run);
     if (state === 'RUNNING' && task.executor.kind !== 'workflow') this.#backlog.release(task.limit);
-    this.#put(cancelled(execution, this.#nowMs, ''));
+    this.#put(cancelled(run, this.#nowMs, ''));
   }
 
   /**
    * Stores the new state of a run. A workflow run that changed is checked again, because it may have more steps to
    * start.
    */
-  #put(execution: Execution): void {
-    const { executionId, state, notBeforeMs, steps, undo } = execution;
-    if (isTerminal(state)) this.#end(execution);
+  #put(run: RunRecord): void {
+    const { executionId, state, notBeforeMs, steps, undo } = run;
+    if (isTerminal(state)) this.#end(run);
     else {
-      this.#open.set(executionId, execution);
+      this.#open.set(executionId, run);
       setDue(this.#events, executionId, Math.max(this.#nowMs, notBeforeMs));
     }
     if (steps === undefined) return;
     const which = undo === undefined && !isTerminal(state) ? 'stopping' : 'all';
-    for (const stepId of openExecutionsOf(executionId, steps, which)) this.#cancel(stepId);
+    for (const stepId of openRunsOf(executionId, steps, which)) this.#cancel(stepId);
   }
 
-  #end(execution: Execution): void {
-    const { executionId, task, stepsBefore } = execution;
+  #end(run: RunRecord): void {
+    const { executionId, task, stepsBefore } = run;
     this.#open.delete(executionId);
     this.#stepResults.delete(executionId);
     forgetDue(this.#events, executionId);
-    if (stepsBefore !== undefined) return this.#notifyRun(execution);
-    this.listener.run(execution);
+    if (stepsBefore !== undefined) return this.#notifyRun(run);
+    this.listener.run(run);
     // A tick may have been waiting for this run to end.
     const dueMs = nextDueMs(this.#cursors.get(task.id)!, this.premises.calendar) ?? Infinity;
     if (dueMs <= this.#nowMs) setDue(this.#plans, task.id, this.#nowMs);
   }
 
-  #notifyRun(step: Execution): void {
-    const runId = runIdOf(step.executionId);
+  #notifyRun(step: RunRecord): void {
+    const runId = rootRunIdOf(step.executionId);
     if (!this.#open.has(runId)) return;
     const results = this.#stepResults.get(runId) ?? new Map<string, EndedStep>();
     this.#stepResults.set(runId, results.set(step.executionId, { end: endOf(step), endedMs: this.#nowMs }));

@@ -3,9 +3,9 @@ import { randomStream } from '../../runtime/random.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import type { TaskDefinition } from '../model/task.js';
 import { namedWorkOf, workNameOf, type NamedWork } from '../model/work-names.js';
-import { reasonOf } from '../model/execution/execution.js';
-import { attemptsSpent } from '../model/execution/hand-over.js';
-import type { Execution } from '../model/execution/records.js';
+import { reasonOf } from '../model/run/run.js';
+import { attemptsSpent } from '../model/run/hand-over.js';
+import type { RunRecord } from '../model/run/records.js';
 
 /** The expected outcome of an attempt, unless it times out first. */
 export interface ExpectedAttempt {
@@ -33,13 +33,13 @@ export class RecordedWork {
 
   constructor(
     tasks: readonly TaskDefinition[],
-    history: readonly Execution[],
+    history: readonly RunRecord[],
     stated: ReadonlyMap<string, StatedWork> = new Map(),
   ) {
     this.#named = new Map(tasks.flatMap(namedWorkOf).map((work) => [work.name, work]));
-    for (const execution of history.toSorted((a, b) => (a.executionId < b.executionId ? -1 : 1))) {
-      const name = workNameOf(execution.task.id, this.#named);
-      const course = courseOf(execution);
+    for (const run of history.toSorted((a, b) => (a.executionId < b.executionId ? -1 : 1))) {
+      const name = workNameOf(run.task.id, this.#named);
+      const course = courseOf(run);
       if (course.length === 0) continue;
       if (!this.#courses.has(name)) this.#courses.set(name, []);
       this.#courses.get(name)!.push(course);
@@ -65,7 +65,7 @@ export class RecordedWork {
    * Predicts an attempt by replaying a recorded run. The run id selects the recording, so two forecasts differ only if
    * their inputs differ.
    */
-  attemptOf({ executionId, task, attempt }: Execution): ExpectedAttempt {
+  attemptOf({ executionId, task, attempt }: RunRecord): ExpectedAttempt {
     const name = workNameOf(task.id, this.#named);
     const draw = (low: number, high: number): number =>
       low === high ? low : randomStream(executionId).between(low, high);
@@ -88,10 +88,10 @@ export class RecordedWork {
 /**
  * Returns the attempts of a recorded run, for replay. Attempts that were cancelled or lost their worker are left out.
  */
-function courseOf(execution: Execution): readonly ExpectedAttempt[] {
-  const { state, history, task, result } = execution;
+function courseOf(run: RunRecord): readonly ExpectedAttempt[] {
+  const { state, history, task, result } = run;
   if ((state !== 'SUCCEEDED' && state !== 'FAILED') || task.executor.kind === 'workflow') return [];
-  const wasGivenUp = state === 'FAILED' && attemptsSpent(execution) < task.retry.maxAttempts;
+  const wasGivenUp = state === 'FAILED' && attemptsSpent(run) < task.retry.maxAttempts;
   return history.flatMap((attempt) => {
     const { outcome, startedMs, endedMs } = attempt;
     if (outcome === 'lost' || outcome === 'cancelled' || outcome === 'handed-over') return [];

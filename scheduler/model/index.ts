@@ -1,21 +1,22 @@
 export { NEWEST_VERSION, OLDEST_VERSION } from './cluster-versions.js';
-export { wasGivenBack } from './execution/attempt-effect.js';
-export { isTerminal, reasonOf } from './execution/execution.js';
-export { awaitsRetry } from './execution/hand-over.js';
+export { wasGivenBack } from './run/attempt-effect.js';
+export { isTerminal, reasonOf } from './run/run.js';
+export { awaitsRetry } from './run/hand-over.js';
 export {
   declaredId,
   isDeclared,
   isUndoId,
-  dedupedExecutionId,
+  dedupedRunId,
   notificationTaskId,
-  runIdOf,
-  stepExecutionId,
+  rootRunIdOf,
+  stepRunId,
   stepTaskId,
-  submittedExecutionId,
+  submittedRunId,
   taskIdOf,
   tickMsOf,
   undoId,
-} from './execution/ids.js';
+  tickRunId,
+} from './run/ids.js';
 export {
   announcementType,
   decode,
@@ -23,11 +24,13 @@ export {
   EXECUTION_STATES,
   openBreakersType,
   tickType,
-  type Execution,
+  type RunRecord,
   type Progress,
   type TickOutcome,
-} from './execution/records.js';
-export { traceIn, type TraceHeaders } from './execution/trace.js';
+  type RunState,
+  runRecordType,
+} from './run/records.js';
+export { traceIn, type TraceHeaders } from './run/trace.js';
 export { COMMAND_LIMITS, VARIABLE_NAME, type CommandOptions } from './executors/command-options.js';
 export {
   BALANCINGS,
@@ -107,7 +110,7 @@ export {
   type TaskDefinition,
   type Version,
   type WorkExecutor,
-  executionIdOf,
+  runIdOfSubmission,
   hasReusableKey,
 } from './task.js';
 export { stepRetryId } from './durable/child-ids.js';

@@ -11,7 +11,7 @@ import { nestedType } from './limits.js';
 import { rollBackRuleType, shareFields } from './rollout.js';
 import { routeType } from './routing/route.js';
 import { startLimitType } from './start-limit.js';
-import { dedupedExecutionId, submittedExecutionId } from './execution/ids.js';
+import { dedupedRunId, submittedRunId } from './run/ids.js';
 
 /** The policies for local times that a daylight saving change skips or repeats. */
 export const SKIPPED_TIMES = ['skip', 'before', 'after'] as const;
@@ -225,8 +225,8 @@ export function isSame(left: Plain, right: Plain): boolean {
  * Returns the run id for a one-off task. The id comes from the dedupe key if that key never expires, and otherwise from
  * the submission id.
  */
-export function executionIdOf(task: TaskDefinition, submissionId: string): string {
+export function runIdOfSubmission(task: TaskDefinition, submissionId: string): string {
   return task.dedupeKey === '' || hasReusableKey(task)
-    ? submittedExecutionId(task.id, submissionId)
-    : dedupedExecutionId(task.id, task.dedupeKey);
+    ? submittedRunId(task.id, submissionId)
+    : dedupedRunId(task.id, task.dedupeKey);
 }

@@ -1,5 +1,5 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import { stepTaskId, undoId } from './execution/ids.js';
+import { stepTaskId, undoId } from './run/ids.js';
 import { allSteps, stepsIn } from './workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from './task.js';
 

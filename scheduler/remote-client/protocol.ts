@@ -1,5 +1,5 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
-import { attemptOutcomeType, executionStateType } from '../model/execution/records.js';
+import { attemptOutcomeType, runStateType } from '../model/run/records.js';
 import { runDetailsType, workInputType } from '../model/executors/work.js';
 import { durableEndType, journalCallType, journalReplyType } from '../model/durable/protocol.js';
 
@@ -109,7 +109,7 @@ const storedResultType = t.object({
   executionId: t.string,
   attempt: t.int,
   outcome: attemptOutcomeType,
-  state: executionStateType,
+  state: runStateType,
 });
 export type StoredResult = Infer<typeof storedResultType>;
 

@@ -1,6 +1,6 @@
 import type { Compare, Operation } from '../../protocols/coordinator/index.js';
 import { transact, type Outcome } from '../../protocols/recipes/client/client.js';
-import type { Announcement } from '../model/execution/records.js';
+import type { Announcement } from '../model/run/records.js';
 import type { Offer } from '../model/routing/offer.js';
 import { sessionKey, workerKey } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';

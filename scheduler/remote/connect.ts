@@ -3,7 +3,7 @@ import { askCoordinator, readStore, transact, type Outcome } from '../../protoco
 import type { Random } from '../../runtime/ports.js';
 import { hashOf } from '../model/user-key.js';
 import { isRemoteWorker, REMOTE_PREFIX } from '../model/worker-messages.js';
-import { decode } from '../model/execution/records.js';
+import { decode } from '../model/run/records.js';
 import type { Offer } from '../model/routing/offer.js';
 import { SESSION_LIMITS } from '../remote-client/limits.js';
 import type { RefusalCode, WorkerRequest } from '../remote-client/protocol.js';

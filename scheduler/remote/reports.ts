@@ -1,15 +1,15 @@
 import { readStore, type Outcome } from '../../protocols/recipes/client/client.js';
 import type { ReplyTo } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { attemptsSpent } from '../model/execution/hand-over.js';
-import type { Execution } from '../model/execution/records.js';
+import { attemptsSpent } from '../model/run/hand-over.js';
+import type { RunRecord } from '../model/run/records.js';
 import type { AttemptResult } from '../model/executors/work.js';
 import { LIMITS } from '../model/limits.js';
 import { allowsRetry } from '../model/retry/backoff.js';
 import { jsonLength, storedValue, type StoredValue } from '../model/values/value-types.js';
 import { SESSION_LIMITS } from '../remote-client/limits.js';
 import type { RemoteProgress, RemoteResult, StoredResult, WorkerRequest } from '../remote-client/protocol.js';
-import { findExecution, LOOKUPS_MAX, lookupOperations } from '../store/find-execution.js';
+import { findRun, LOOKUPS_MAX, lookupOperations } from '../store/find-run.js';
 import { isStorable } from '../store/progress.js';
 import { release } from '../worker/assigned/reports.js';
 import { attemptHandlers, finishAttempt } from '../worker/assigned/runner.js';
@@ -242,7 +242,7 @@ export function outcomeRead(
   const lookups = unfinishedLookups(session, lookupsId);
   if (lookups === undefined) return;
   lookups.inFlight--;
-  const found = outcome.kind === 'failed' ? undefined : findExecution(outcome.results);
+  const found = outcome.kind === 'failed' ? undefined : findRun(outcome.results);
   if (found === undefined || found.movedTo !== undefined) {
     const next = { ...lookup, tries: lookup.tries + 1, ...(found?.movedTo !== undefined && { place: found.movedTo }) };
     if (next.tries < LOOKUPS_MAX) lookups.unsent.push(next);
@@ -251,7 +251,7 @@ export function outcomeRead(
 }
 
 /** The history has no fencing tokens, so this lists all of the session's attempts. The worker picks one by number. */
-function outcomesIn(run: Execution, { session }: Session, { error, isCancellation }: OutcomeLookup): StoredResult[] {
+function outcomesIn(run: RunRecord, { session }: Session, { error, isCancellation }: OutcomeLookup): StoredResult[] {
   const { executionId, history, state } = run;
   return history.flatMap(({ attempt, worker, outcome, detail }) => {
     // The worker's result was not stored if a member had already reclaimed or cancelled the attempt.

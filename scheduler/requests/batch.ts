@@ -1,7 +1,7 @@
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
 import { messages, t, type MessageOf } from '../../runtime/schema/schema.js';
-import { executionIdOf, taskDefinitionType, type TaskDefinition } from '../model/task.js';
+import { runIdOfSubmission, taskDefinitionType, type TaskDefinition } from '../model/task.js';
 import type { SchedulerAnswer, SchedulerRequest } from './messages.js';
 import { withInput, withOpaqueInput } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
@@ -108,7 +108,7 @@ export function submissionsIn({ task, keepsSchedule, runs }: SubmitMany): readon
 
 /** The response to a submission that is not in its batch's `others`. */
 export function createdAnswer({ submissionId, task }: Submit): SchedulerAnswer {
-  const [taskId, executionId] = [task.id, executionIdOf(task, submissionId)];
+  const [taskId, executionId] = [task.id, runIdOfSubmission(task, submissionId)];
   return { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate: false };
 }
 

@@ -1,6 +1,6 @@
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { inboxMessageType, journalCursorType } from '../model/durable/protocol.js';
-import { executionType } from '../model/execution/records.js';
+import { runRecordType } from '../model/run/records.js';
 
 export const signalType = t.object({
   /** Made by the client, in the form of a submission id. Resending a request with the same id adds no second signal. */
@@ -41,7 +41,7 @@ export const durableRequests = {
 
 export const durableAnswers = {
   /** The retry of `run` needs a journal. Send it with `copy-journal`, and repeat the request with `hasJournal`. */
-  'journal-needed': { run: executionType, retryId: t.string },
+  'journal-needed': { run: runRecordType, retryId: t.string },
   'journal-copied': {},
   /** The signal is stored. `isDuplicate` is true if an earlier request had stored it. */
   signalled: { executionId: t.string, isDuplicate: t.bool },

@@ -7,12 +7,12 @@ import { rolloutAnswers, rolloutRequests } from './rollouts.js';
 import { serviceAnswers, serviceRequests } from './services.js';
 import {
   cursorType,
-  executionStateType,
-  executionType,
+  runStateType,
+  runRecordType,
   scheduleResultsFields,
   tickOutcomeType,
-} from '../model/execution/records.js';
-import { traceHeadersType } from '../model/execution/trace.js';
+} from '../model/run/records.js';
+import { traceHeadersType } from '../model/run/trace.js';
 import { durableAnswers, durableRequests, signalType } from './durable.js';
 
 /** The actor path of a node's API actor, which accepts `schedulerRequests`. */
@@ -120,7 +120,7 @@ export const schedulerRequests = messages('scheduler-request', {
    */
   list: {
     limit: t.int,
-    state: t.optional(executionStateType),
+    state: t.optional(runStateType),
     task: t.optional(t.string),
     before: t.optional(placeInListType),
     workflows: t.optional(t.bool),
@@ -166,7 +166,7 @@ export const schedulerRequests = messages('scheduler-request', {
     input: t.optional(t.plain),
     inputTypes: t.optional(t.plain),
     /** The run as the node's archive has it. It is used if the store no longer has the run. */
-    archived: t.optional(executionType),
+    archived: t.optional(runRecordType),
     /** A durable run keeps its recorded results and idempotency keys. */
     fromFailedStep: t.optional(t.bool),
     /** See the response `journal-needed`. */
@@ -216,11 +216,11 @@ export const schedulerAnswers = messages('scheduler-answer', {
    */
   'not-cancelled': { executionId: t.string, reason: t.string, isOpen: t.optional(t.bool) },
   /** For a run in the queue of an order key, `waitsFor` is the run that holds the key. */
-  shown: { execution: t.nullable(executionType), waitsFor: t.optional(t.string) },
+  shown: { execution: t.nullable(runRecordType), waitsFor: t.optional(t.string) },
   /** If `next` is set, pass it as `before` to get the next page. */
   listed: {
-    open: t.array(executionType),
-    done: t.array(executionType),
+    open: t.array(runRecordType),
+    done: t.array(runRecordType),
     schedules: t.array(cursorType),
     next: t.optional(placeInListType),
   },

@@ -1,7 +1,7 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { Change } from '../../protocols/recipes/client/mirror.js';
 import { addKey, emptyKeys, keysFrom, removeKey, type SortedKeys } from '../../protocols/store/index.js';
-import { runIdOf } from '../model/execution/ids.js';
+import { rootRunIdOf } from '../model/run/ids.js';
 import { endedRunsIn, type EndedRun } from '../store/ended-runs.js';
 import { LARGE_BYTES } from '../store/inputs.js';
 import { finishedMsOf, KEYS } from '../store/keys.js';
@@ -97,7 +97,7 @@ export function oldestOf(runs: FinishedRuns): IndexEntry | undefined {
 
 function indexEntryOf(entry: KeyValue, runs: readonly EndedRun[]): IndexEntry {
   const finishedMs = finishedMsOf(entry.key);
-  const sagas = runs.filter(({ isForUndo }) => isForUndo).map(({ executionId }) => runIdOf(executionId));
+  const sagas = runs.filter(({ isForUndo }) => isForUndo).map(({ executionId }) => rootRunIdOf(executionId));
   const listed = { entry, finishedMs, sagas, count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
   for (const { executionId, bytes, isForUndo } of runs) {
     listed.count++;

@@ -3,12 +3,12 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
-import { execution, SingleNode, withCoordinatorHandlers } from '../single-node.fixture.js';
+import { exampleRun, SingleNode, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { endedRunsIn, withEndListed } from '../store/ended-runs.js';
 import { RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { doneKey, endedKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
-import { executionIn } from '../store/stored-execution.js';
+import { runIn } from '../store/stored-run.js';
 import { isRememberedKey } from './remembered-key.js';
 import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
@@ -23,7 +23,7 @@ class History extends SingleNode {
     const reads = { scans: 0, markers: 0, deletions: 0 };
     const counting = withCoordinatorHandlers(coordinator, (handle, context, message) => {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
-      if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) {
+      if (page?.kind === 'range' && page.prefix === KEYS.doneRuns) {
         reads.scans++;
         if (scanFails())
           return context.answer(context.replyTo(), { type: 'failed', requestId: '', error: 'invalid', detail: '' });
@@ -46,7 +46,7 @@ class History extends SingleNode {
     this.prune();
   }
   end(id: string, minutesAgo: number, isListed = true, result: string | null = null, fields: object = {}): void {
-    const run = { ...execution(id, 'SUCCEEDED', 1, Math.round(NOW_MS - minutesAgo * MINUTE_MS)), result, ...fields };
+    const run = { ...exampleRun(id, 'SUCCEEDED', 1, Math.round(NOW_MS - minutesAgo * MINUTE_MS)), result, ...fields };
     const ending = { compare: [], then: [put(doneKey(id), run)], else: [] };
     this.write((isListed ? withEndListed(ending, run) : ending).then);
   }
@@ -76,7 +76,7 @@ class History extends SingleNode {
   get markersWritten(): number {
     return this.#reads.markers;
   }
-  ids(prefix: string = KEYS.doneExecutions): readonly string[] {
+  ids(prefix: string = KEYS.doneRuns): readonly string[] {
     return this.read(prefix).map(({ key }) => lastPartOf(key));
   }
 }
@@ -100,8 +100,8 @@ it('a listed run with a dedupe key leaves a marker', () => {
   history.age();
   history.prune();
   const left = history
-    .read(KEYS.doneExecutions)
-    .map((entry) => [lastPartOf(entry.key), isRememberedKey(executionIn(entry)!.value)]);
+    .read(KEYS.doneRuns)
+    .map((entry) => [lastPartOf(entry.key), isRememberedKey(runIn(entry)!.value)]);
   expect(left).toEqual([
     ['a=1', false],
     ['a~key', true],
@@ -147,7 +147,7 @@ it.each(['the archive has read them', 'the archive has not responded for 30 s'])
     const history = new History({ retentionMs: 35 * MINUTE_MS, hasArchive: true });
     for (const ago of [50, 40, 30]) history.end(`a=${ago}`, ago);
     history.age();
-    const [, { modRevision }] = history.read(KEYS.doneExecutions);
+    const [, { modRevision }] = history.read(KEYS.doneRuns);
     history.prune();
     expect(history.ids()).toHaveLength(3);
     if (until.endsWith('30 s')) history.passMs(30_000, 1_000);
@@ -182,7 +182,7 @@ it.each([true, false])('large runs leave the store early only if the archive has
   const history = new History({ hasArchive: true, isSole: true });
   for (let n = 10; n < 22; n++) history.end(`a=${n}`, 0, true, 'x'.repeat(400_000));
   history.prune();
-  const receipts = () => history.read(KEYS.doneExecutions).filter((entry) => isRememberedKey(executionIn(entry).value));
+  const receipts = () => history.read(KEYS.doneRuns).filter((entry) => isRememberedKey(runIn(entry).value));
   expect(receipts()).toEqual([]);
   history.answerForArchive(isArchived);
   history.passMs(200, 5);
@@ -201,7 +201,7 @@ it.each([
   history.prune();
   history.answerForArchive(true);
   history.passMs(200, 5);
-  const receipt = executionIn(history.read(doneKey('a=10'))[0]).value;
+  const receipt = runIn(history.read(doneKey('a=10'))[0]).value;
   expect([isRememberedKey(receipt), receipt.reason]).toEqual([true, reason]);
   const [listed] = endedRunsIn(history.read(endedKey(NOW_MS, 'a=10'))[0]);
   expect(listed.bytes).toBe(400 + 2 * (reason?.length ?? 0));
@@ -255,7 +255,7 @@ it.each([{ retentionMs: 30 * MINUTE_MS }, { retentionCount: 1 }, { retentionByte
   'with %o, a step stays for its undo until the workflow has ended',
   (options) => {
     const history = new History(options);
-    const ended = execution('saga=1+book', 'SUCCEEDED', 1, NOW_MS - 40 * MINUTE_MS);
+    const ended = exampleRun('saga=1+book', 'SUCCEEDED', 1, NOW_MS - 40 * MINUTE_MS);
     const task = { ...ended.task, executor: { kind: 'function', name: 'book', input: null } } as const;
     const step = { ...ended, task, canBeUndone: true, result: 'x'.repeat(40_000) };
     const then = [put(openKey('saga=1'), ''), put(doneKey(step.executionId), step)];
@@ -263,7 +263,7 @@ it.each([{ retentionMs: 30 * MINUTE_MS }, { retentionCount: 1 }, { retentionByte
     history.end('a=1', 10);
     history.age();
     expect(history.prune(0, 'second')).toBe(true);
-    expect(executionIn(history.read(doneKey(step.executionId))[0]!)?.value.result).toBe(step.result);
+    expect(runIn(history.read(doneKey(step.executionId))[0]!)?.value.result).toBe(step.result);
     history.write([{ kind: 'delete', key: openKey('saga=1') }]);
     history.end('a=2', -30);
     history.age();

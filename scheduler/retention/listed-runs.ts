@@ -1,17 +1,17 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import { runIdOf } from '../model/execution/ids.js';
+import { rootRunIdOf } from '../model/run/ids.js';
 import type { SchedulerOptions } from '../options.js';
 import { endedRunsIn, lineOf, type EndedRun } from '../store/ended-runs.js';
 import { deleteInput, LARGE_BYTES } from '../store/inputs.js';
 import { deleteJournal, deleteJournalAndInbox } from '../store/journal.js';
 import { doneKey, endedKey, finishedMsOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged, put } from '../store/operations.js';
-import { packExecution } from '../store/packed-execution.js';
-import { opaqueExecutionIn } from '../store/stored-execution.js';
+import { packRun } from '../store/packed-run.js';
+import { opaqueRunIn } from '../store/stored-run.js';
 import { SHRINKABLE_BYTES } from './finished-runs.js';
 import { isRememberedKey, isToBeRemembered, receiptOf, rememberedKey } from './remembered-key.js';
 import type { Removal } from './selection.js';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 
 /** The size of a receipt without a failure reason, and of its line in the index, at two bytes per character. */
 const RECEIPT_BYTES = 400;
@@ -35,7 +35,7 @@ export function deleteAttachments(
 }
 
 export function hasWorkflowEnded(stepId: string): Compare {
-  return isAbsent(openKey(runIdOf(stepId)));
+  return isAbsent(openKey(rootRunIdOf(stepId)));
 }
 
 /**
@@ -80,7 +80,7 @@ function changesOf(
 ): { compare: Compare[]; then: Operation[]; lines: string[] } {
   const { entry, action } = removal;
   const staysListed = action === 'shrink' || action === 'offload';
-  const stubOf = (run: Execution): Execution =>
+  const stubOf = (run: RunRecord): RunRecord =>
     staysListed ? receiptOf(run, options) : rememberedKey(run, options.dedupeKeyMs);
   const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
   for (const run of runs) {
@@ -92,7 +92,7 @@ function changesOf(
       if (record === undefined || record.createRevision > entry.createRevision) continue;
       compare.push(isUnchanged(key, record.modRevision));
       const stub = replacementOf(record, stubOf);
-      if (stub !== undefined) then.push(put(key, packExecution(stub) ?? stub));
+      if (stub !== undefined) then.push(put(key, packRun(stub) ?? stub));
       // The conductor may not have passed on a recent run's unread signals yet, so its inbox stays with the receipt.
       then.push(...deleteAttachments(run, staysListed));
       const bytes = RECEIPT_BYTES + 2 * (stub?.reason?.length ?? 0);
@@ -109,7 +109,7 @@ function changesOf(
 }
 
 /** An unreadable record is kept. */
-function replacementOf(record: KeyValue, stubOf: (run: Execution) => Execution): Execution | undefined {
-  const run = opaqueExecutionIn(record)?.value;
+function replacementOf(record: KeyValue, stubOf: (run: RunRecord) => RunRecord): RunRecord | undefined {
+  const run = opaqueRunIn(record)?.value;
   return run === undefined || isRememberedKey(run) ? undefined : stubOf(run);
 }

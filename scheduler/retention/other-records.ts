@@ -3,7 +3,7 @@ import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
 import { isReceiptKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged } from '../store/operations.js';
-import { decode, decodeCursor, tickType } from '../model/execution/records.js';
+import { decode, decodeCursor, tickType } from '../model/run/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';

@@ -1,8 +1,8 @@
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
-import { reasonOf } from '../model/execution/execution.js';
-import { dedupedExecutionId, runIdOf, submittedExecutionId, taskIdOf } from '../model/execution/ids.js';
-import type { Execution } from '../model/execution/records.js';
+import { reasonOf } from '../model/run/run.js';
+import { dedupedRunId, rootRunIdOf, submittedRunId, taskIdOf } from '../model/run/ids.js';
+import type { RunRecord } from '../model/run/records.js';
 import type { SchedulerOptions } from '../options.js';
 import { bytesOfValue } from '../model/values/opaque.js';
 import { storedValue, typedResult } from '../model/values/value-types.js';
@@ -23,21 +23,19 @@ const DEFINITION = 'definition-';
  * True if the same submission can arrive again after the run's history is deleted. The ids of ticks, steps and
  * one-off requests never repeat.
  */
-export function isToBeRemembered(executionId: string): boolean {
+export function isToBeRemembered(runId: string): boolean {
   // Retention asks this for every run, and most have neither kind of id.
-  const mayBe = executionId.includes('~') || executionId.includes(DEFINITION);
-  if (!mayBe || runIdOf(executionId) !== executionId) return false;
-  const id = taskIdOf(executionId);
-  return (
-    executionId.startsWith(dedupedExecutionId(id, '')) || executionId.startsWith(submittedExecutionId(id, DEFINITION))
-  );
+  const mayBe = runId.includes('~') || runId.includes(DEFINITION);
+  if (!mayBe || rootRunIdOf(runId) !== runId) return false;
+  const id = taskIdOf(runId);
+  return runId.startsWith(dedupedRunId(id, '')) || runId.startsWith(submittedRunId(id, DEFINITION));
 }
 
 /**
  * Builds the stub that replaces a deleted run, so that a repeated submission is still recognised. Nodes delete a stub
  * one day after its `finishedMs`, so that field is shifted to make the stub last `keepMs`.
  */
-export function rememberedKey(run: Execution, keepMs: number): Execution {
+export function rememberedKey(run: RunRecord, keepMs: number): RunRecord {
   const { executionId, task, state, finishedMs } = run;
   // A duplicate can still ask for the result, and would take null for the real one.
   const hadResult = state === 'SUCCEEDED' && (run.result !== null || run.steps !== undefined);
@@ -73,7 +71,7 @@ const REASON_LENGTH = RECEIPT_RESULT_BYTES / 2;
 const REASON_START_LENGTH = 80;
 
 /** A caller may not have asked for the outcome yet, so a receipt keeps a small result or a short failure reason. */
-export function receiptOf(run: Execution, options: SchedulerOptions): Execution {
+export function receiptOf(run: RunRecord, options: SchedulerOptions): RunRecord {
   const { executionId, result, resultTypes, steps } = run;
   const isKept = steps === undefined && bytesOfValue(storedValue(result, resultTypes)) <= RECEIPT_RESULT_BYTES;
   const kept = isKept ? typedResult(result, resultTypes) : { result: { notKept: 'the store needed the space' } };
@@ -83,7 +81,7 @@ export function receiptOf(run: Execution, options: SchedulerOptions): Execution 
 }
 
 /** Cuts a long reason in the middle, because its end says how the compensation went. */
-function shortReasonOf({ state, undo, history }: Execution): string | undefined {
+function shortReasonOf({ state, undo, history }: RunRecord): string | undefined {
   const last = history.at(-1);
   if (last === undefined || (state !== 'FAILED' && undo?.state !== 'UNDO_FAILED')) return undefined;
   const reason = reasonOf(last);
@@ -93,8 +91,8 @@ function shortReasonOf({ state, undo, history }: Execution): string | undefined 
 }
 
 /** How long after its end a removed run must still be recognised. */
-function rememberedForMs(executionId: string, { dedupeKeyMs, retentionLeastMs }: SchedulerOptions): number {
-  return isToBeRemembered(executionId) ? Math.max(dedupeKeyMs, retentionLeastMs) : retentionLeastMs;
+function rememberedForMs(runId: string, { dedupeKeyMs, retentionLeastMs }: SchedulerOptions): number {
+  return isToBeRemembered(runId) ? Math.max(dedupeKeyMs, retentionLeastMs) : retentionLeastMs;
 }
 
 /**
@@ -102,7 +100,7 @@ function rememberedForMs(executionId: string, { dedupeKeyMs, retentionLeastMs }:
  * @param measuredMs When the run ended, measured with the monotonic clock (cluster time).
  */
 export function isRecentReceipt(
-  record: Execution,
+  record: RunRecord,
   options: SchedulerOptions,
   nowMs: number,
   measuredMs: number,
@@ -114,10 +112,10 @@ export function isRecentReceipt(
   return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + EXPIRY_OFFSET_MS / 2;
 }
 
-export function isRememberedKey({ createdMs }: Execution): boolean {
+export function isRememberedKey({ createdMs }: RunRecord): boolean {
   return createdMs === 0;
 }
 
-export function forgottenMs({ finishedMs }: Execution): number {
+export function forgottenMs({ finishedMs }: RunRecord): number {
   return finishedMs + EXPIRY_OFFSET_MS;
 }

@@ -3,14 +3,14 @@ import type { Compare, Coordinator, Operation } from '../../protocols/coordinato
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
-import { execution, removedSchedule, SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
+import { exampleRun, removedSchedule, SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
 import { submissionIdOf } from '../../service/definitions/declared-schedules.js';
 import { api } from '../api-actor/api.js';
 import { SCHEDULER_ACTOR } from '../requests/messages.js';
-import { decodeExecution } from '../store/stored-execution.js';
+import { decodeRun } from '../store/stored-run.js';
 import { newAgeSample, addToSample, startOfNewest } from './age-sample.js';
 import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
@@ -39,7 +39,7 @@ class Archive extends SingleNode {
     );
   }
   end(minutesAgo: readonly number[]): void {
-    const ended = minutesAgo.map((ago, n) => execution(`a=${ago}.${n}`, 'SUCCEEDED', 1, NOW_MS - ago * MINUTE_MS));
+    const ended = minutesAgo.map((ago, n) => exampleRun(`a=${ago}.${n}`, 'SUCCEEDED', 1, NOW_MS - ago * MINUTE_MS));
     this.write(ended.map((one) => put(doneKey(one.executionId), one)));
   }
   tick(minutesAgo: readonly number[]): void {
@@ -57,7 +57,7 @@ class Archive extends SingleNode {
   }
   /** The ages of the remaining runs in minutes, newest first. */
   get left(): readonly number[] {
-    const ids = this.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
+    const ids = this.read(KEYS.doneRuns).map(({ key }) => lastPartOf(key));
     return ids.map((id) => Number.parseInt(id.slice(2))).sort((left, right) => left - right);
   }
 }
@@ -102,7 +102,7 @@ describe.each([
   it('above the size limit, keeps the newest runs that fit', () => {
     const archive = new Archive(coordinator, 1000 * MINUTE_MS, 10_000, 1000, 200_000);
     const heavy = upTo(40).map((ago) => ({
-      ...execution(`a=${ago}`, 'SUCCEEDED', 1, NOW_MS - (ago + 2) * MINUTE_MS),
+      ...exampleRun(`a=${ago}`, 'SUCCEEDED', 1, NOW_MS - (ago + 2) * MINUTE_MS),
       result: 'x'.repeat(10_000),
     }));
     archive.write(heavy.map((one) => put(doneKey(one.executionId), one)));
@@ -114,15 +114,15 @@ describe.each([
     const archive = new Archive(coordinator, DAY_MS, 10_000);
     const repeated = ['a~key', `a=${submissionIdOf(taskOf('a'))}`];
     const ids = [...repeated, 'a=once', 'a@5.1'];
-    archive.write(ids.map((id) => put(doneKey(id), execution(id, 'FAILED', 1, NOW_MS))));
+    archive.write(ids.map((id) => put(doneKey(id), exampleRun(id, 'FAILED', 1, NOW_MS))));
     const knownAfter = (days: number): readonly string[] => {
       archive.removeOld(undefined, NOW_MS + days * DAY_MS);
-      return archive.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
+      return archive.read(KEYS.doneRuns).map(({ key }) => lastPartOf(key));
     };
     expect(knownAfter(0.9)).toHaveLength(4);
     expect(knownAfter(1.1)).toEqual([...repeated].sort());
-    const [record] = archive.read(KEYS.doneExecutions);
-    expect(decodeExecution(record!)?.value).toMatchObject({ state: 'FAILED', history: [] });
+    const [record] = archive.read(KEYS.doneRuns);
+    expect(decodeRun(record!)?.value).toMatchObject({ state: 'FAILED', history: [] });
     expect(JSON.stringify(record!.value).length).toBeLessThan(700);
     expect(archive.ask(`n1/${SCHEDULER_ACTOR}`, { type: 'list', limit: 10 } as Message)).toMatchObject({ done: [] });
     expect(knownAfter(29.9)).toHaveLength(2);
@@ -132,9 +132,9 @@ describe.each([
   it('above the key limit, remembers the newest keys', () => {
     const archive = new Archive(coordinator, DAY_MS, 10_000, 20);
     const ids = upTo(50).map((n) => `a~${n}`);
-    archive.write(ids.map((id, n) => put(doneKey(id), execution(id, 'SUCCEEDED', 1, NOW_MS + n))));
+    archive.write(ids.map((id, n) => put(doneKey(id), exampleRun(id, 'SUCCEEDED', 1, NOW_MS + n))));
     archive.removeOld(undefined, NOW_MS + 2 * DAY_MS);
-    const known = archive.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
+    const known = archive.read(KEYS.doneRuns).map(({ key }) => lastPartOf(key));
     expect(known.sort()).toEqual(ids.slice(-20).sort());
   });
 
@@ -225,7 +225,7 @@ it('on gossip, deletes a schedule that was removed long ago without blocking oth
   };
   const node = new SingleNode(gossipCoordinator, { name: RETENTION_ACTOR, definition: retention, params });
   const removed = removedSchedule('s');
-  const ended = [100, 9, 8, 7, 6].map((ago) => execution(`a=${ago}`, 'SUCCEEDED', 1, NOW_MS - ago * MINUTE_MS));
+  const ended = [100, 9, 8, 7, 6].map((ago) => exampleRun(`a=${ago}`, 'SUCCEEDED', 1, NOW_MS - ago * MINUTE_MS));
   node.write([put(scheduleKey('s'), removed), ...ended.map((one) => put(doneKey(one.executionId), one))]);
   node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('x'), nowMs: NOW_MS } as Message, {
     sequence: 1_000,

@@ -5,7 +5,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
-import { execution, removedSchedule, SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
+import { exampleRun, removedSchedule, SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
 import { withEndListed } from '../store/ended-runs.js';
 import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
@@ -16,7 +16,7 @@ import { retention } from './retention.js';
 import { newRevisionAges, noteRevision, noteWrite, writtenMsOf } from './revision-ages.js';
 
 const DAY_MS = 86_400_000;
-const idsIn = (node: SingleNode): string[] => node.read(KEYS.doneExecutions).map(({ key }) => lastPartOf(key));
+const idsIn = (node: SingleNode): string[] => node.read(KEYS.doneRuns).map(({ key }) => lastPartOf(key));
 
 test.each([
   [{}, 120_000],
@@ -53,7 +53,7 @@ describe.each([
     const node = new SingleNode(coordinator, { name: RETENTION_ACTOR, definition: retention, params }, ...clocks);
     let elapsedMs = 0;
     const end = (id: string, ageMs: number, isReceipt = false): void => {
-      const run = execution(id, 'SUCCEEDED', 1, NOW_MS + elapsedMs - ageMs);
+      const run = exampleRun(id, 'SUCCEEDED', 1, NOW_MS + elapsedMs - ageMs);
       const ending = { compare: [], then: [put(doneKey(id), isReceipt ? receiptOf(run, options) : run)], else: [] };
       node.write((assigns ? withEndListed(ending, run) : ending).then);
     };

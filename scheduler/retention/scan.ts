@@ -4,10 +4,10 @@ import { plainEqual } from '../../protocols/store/index.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
-import { packExecution } from '../store/packed-execution.js';
+import { packRun } from '../store/packed-run.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.js';
-import type { Execution } from '../model/execution/records.js';
-import { opaqueExecutionIn } from '../store/stored-execution.js';
+import type { RunRecord } from '../model/run/records.js';
+import { opaqueRunIn } from '../store/stored-run.js';
 import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } from './age-sample.js';
 import { forgottenMs, isRecentReceipt, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 import { assert } from '../../runtime/assert.js';
@@ -82,11 +82,11 @@ export function resumeScan(context: RetentionContext, state: RetentionState): vo
 
 function startRound(context: RetentionContext, state: RetentionState, start: RoundStart, keysMs: number): void {
   const { of, guard, nowMs, startedMs } = start;
-  const reading = startScan(of === 'others' ? OTHER_PREFIXES : [KEYS.doneExecutions]);
+  const reading = startScan(of === 'others' ? OTHER_PREFIXES : [KEYS.doneRuns]);
   const { retentionMs, retentionLeastMs } = state.options;
-  const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
-  const kept = { executionsMs: newAgeSample(), keysMs: newAgeSample() };
-  const from = { executionsMs, keysMs };
+  const runsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
+  const kept = { runsMs: newAgeSample(), keysMs: newAgeSample() };
+  const from = { runsMs, keysMs };
   const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
   const changing = { changes: [], transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
   const round: Round = {
@@ -169,16 +169,16 @@ function endRound(context: RetentionContext, state: RetentionState, round: Round
   const finish = (expiryMs: number): void => scanFinished(context, state, round.startedMs + expiryMs - nowMs);
   if (of !== 'executions') return finish(round.expiryMs);
   const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
-  const { executionsMs: executions, keysMs: keys } = kept;
-  state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
+  const { runsMs: runs, keysMs: keys } = kept;
+  state.roomFromMs = Math.max(startOfNewest(runs, retentionCount), startWithin(runs, retentionBytes));
   const keysFromMs = startOfNewest(keys, dedupeKeyCount);
   const oldFromMs = nowMs - retentionLeastMs;
-  const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
+  const surplus = shareBefore(runs, Math.min(state.roomFromMs, oldFromMs));
   const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
   if (isTooMuch || shareBefore(keys, keysFromMs) > 0) return startRound(context, state, round, keysFromMs);
   state.lastScan = { guard: round.guard, atMs: nowMs, dueMs: round.scanDueMs };
   // Runs beyond the count or size limit are deleted as soon as they are old enough.
-  if (shareBefore(executions, state.roomFromMs) > 0) return finish(nowMs);
+  if (shareBefore(runs, state.roomFromMs) > 0) return finish(nowMs);
   finish(round.expiryMs);
 }
 
@@ -220,40 +220,40 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   const { entries, rest } = consumePage(reading, settled.results);
   round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
   noteRevision(state, settled.revision, context.nowMs());
-  const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
+  const changeOf = of === 'executions' ? changeOfRun : removalOfOther;
   round.changes = round.changes.concat(entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
   round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);
   proceed(context, state, round);
 }
 
 /** Returns an operation that deletes or shrinks a finished run's record, if it has expired. Unreadable records are kept. */
-function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+function changeOfRun(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { options } = state;
   const { key } = entry;
-  const execution = opaqueExecutionIn(entry)?.value;
-  if (execution === undefined) return undefined;
+  const run = opaqueRunIn(entry)?.value;
+  if (run === undefined) return undefined;
   const measuredMs = measuredMsIn(round, state.ages, entry.createRevision);
-  if (isRecentReceipt(execution, options, round.nowMs, measuredMs)) {
+  if (isRecentReceipt(run, options, round.nowMs, measuredMs)) {
     round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
     return void noteExpiry(round, round.scanDueMs);
   }
-  const leftByTimestamp = leftOf(options, round, execution);
-  const mustWait = leftByTimestamp !== execution && isTooRecent(state, round, execution, measuredMs);
-  const left = mustWait ? execution : leftByTimestamp;
+  const leftByTimestamp = leftOf(options, round, run);
+  const mustWait = leftByTimestamp !== run && isTooRecent(state, round, run, measuredMs);
+  const left = mustWait ? run : leftByTimestamp;
   // A run whose removal is delayed stays out of the age sample. It would count as surplus there, and restart the scan.
   if (mustWait) noteExpiry(round, round.nowMs);
   else if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
-  else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, retainedBytesOf(left));
+  else if (left !== undefined) addToSample(round.kept.runsMs, left.finishedMs, retainedBytesOf(left));
   if (left !== undefined)
     noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
-  if (left === execution) return undefined;
-  if (!isRememberedKey(execution)) notePruned(state, entry.modRevision, execution.finishedMs);
-  const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
+  if (left === run) return undefined;
+  if (!isRememberedKey(run)) notePruned(state, entry.modRevision, run.finishedMs);
+  const packed = left && typeof entry.value === 'string' ? packRun(left) : undefined;
   const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);
-  const attachments = deleteAttachments(endedRunOf(execution));
-  if (options.assigns && isNeededForUndo(execution))
-    return ifUnchanged(entry, [change, ...attachments], [hasWorkflowEnded(execution.executionId)]);
+  const attachments = deleteAttachments(endedRunOf(run));
+  if (options.assigns && isNeededForUndo(run))
+    return ifUnchanged(entry, [change, ...attachments], [hasWorkflowEnded(run.executionId)]);
   if (attachments.length === 0 && state.trim.guard === null) return change;
   // A pass over the index may remove the run meanwhile, and a new run may then take its id.
   return ifUnchanged(entry, [change, ...attachments]);
@@ -265,17 +265,17 @@ export function notePruned(state: RetentionState, endRevision: number, finishedM
 }
 
 /** Whether a run that has expired by its timestamp would be kept if it had ended at `measuredMs`. */
-function isTooRecent(state: RetentionState, { nowMs }: Round, run: Execution, measuredMs: number): boolean {
+function isTooRecent(state: RetentionState, { nowMs }: Round, run: RunRecord, measuredMs: number): boolean {
   const { retentionMs, retentionLeastMs } = state.options;
   const keptMs = run.finishedMs < state.roomFromMs ? Math.min(retentionMs, retentionLeastMs) : retentionMs;
   return !isRememberedKey(run) && measuredMs >= nowMs - keptMs;
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */
-function leftOf(options: SchedulerOptions, { nowMs, from }: Round, execution: Execution): Execution | undefined {
-  const isKey = isRememberedKey(execution);
-  if (!isKey && execution.finishedMs >= from.executionsMs) return execution;
-  if (!isKey && !isToBeRemembered(execution.executionId)) return undefined;
-  const key = isKey ? execution : rememberedKey(execution, options.dedupeKeyMs);
+function leftOf(options: SchedulerOptions, { nowMs, from }: Round, run: RunRecord): RunRecord | undefined {
+  const isKey = isRememberedKey(run);
+  if (!isKey && run.finishedMs >= from.runsMs) return run;
+  if (!isKey && !isToBeRemembered(run.executionId)) return undefined;
+  const key = isKey ? run : rememberedKey(run, options.dedupeKeyMs);
   return forgottenMs(key) >= nowMs && key.finishedMs >= from.keysMs ? key : undefined;
 }

@@ -63,9 +63,9 @@ export const INDEX_MIRROR = 'ended';
 export const ARCHIVE_TIMEOUT_MS = 30_000;
 
 /**
- * Cutoff times for deletion. `executionsMs` applies to finished runs, and `keysMs` applies to dedupe markers.
+ * Cutoff times for deletion. `runsMs` applies to finished runs, and `keysMs` applies to dedupe markers.
  */
-type Bounds = { readonly executionsMs: number; readonly keysMs: number };
+type Bounds = { readonly runsMs: number; readonly keysMs: number };
 
 /** One scan through a group of records. */
 export type Round = {

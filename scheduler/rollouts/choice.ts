@@ -1,7 +1,7 @@
 import { shardOfKey } from '../../protocols/recipes/locks/shard-of-key.js';
 import { HASHES } from '../model/fields.js';
 import type { Rollout, TaskDefinition, Version } from '../model/task.js';
-import { decode, type Announcement, type Execution, type Stored } from '../model/execution/records.js';
+import { decode, type Announcement, type RunRecord, type Stored } from '../model/run/records.js';
 import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
 import { t } from '../../runtime/schema/schema.js';
 import { workTypeOf } from '../model/routing/offer.js';
@@ -19,8 +19,8 @@ type Attributes = NonNullable<TaskDefinition['attributes']>;
 /**
  * Returns the first version that matches a run, ignoring rollbacks. The choice is deterministic, so all nodes agree.
  */
-export function intendedVersion(rollout: Rollout, executionId: string, attributes: Attributes = {}): string {
-  let percent = shardOfKey(executionId, HASHES);
+export function intendedVersion(rollout: Rollout, runId: string, attributes: Attributes = {}): string {
+  let percent = shardOfKey(runId, HASHES);
   for (const version of rollout.versions) {
     const { weight } = version;
     const isInShare = weight === undefined || (percent >= 0 && percent < weight);
@@ -41,7 +41,7 @@ function matches({ when = {}, hash }: Version, attributes: Attributes): boolean 
 /**
  * Returns the version of the latest attempt. It is undefined before the first attempt, and for a task without versions.
  */
-export function versionOf({ versions }: Execution): string | undefined {
+export function versionOf({ versions }: RunRecord): string | undefined {
   return versions?.at(-1);
 }
 
@@ -49,14 +49,14 @@ export function versionOf({ versions }: Execution): string | undefined {
  * Returns a copy of the run that uses its current version's executor instead of the stable one. The copy is never
  * stored.
  */
-export function inItsVersion(execution: Execution): Execution {
-  const { task } = execution;
-  const version = task.rollout?.versions.find(({ name }) => name === versionOf(execution));
-  if (version === undefined) return execution;
+export function inItsVersion(run: RunRecord): RunRecord {
+  const { task } = run;
+  const version = task.rollout?.versions.find(({ name }) => name === versionOf(run));
+  if (version === undefined) return run;
   const { executor: own, simulate = task.simulate } = version;
   const inherits = own.kind === 'function' && own.input === null;
   const executor = inherits && task.executor.kind === 'function' ? { ...task.executor, name: own.name } : own;
-  return { ...execution, task: { ...task, executor, simulate } };
+  return { ...run, task: { ...task, executor, simulate } };
 }
 
 /*
@@ -74,13 +74,13 @@ const KNOWN_MAX = 10_000;
 /** Chooses the version for a newly claimed attempt, then calls `assign` to build the transaction. */
 export function withVersion(
   known: KnownRollbacks,
-  execution: Execution,
+  run: RunRecord,
   { offer }: Announcement,
-  assign: (execution: Execution) => Transaction,
+  assign: (run: RunRecord) => Transaction,
 ): Transaction {
-  const { rollout, attributes } = execution.task;
-  if (rollout === undefined) return assign(execution);
-  const { executionId, attempt, versions = [] } = execution;
+  const { rollout, attributes } = run.task;
+  if (rollout === undefined) return assign(run);
+  const { executionId, attempt, versions = [] } = run;
   const key = rolledBackKey(rollout.name);
   const { value: rolledBack = [], revision = 0 } = known.get(key) ?? {};
   const intended = intendedVersion(rollout, executionId, attributes);
@@ -88,7 +88,7 @@ export function withVersion(
   // The worker was chosen for the task's stable version, and may not have the new version's code yet.
   const isLacking = work !== undefined && offer?.types?.includes(workTypeOf(work)) === false;
   const version = isLacking || rolledBack.includes(intended) ? rollout.stable : intended;
-  const assignment = assign({ ...execution, versions: [...versions.slice(0, attempt - 1), version] });
+  const assignment = assign({ ...run, versions: [...versions.slice(0, attempt - 1), version] });
   if (intended === rollout.stable) return assignment;
   return {
     compare: [...assignment.compare, isUnchanged(key, revision)],
@@ -110,20 +110,20 @@ export function learnRollbacks(known: KnownRollbacks, settled: Settled): void {
 type WorkerContext = Pick<Context<never>, 'node' | 'send' | 'observe'>;
 
 /** Emits `version-started`, and returns the run with the executor of its assigned version. */
-export function startVersion(context: WorkerContext, { value: { execution }, revision }: StoredPlaced): Execution {
-  const { executionId, attempt, task } = execution;
-  const version = versionOf(execution);
-  if (version === undefined || task.rollout === undefined) return execution;
+export function startVersion(context: WorkerContext, { value: { execution: run }, revision }: StoredPlaced): RunRecord {
+  const { executionId, attempt, task } = run;
+  const version = versionOf(run);
+  if (version === undefined || task.rollout === undefined) return run;
   const started = { rollout: task.rollout.name, version, executionId, attempt, revision };
   context.observe({ type: 'version-started', ...started } satisfies RolloutObservation);
-  return inItsVersion(execution);
+  return inItsVersion(run);
 }
 
 /**
  * Reports a finished attempt to the rollout controller. Lost and cancelled attempts are skipped, because they say
  * nothing about the version.
  */
-export function reportOutcome(context: WorkerContext, ended: Execution, tookMs: number): void {
+export function reportOutcome(context: WorkerContext, ended: RunRecord, tookMs: number): void {
   const { rollout } = ended.task;
   if (rollout === undefined) return;
   const [version, last] = [versionOf(ended), ended.history.at(-1)];

@@ -3,7 +3,7 @@ import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { rolledBackKey, rolloutKey } from '../store/keys.js';
 import { isUnchanged, put } from '../store/operations.js';
-import { decode, type Stored } from '../model/execution/records.js';
+import { decode, type Stored } from '../model/run/records.js';
 import { rolloutStatusType, type RolloutStatus } from '../requests/rollouts.js';
 import type { RolloutObservation } from '../observations.js';
 import { newRolloutStatus, rolledBackIn } from './status.js';

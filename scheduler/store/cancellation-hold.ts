@@ -8,7 +8,7 @@ import { lastPartOf, workflowEventKey } from './keys.js';
 import { isUnchanged, put } from './operations.js';
 import { unlockOrderKey } from './order-keys.js';
 import { moveOn, placeOf, tokenOf, type StoredPlaced } from './places.js';
-import { claimType, decode, type Execution } from '../model/execution/records.js';
+import { claimType, decode, type RunRecord } from '../model/run/records.js';
 import { storedMessageType } from '../model/durable/protocol.js';
 import { childEndOf, messagesOnEnd, sendChildEnd } from './inbox.js';
 
@@ -34,7 +34,7 @@ type Hold = Infer<typeof holdType>;
 export type StoredHold = Hold & { readonly key: string; readonly revision: number };
 
 /** Cancels a run. With `mayHold`, a running attempt leaves a placeholder, which occupies its slot until it stops. */
-export function cancelInPlace(before: StoredPlaced, after: Execution, mayHold: boolean): Transaction {
+export function cancelInPlace(before: StoredPlaced, after: RunRecord, mayHold: boolean): Transaction {
   const move = moveOn(before, after);
   const { executionId, claim, task, stepsBefore, parent } = before.value.execution;
   if (!mayHold || claim === null || task.executor.kind === 'workflow') return move;

@@ -1,6 +1,6 @@
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 import type { SchedulerOptions } from '../options.js';
 import { cancelInPlace } from './cancellation-hold.js';
 import { withEndListed } from './ended-runs.js';
@@ -12,7 +12,7 @@ import { withScheduleResult } from './schedule-results.js';
  * Completes a transaction that stores `after`. If the run has ended, it is listed in the index of finished runs, and
  * among the results of its schedule.
  */
-export function listingEnd(after: Execution, transaction: Transaction): Transaction {
+export function listingEnd(after: RunRecord, transaction: Transaction): Transaction {
   return withEndListed(withScheduleResult(transaction, after), after);
 }
 
@@ -23,7 +23,7 @@ export function listingEnd(after: Execution, transaction: Transaction): Transact
 export function cancelPlaced(
   { options }: { readonly options: SchedulerOptions },
   before: StoredPlaced,
-  after: Execution,
+  after: RunRecord,
   { reason = 'cancelled by its schedule', force = false } = {},
 ): Transaction {
   if (!force && cancelsItself(before.value.execution))

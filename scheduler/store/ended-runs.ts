@@ -1,8 +1,8 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { Merging, Transaction } from '../../protocols/recipes/client/client.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
-import { isTerminal } from '../model/execution/execution.js';
-import type { Execution } from '../model/execution/records.js';
+import { isTerminal } from '../model/run/run.js';
+import type { RunRecord } from '../model/run/records.js';
 import { bytesOfValue } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import { endedKey, KEYS } from './keys.js';
@@ -35,7 +35,7 @@ export interface EndedRun {
 const SMALL_RESULT_BYTES = 256;
 
 /** Whether a run is a step that must outlast its workflow, because the workflow's record may lack its result. */
-export function isNeededForUndo({ canBeUndone, task, result, resultTypes }: Execution): boolean {
+export function isNeededForUndo({ canBeUndone, task, result, resultTypes }: RunRecord): boolean {
   if (canBeUndone !== true || task.executor.kind !== 'function') return false;
   return bytesOfValue(storedValue(result, resultTypes)) > SMALL_RESULT_BYTES;
 }
@@ -44,7 +44,7 @@ export function isNeededForUndo({ canBeUndone, task, result, resultTypes }: Exec
 export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended });
 
 /** Extends the transaction that stores `after`, so that it lists the run in the index if the run has ended. */
-export function withEndListed(transaction: Transaction, after: Execution): Transaction {
+export function withEndListed(transaction: Transaction, after: RunRecord): Transaction {
   if (!isTerminal(after.state)) return transaction;
   const { executionId, finishedMs } = after;
   const run = endedRunOf(after);
@@ -55,7 +55,7 @@ export function withEndListed(transaction: Transaction, after: Execution): Trans
   return { compare: transaction.compare, then: [...then, entry], else: transaction.else };
 }
 
-export function endedRunOf(run: Execution): EndedRun {
+export function endedRunOf(run: RunRecord): EndedRun {
   const { executionId, task } = run;
   return {
     executionId,
@@ -69,8 +69,8 @@ export function lineOf({ executionId, bytes, isDurable, hasDetachedInput, isForU
   return `${bytes}${isDurable ? 'j' : ''}${hasDetachedInput ? 'i' : ''}${isForUndo ? 'u' : ''} ${executionId}\n`;
 }
 
-export function retainedBytesOf(execution: Execution): number {
-  return plainSizeBytes(execution) + (execution.journalBytes ?? 0) + detachedBytesOf(execution);
+export function retainedBytesOf(run: RunRecord): number {
+  return plainSizeBytes(run) + (run.journalBytes ?? 0) + detachedBytesOf(run);
 }
 
 /** The runs that an index entry lists. Damaged lines are skipped. */

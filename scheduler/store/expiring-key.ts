@@ -1,6 +1,6 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
-import { decode } from '../model/execution/records.js';
+import { decode } from '../model/run/records.js';
 import { successorKey } from './keys.js';
 
 /** A resent submission or signal is recognised for at least this long, even if its dedupe key has expired. */
@@ -20,8 +20,8 @@ const expiringKeyType = t.object({
 export type ExpiringKey = Infer<typeof expiringKeyType>;
 
 /** Reads the record that names the run's retry from a failed step. It lasts while that retry is open. */
-export function readSuccessor(executionId: string): Operation {
-  return { kind: 'get', key: successorKey(executionId) };
+export function readSuccessor(runId: string): Operation {
+  return { kind: 'get', key: successorKey(runId) };
 }
 
 export function expiringKeyIn(entry: KeyValue | undefined): ExpiringKey | undefined {

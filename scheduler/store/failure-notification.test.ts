@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 import type { Notification } from '../model/task.js';
-import { execution, taskOf } from '../single-node.fixture.js';
+import { exampleRun, taskOf } from '../single-node.fixture.js';
 import { notificationOf } from './failure-notification.js';
 import { endAttempt } from './operations.js';
 
 const { executor, retry, timeoutMs, leaseMs, simulate } = taskOf('page');
 const onFailure = { executor, retry, timeoutMs, leaseMs, simulate } as Notification;
 
-function failed(executionId: string, createdMs = 1): Execution {
-  const run = execution(executionId, 'FAILED', createdMs, 9);
+function failed(runId: string, createdMs = 1): RunRecord {
+  const run = exampleRun(runId, 'FAILED', createdMs, 9);
   const history = [{ attempt: 1, worker: 'n1', startedMs: 2, endedMs: 9, outcome: 'failed', detail: 'no' } as const];
   return { ...run, task: { ...run.task, onFailure }, attempt: 1, history };
 }
@@ -29,7 +29,7 @@ test.each([
   ['UNDONE', false],
   ['UNDO_FAILED', true],
 ] as const)('a cancelled workflow whose compensation ends as %s is reported: %s', (state, isReported) => {
-  const run: Execution = { ...failed('job=1'), state: 'CANCELLED', undo: { state, outcome: 'cancelled', detail: '' } };
+  const run: RunRecord = { ...failed('job=1'), state: 'CANCELLED', undo: { state, outcome: 'cancelled', detail: '' } };
   expect(notificationOf(run) !== undefined).toBe(isReported);
 });
 

@@ -1,9 +1,9 @@
 import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
-import { mayHaveHappened } from '../model/execution/attempt-effect.js';
-import { reasonOf } from '../model/execution/execution.js';
-import { decode, type Execution } from '../model/execution/records.js';
+import { mayHaveHappened } from '../model/run/attempt-effect.js';
+import { reasonOf } from '../model/run/run.js';
+import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
 import { storedValue } from '../model/values/value-types.js';
 import { inboxKey, inboxPrefix, inKey, lastPartOf, openKey, wakeKey } from './keys.js';
@@ -34,23 +34,23 @@ export function messageIdOf(atMs: number, name: string): string {
   return `${inKey(atMs)}-${name}`;
 }
 
-export function putMessage(executionId: string, id: string, message: StoredMessage): readonly Operation[] {
-  return [put(inboxKey(executionId, id), message), putMarker(executionId, id)];
+export function putMessage(runId: string, id: string, message: StoredMessage): readonly Operation[] {
+  return [put(inboxKey(runId, id), message), putMarker(runId, id)];
 }
 
-export function putMarker(executionId: string, name: string): Operation {
-  return put(wakeKey(name, executionId), '');
+export function putMarker(runId: string, name: string): Operation {
+  return put(wakeKey(name, runId), '');
 }
 
 /** Asks an open durable run to cancel itself. Repeating the request changes nothing. */
-export function requestCancellation(executionId: string, atMs: number, reason: string): Transaction {
-  const then = putMessage(executionId, CANCEL_MESSAGE, { atMs, body: { kind: 'cancel', reason } });
-  const once: Operation = { kind: 'txn', compare: [isAbsent(inboxKey(executionId, CANCEL_MESSAGE))], then, else: [] };
-  return { compare: [isPresent(openKey(executionId))], then: [once], else: [] };
+export function requestCancellation(runId: string, atMs: number, reason: string): Transaction {
+  const then = putMessage(runId, CANCEL_MESSAGE, { atMs, body: { kind: 'cancel', reason } });
+  const once: Operation = { kind: 'txn', compare: [isAbsent(inboxKey(runId, CANCEL_MESSAGE))], then, else: [] };
+  return { compare: [isPresent(openKey(runId))], then: [once], else: [] };
 }
 
 /** The message that reports the end of a child to its parent. Undefined for other runs. */
-export function childEndOf(after: Execution): StoredMessage | undefined {
+export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const { executionId, parent, state, history, result, resultTypes, finishedMs } = after;
   if (parent === undefined || state === 'PENDING' || state === 'RUNNING') return undefined;
   const last = history.at(-1);
@@ -67,33 +67,33 @@ export function sendChildEnd(parentId: string, childId: string, message: StoredM
 }
 
 /** Add this to the transaction that ends a run. */
-export function messagesOnEnd(after: Execution): readonly Operation[] {
+export function messagesOnEnd(after: RunRecord): readonly Operation[] {
   const message = childEndOf(after);
   return message === undefined ? [] : sendChildEnd(after.parent!.executionId, after.executionId, message);
 }
 
 /** Add this to the transaction that suspends a run. It wakes the run if the inbox has a message after `seen`. */
-export function wakeIfUnread(executionId: string, seen: number, marker: number | string): Operation {
-  const key = inboxPrefix(executionId);
+export function wakeIfUnread(runId: string, seen: number, marker: number | string): Operation {
+  const key = inboxPrefix(runId);
   const isAllRead = { key, prefix: true, target: 'create', operator: '<', operand: seen + 1 } as const;
-  return { kind: 'txn', compare: [isAllRead], then: [], else: [putMarker(executionId, String(marker))] };
+  return { kind: 'txn', compare: [isAllRead], then: [], else: [putMarker(runId, String(marker))] };
 }
 
 /** Add this to the transaction that ends a durable run. */
-export function markIfUnread(executionId: string): Operation {
-  return wakeIfUnread(executionId, 0, RUN_ENDED);
+export function markIfUnread(runId: string): Operation {
+  return wakeIfUnread(runId, 0, RUN_ENDED);
 }
 
 /** Finds the key of one message after `after`, if there is any. */
-export function probeInbox(executionId: string, after: number): Operation {
-  return { kind: 'range', prefix: inboxPrefix(executionId), limit: 1, keysOnly: true, minCreateRevision: after + 1 };
+export function probeInbox(runId: string, after: number): Operation {
+  return { kind: 'range', prefix: inboxPrefix(runId), limit: 1, keysOnly: true, minCreateRevision: after + 1 };
 }
 
 /** Reads a page of the messages after `after`, or with `upTo`, all messages up to that sequence. */
-export function readInbox(executionId: string, after: number, upTo?: number): Operation {
+export function readInbox(runId: string, after: number, upTo?: number): Operation {
   const bounds = upTo === undefined ? { limit: PAGE } : { limit: 0, maxCreateRevision: upTo };
   const sort = { by: 'create', order: 'ascending' } as const;
-  return { kind: 'range', prefix: inboxPrefix(executionId), minCreateRevision: after + 1, sort, ...bounds };
+  return { kind: 'range', prefix: inboxPrefix(runId), minCreateRevision: after + 1, sort, ...bounds };
 }
 
 export type InboxPage = { readonly messages: readonly InboxMessage[]; readonly hasMore: boolean };

@@ -22,6 +22,6 @@ export { pauseNamesOf } from './paused-tasks.js';
 export { decodePlaced, placeIn, POSITIONS, revisionOfToken, tokenOf } from './places.js';
 export { isPaused, pausedInBackup, NEVER_MS, nextTickOf } from './schedule.js';
 export { attachInput, detachedBytesIn, detachedBytesOf, inputAmong, inputIn, readInput } from './inputs.js';
-export { headOf, packExecution } from './packed-execution.js';
-export { decodeExecution, executionIn, opaqueExecutionIn } from './stored-execution.js';
+export { headOf, packRun } from './packed-run.js';
+export { decodeRun, runIn, opaqueRunIn } from './stored-run.js';
 export * as keys from './keys.js';

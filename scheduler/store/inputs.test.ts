@@ -56,5 +56,5 @@ test('a submission cannot claim to have a detached input', () => {
   const member = new Member();
   const task = { ...MAIL, executor: functionCall('noop', { value: 1, types: ['detached'] }) };
   expect(member.ask('n1/scheduler', { type: 'submit', submissionId: 'a', task })).toMatchObject({ type: 'rejected' });
-  expect(member.read(KEYS.openExecutions)).toEqual([]);
+  expect(member.read(KEYS.openRuns)).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { t } from '../../runtime/schema/schema.js';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 import { bytesOfValue, formOf, inputFormOf, inputOf, ownTypesOf, withInput } from '../model/values/opaque.js';
 import type { StoredValue } from '../model/values/value-types.js';
 import { inputKey, KEYS } from './keys.js';
@@ -20,7 +20,7 @@ export const INPUT_MISSING = "the run's input is no longer in the store";
 const storedType = t.object({ value: t.plain, types: t.plain });
 
 /** If the run has a large opaque input, returns the run without it and the operation that stores it. */
-export function detachInput(run: Execution): { readonly run: Execution; readonly write: Operation } | undefined {
+export function detachInput(run: RunRecord): { readonly run: RunRecord; readonly write: Operation } | undefined {
   const form = inputFormOf(run.task);
   if (form === undefined || form === 'detached') return undefined;
   const input = inputOf(run.task)!;
@@ -34,7 +34,7 @@ export function detachInput(run: Execution): { readonly run: Execution; readonly
 }
 
 /** The size of a run's detached input, or 0 if its record holds the input. */
-export function detachedBytesOf({ task: { executor } }: Execution): number {
+export function detachedBytesOf({ task: { executor } }: RunRecord): number {
   return executor.kind === 'function' && formOf(executor.inputTypes) === 'detached' ? Number(executor.input) : 0;
 }
 
@@ -42,19 +42,19 @@ export function detachedBytesOf({ task: { executor } }: Execution): number {
 export function detachedBytesIn(record: Plain): number {
   if (typeof record === 'string')
     return record.includes('["detached"]]') ? Number(/,(\d{1,7}),\["detached"]]/.exec(record)?.[1] ?? 0) : 0;
-  return (record as Partial<Execution> | null)?.task?.executor ? detachedBytesOf(record as Execution) : 0;
+  return (record as Partial<RunRecord> | null)?.task?.executor ? detachedBytesOf(record as RunRecord) : 0;
 }
 
-export function readInput(executionId: string): Operation {
-  return { kind: 'get', key: inputKey(executionId) };
+export function readInput(runId: string): Operation {
+  return { kind: 'get', key: inputKey(runId) };
 }
 
-export function deleteInput(executionId: string): Operation {
-  return { kind: 'delete', key: inputKey(executionId) };
+export function deleteInput(runId: string): Operation {
+  return { kind: 'delete', key: inputKey(runId) };
 }
 
 /** Deletes a detached input that a debounced submission or `continueAsNew` has replaced with a small one. */
-export function deleteReplacedInput(before: Execution, after: Execution): readonly Operation[] {
+export function deleteReplacedInput(before: RunRecord, after: RunRecord): readonly Operation[] {
   const isReplaced = detachedBytesOf(before) > 0 && detachedBytesOf(after) === 0 && detachInput(after) === undefined;
   return isReplaced ? [deleteInput(before.executionId)] : [];
 }
@@ -72,7 +72,7 @@ export function inputAmong(results: readonly OperationResult[]): StoredValue | u
 }
 
 /** Puts a detached input back into its run. A missing input becomes `{ notKept }`. */
-export function attachInput(run: Execution, input: StoredValue | undefined): Execution {
+export function attachInput(run: RunRecord, input: StoredValue | undefined): RunRecord {
   if (detachedBytesOf(run) === 0) return run;
   return { ...run, task: withInput(run.task, input ?? { value: { notKept: INPUT_MISSING } }) };
 }

@@ -17,14 +17,14 @@ const PAGE_BYTES = 1024 * 1024;
 
 type JournalPage = { readonly records: readonly Plain[]; readonly next?: JournalCursor };
 
-export function readJournal(executionId: string, { from, size }: JournalCursor): Operation {
+export function readJournal(runId: string, { from, size }: JournalCursor): Operation {
   const limit = Math.min(Math.max(1, size), KEYS_MAX);
-  return { kind: 'range', prefix: journalPrefix(executionId), from: journalKey(executionId, Math.max(0, from)), limit };
+  return { kind: 'range', prefix: journalPrefix(runId), from: journalKey(runId, Math.max(0, from)), limit };
 }
 
 /** Interprets the result of `readJournal`. Returns undefined if a key is damaged or missing. */
 export function journalPageIn(
-  executionId: string,
+  runId: string,
   { from, size }: JournalCursor,
   [result]: readonly OperationResult[],
 ): JournalPage | undefined {
@@ -34,7 +34,7 @@ export function journalPageIn(
   let count = 0;
   for (; count < found.length && bytes < PAGE_BYTES; count++) {
     const entry = found[count]!;
-    const own = entry.key === journalKey(executionId, from + records.length) ? recordsIn(entry) : undefined;
+    const own = entry.key === journalKey(runId, from + records.length) ? recordsIn(entry) : undefined;
     if (own === undefined) return undefined;
     for (const record of own) records.push(record);
     bytes += plainSizeBytes(entry.value);
@@ -52,10 +52,10 @@ function recordsIn({ value }: KeyValue): readonly Plain[] | undefined {
   }
 }
 
-export function deleteJournal(executionId: string): Operation {
-  return { kind: 'delete-prefix', prefix: journalPrefix(executionId) };
+export function deleteJournal(runId: string): Operation {
+  return { kind: 'delete-prefix', prefix: journalPrefix(runId) };
 }
 
-export function deleteJournalAndInbox(executionId: string): Operation {
-  return { kind: 'delete-prefix', prefix: durablePrefix(executionId) };
+export function deleteJournalAndInbox(runId: string): Operation {
+  return { kind: 'delete-prefix', prefix: durablePrefix(runId) };
 }

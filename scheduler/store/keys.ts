@@ -12,8 +12,8 @@ export const KEYS = Object.freeze({
   ticks: 'scheduler/ticks/',
   /** The latest successful, failed and cancelled run of each schedule. */
   results: 'scheduler/results/',
-  openExecutions: 'scheduler/executions/open/',
-  doneExecutions: 'scheduler/executions/done/',
+  openRuns: 'scheduler/executions/open/',
+  doneRuns: 'scheduler/executions/done/',
   /**
    * The index of finished runs, ordered by end time. It is outside `all`, because watchers of that prefix see the runs
    * themselves.
@@ -102,22 +102,22 @@ export const KEYS = Object.freeze({
 export const scheduleKey = (taskId: string): string => `${KEYS.schedules}${taskId}`;
 export const ticksPrefix = (taskId: string): string => `${KEYS.ticks}${taskId}/`;
 export const resultKey = (state: string, taskId: string): string => `${KEYS.results}${state}/${taskId}`;
-export const openKey = (executionId: string): string => `${KEYS.openExecutions}${executionId}`;
-export const inputKey = (executionId: string): string => `${KEYS.inputs}${executionId}`;
-export const loansPrefix = (executionId: string): string => `${KEYS.loans}${executionId}/`;
-export const loanKey = (executionId: string, account: string): string => `${loansPrefix(executionId)}${account}`;
+export const openKey = (runId: string): string => `${KEYS.openRuns}${runId}`;
+export const inputKey = (runId: string): string => `${KEYS.inputs}${runId}`;
+export const loansPrefix = (runId: string): string => `${KEYS.loans}${runId}/`;
+export const loanKey = (runId: string, account: string): string => `${loansPrefix(runId)}${account}`;
 /** Covers the loans for the results of a run's children or steps. */
-export const resultLoansPrefix = (executionId: string): string => `${loansPrefix(executionId)}results/`;
-export const doneKey = (executionId: string): string => `${KEYS.doneExecutions}${executionId}`;
-export const progressKey = (executionId: string): string => `${KEYS.progress}${executionId}`;
-export const claimKey = (executionId: string): string => `${KEYS.claims}${executionId}`;
+export const resultLoansPrefix = (runId: string): string => `${loansPrefix(runId)}results/`;
+export const doneKey = (runId: string): string => `${KEYS.doneRuns}${runId}`;
+export const progressKey = (runId: string): string => `${KEYS.progress}${runId}`;
+export const claimKey = (runId: string): string => `${KEYS.claims}${runId}`;
 export const quotaKey = (namespace: string): string => `${KEYS.quotas}${namespace}`;
 export const pausedTaskKey = (name: string): string => `${KEYS.pausedTasks}${name}`;
 export const rateKey = (limitKey: string): string => `${KEYS.rates}${limitKey}`;
 export const admissionKey = (namespace: string): string => `${KEYS.admissions}${namespace}`;
 export const runKey = (runId: string): string => `${KEYS.runs}${runId}`;
 /** The key of a workflow event. `executionId` is the id of a step or of a workflow run. */
-export const workflowEventKey = (executionId: string): string => `${KEYS.workflowNews}${executionId}`;
+export const workflowEventKey = (runId: string): string => `${KEYS.workflowNews}${runId}`;
 export const workPrefix = (worker: string): string => `${KEYS.work}${worker}/`;
 export const workerKey = (worker: string): string => `${KEYS.workers}${worker}`;
 /** Covers the runs that are assigned to all remote workers. */
@@ -127,26 +127,26 @@ export const shortLeaseKey = (worker: string): string => `${KEYS.shortLeases}${w
 export const rolloutKey = (name: string): string => `${KEYS.rollouts}${name}`;
 export const rolledBackKey = (name: string): string => `${KEYS.rolledBack}${name}`;
 /** The key of a dedupe record. `executionId` is the run id derived from a dedupe key or a submission id. */
-export const expiringKey = (executionId: string): string => `${KEYS.expiringKeys}${executionId}`;
+export const expiringKey = (runId: string): string => `${KEYS.expiringKeys}${runId}`;
 /** The record of a signal that was stored. It expires like a dedupe key. */
-export const signalKey = (executionId: string, name: string): string => `${expiringKey(executionId)}!${name}`;
+export const signalKey = (runId: string, name: string): string => `${expiringKey(runId)}!${name}`;
 /** Whether an expiring key is a receipt, which deduplicates a resend: `<task>=<submission>` or `<run>!=<signal>`. */
 export const isReceiptKey = (key: string): boolean => /^[^~!=]+=[^!]+$|!=/.test(key);
-export const durablePrefix = (executionId: string): string => `${KEYS.durable}${executionId}/`;
-export const journalPrefix = (executionId: string): string => `${durablePrefix(executionId)}j/`;
+export const durablePrefix = (runId: string): string => `${KEYS.durable}${runId}/`;
+export const journalPrefix = (runId: string): string => `${durablePrefix(runId)}j/`;
 /** The key of the append whose first record has this index. */
-export const journalKey = (executionId: string, index: number): string =>
-  `${journalPrefix(executionId)}${String(index).padStart(6, '0')}`;
-export const inboxPrefix = (executionId: string): string => `${durablePrefix(executionId)}i/`;
-export const inboxKey = (executionId: string, messageId: string): string => `${inboxPrefix(executionId)}${messageId}`;
+export const journalKey = (runId: string, index: number): string =>
+  `${journalPrefix(runId)}${String(index).padStart(6, '0')}`;
+export const inboxPrefix = (runId: string): string => `${durablePrefix(runId)}i/`;
+export const inboxKey = (runId: string, messageId: string): string => `${inboxPrefix(runId)}${messageId}`;
 /** Covers the ids of a run's open children. Each key ends like the id of that child's message. */
-export const childrenPrefix = (executionId: string): string => `${durablePrefix(executionId)}c/`;
+export const childrenPrefix = (runId: string): string => `${durablePrefix(runId)}c/`;
 /** Covers the submissions that came with a run's unread signals. Each key ends with the id of that signal's message. */
-export const submissionsPrefix = (executionId: string): string => `${durablePrefix(executionId)}s/`;
+export const submissionsPrefix = (runId: string): string => `${durablePrefix(runId)}s/`;
 /** Names the run that retries this one from its failed step, and gets its signals. */
-export const successorKey = (executionId: string): string => signalKey(executionId, 'next');
-export const wakeKey = (name: string, executionId: string): string => `${KEYS.wakes}${name}/${executionId}`;
-export const pausedRunKey = (executionId: string): string => `${KEYS.durableEvents}paused/${executionId}`;
+export const successorKey = (runId: string): string => signalKey(runId, 'next');
+export const wakeKey = (name: string, runId: string): string => `${KEYS.wakes}${name}/${runId}`;
+export const pausedRunKey = (runId: string): string => `${KEYS.durableEvents}paused/${runId}`;
 export const outboxKey = (outbox: string): string => `${KEYS.outboxes}${outbox}`;
 export const outboxRowKey = (outbox: string, row: string): string => `${outboxKey(outbox)}/${row}`;
 export const instancesPrefix = (service: string): string => `${KEYS.services}${service}/`;
@@ -181,16 +181,16 @@ export interface IdKeys {
   readonly done: string;
 }
 
-export function idKeys(executionId: string): IdKeys {
-  return { open: openKey(executionId), done: doneKey(executionId) };
+export function idKeys(runId: string): IdKeys {
+  return { open: openKey(runId), done: doneKey(runId) };
 }
 
-export function dueKey(notBeforeMs: number, executionId: string): string {
-  return `${KEYS.due}${inKey(notBeforeMs)}/${executionId}`;
+export function dueKey(notBeforeMs: number, runId: string): string {
+  return `${KEYS.due}${inKey(notBeforeMs)}/${runId}`;
 }
 
-export function endedKey(finishedMs: number, executionId: string): string {
-  return `${KEYS.ended}${inKey(finishedMs)}/${executionId}`;
+export function endedKey(finishedMs: number, runId: string): string {
+  return `${KEYS.ended}${inKey(finishedMs)}/${runId}`;
 }
 
 /** The end time in a key built by `endedKey`. */
@@ -249,8 +249,8 @@ export function isQueueOfClass(queue: string): boolean {
   return queue.includes('|');
 }
 
-export function queuedKey(queue: string, notBeforeMs: number, executionId: string): string {
-  return `${queue}${inKey(notBeforeMs)}/${executionId}`;
+export function queuedKey(queue: string, notBeforeMs: number, runId: string): string {
+  return `${queue}${inKey(notBeforeMs)}/${runId}`;
 }
 
 /** The queue prefix of a key built by `queuedKey`. */

@@ -1,6 +1,6 @@
 import type { Compare, Operation } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
-import type { Execution } from '../model/execution/records.js';
+import type { RunRecord } from '../model/run/records.js';
 import { namespaceOf } from '../model/namespaces/names.js';
 import type { TaskDefinition } from '../model/task.js';
 import { endOfQueue, inKey, orderLockOf, orderQueuePrefix, queuedKey } from './keys.js';
@@ -18,22 +18,22 @@ export function orderQueueOf({ id, orderKey }: TaskDefinition): string | undefin
 }
 
 /** Whether a run is still in the queue of its order key. */
-export function awaitsOrderKey({ task, holdsOrderKey }: Execution): boolean {
+export function awaitsOrderKey({ task, holdsOrderKey }: RunRecord): boolean {
   return task.orderKey !== undefined && holdsOrderKey !== true;
 }
 
 /** The run as it is once it has the lock. Its position in the queue may be a future time, but the run is due now. */
-export function holdingOrderKey(execution: Execution, nowMs: number): Execution {
-  if (!awaitsOrderKey(execution)) return execution;
+export function holdingOrderKey(run: RunRecord, nowMs: number): RunRecord {
+  if (!awaitsOrderKey(run)) return run;
   // V8 is much slower at spreading an object and then adding fields.
-  return Object.assign({}, execution, { notBeforeMs: Math.min(execution.notBeforeMs, nowMs), holdsOrderKey: true });
+  return Object.assign({}, run, { notBeforeMs: Math.min(run.notBeforeMs, nowMs), holdsOrderKey: true });
 }
 
 /**
  * Extends a transaction so that `run` takes its lock, if it needs to. The lock must be free, and no other run may be
  * ahead in the queue. For a run that `isNew`, every queued run is ahead.
  */
-export function takingOrderKey(run: Execution, transaction: Transaction, isNew = false): Transaction {
+export function takingOrderKey(run: RunRecord, transaction: Transaction, isNew = false): Transaction {
   if (!awaitsOrderKey(run)) return transaction;
   const queue = orderQueueOf(run.task)!;
   const lock = orderLockOf(queue);

@@ -4,7 +4,7 @@ import { entriesOf, openMirror } from '../../protocols/recipes/client/mirror.js'
 import type { TaskDefinition } from '../model/task.js';
 import { namespaceOf, qualified } from '../model/namespaces/names.js';
 import { KEYS, pausedTaskKey } from './keys.js';
-import { runIdOf } from '../model/execution/ids.js';
+import { rootRunIdOf } from '../model/run/ids.js';
 import { isAbsent } from './operations.js';
 
 type NamedTask = Pick<TaskDefinition, 'id' | 'executor'>;
@@ -18,14 +18,14 @@ const RESYNC_MS = 30_000;
  * its workflow.
  */
 export function pauseNamesOf(task: NamedTask): readonly string[] {
-  const id = runIdOf(task.id);
+  const id = rootRunIdOf(task.id);
   return [id, ...functionNamesOf(task).filter((name) => name !== id)];
 }
 
 /** Like `pauseNamesOf`, but returns only the function names. */
 export function functionNamesOf({ id, executor }: NamedTask): readonly string[] {
   if (executor.kind !== 'function') return [];
-  const name = runIdOf(executor.name);
+  const name = rootRunIdOf(executor.name);
   const inNamespace = qualified(namespaceOf(id), name);
   return inNamespace === name ? [name] : [name, inNamespace];
 }

@@ -5,8 +5,8 @@ import { t, type Infer } from '../../runtime/schema/schema.js';
 import { DEFAULT_PRIORITY } from '../model/fields.js';
 import { LIMITS } from '../model/limits.js';
 import { isRouted, routeClassOf } from '../model/routing/route-class.js';
-import { claimed, isTerminal } from '../model/execution/execution.js';
-import { awaitsRetry } from '../model/execution/hand-over.js';
+import { claimed, isTerminal } from '../model/run/run.js';
+import { awaitsRetry } from '../model/run/hand-over.js';
 import { notificationOf } from './failure-notification.js';
 import { eventsOnEnd } from './workflow-events.js';
 import {
@@ -24,12 +24,12 @@ import {
   workPrefix,
   type IdKeys,
 } from './keys.js';
-import { runIdOf } from '../model/execution/ids.js';
-import { createExecution, isAbsent, isUnchanged, put, readAt } from './operations.js';
+import { rootRunIdOf } from '../model/run/ids.js';
+import { createRun, isAbsent, isUnchanged, put, readAt } from './operations.js';
 import { awaitsOrderKey, holdingOrderKey, orderQueueOf, takingOrderKey, unlockOrderKey } from './order-keys.js';
-import { packExecution, unpackExecution } from './packed-execution.js';
-import { decode, executionType, type Claim, type Execution, type Stored } from '../model/execution/records.js';
-import { isProcessable } from './stored-execution.js';
+import { packRun, unpackRun } from './packed-run.js';
+import { decode, runRecordType, type Claim, type RunRecord, type Stored } from '../model/run/records.js';
+import { isProcessable } from './stored-run.js';
 import { dropLeftProgress } from './progress.js';
 import { messagesOnEnd } from './inbox.js';
 import { deleteReplacedInput, detachInput } from './inputs.js';
@@ -44,7 +44,7 @@ import { hashOf } from '../model/user-key.js';
 
 /** The stored record of an unfinished run in a cluster with a dispatcher. */
 export const placedType = t.object({
-  execution: executionType,
+  execution: runRecordType,
   /** Counts the run's states so far, including the current one. It starts at 2 if the run was assigned on creation. */
   writes: t.int,
   /** This write's index in its batch. A batch shares one revision, so the index keeps fencing tokens distinct. */
@@ -64,7 +64,7 @@ export const POSITIONS = 128;
 export function decodePlaced(entry: KeyValue): StoredPlaced | undefined {
   const { key, value } = entry;
   const isPacked = typeof value === 'string';
-  const found = decode<Placed>(placedType, entry, isPacked ? (unpackExecution(lastPartOf(key), value) ?? null) : value);
+  const found = decode<Placed>(placedType, entry, isPacked ? (unpackRun(lastPartOf(key), value) ?? null) : value);
   return found !== undefined && isProcessable(found.value.execution) ? found : undefined;
 }
 
@@ -87,51 +87,51 @@ export function claimOf(
 }
 
 /** The key at which an open run is stored. */
-export function placeOf(execution: Execution): string {
-  const { executionId, task, state, claim, notBeforeMs } = execution;
+export function placeOf(run: RunRecord): string {
+  const { executionId, task, state, claim, notBeforeMs } = run;
   assert(!isTerminal(state), `${executionId} has ended and has no place`);
-  if (awaitsOrderKey(execution)) return queuedKey(orderQueueOf(task)!, notBeforeMs, executionId);
+  if (awaitsOrderKey(run)) return queuedKey(orderQueueOf(task)!, notBeforeMs, executionId);
   if (task.executor.kind === 'workflow') {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
   }
   if (claim !== null) return `${workPrefix(claim.worker)}${executionId}`;
   const { limit, fairnessKey } = task;
-  const priority = execution.snooze?.isUrgent === true ? LIMITS.priority : (task.priority ?? DEFAULT_PRIORITY);
-  const routeClass = queueClassOf(execution) + roomSuffixOf(execution);
+  const priority = run.snooze?.isUrgent === true ? LIMITS.priority : (task.priority ?? DEFAULT_PRIORITY);
+  const routeClass = queueClassOf(run) + roomSuffixOf(run);
   if (priority === DEFAULT_PRIORITY && (limit ?? fairnessKey) === undefined && routeClass === '')
     return dueKey(notBeforeMs, executionId);
-  const limitKey = limit?.retryBudget !== undefined && awaitsRetry(execution) ? retriesOfLimit(limit.key) : limit?.key;
+  const limitKey = limit?.retryBudget !== undefined && awaitsRetry(run) ? retriesOfLimit(limit.key) : limit?.key;
   return queuedKey(queuePrefix(limitKey ?? '', priority, routeClass, task), notBeforeMs, executionId);
 }
 
-function queueClassOf({ task, isSetAside, hasOwnQueue, room }: Execution): string {
-  if (hasOwnQueue === true) return `${routeClassOf(task)}.${runIdOf(task.id)}`;
+function queueClassOf({ task, isSetAside, hasOwnQueue, room }: RunRecord): string {
+  if (hasOwnQueue === true) return `${routeClassOf(task)}.${rootRunIdOf(task.id)}`;
   return isSetAside === true || room?.awaits !== undefined || isRouted(task) ? routeClassOf(task) : '';
 }
 
 /** Runs that wait for room share a queue only if the reserve treats them all alike. */
-function roomSuffixOf(run: Execution): string {
+function roomSuffixOf(run: RunRecord): string {
   const { executionId, task, attempt, snooze, parent, stepsBefore, room, holdsOrderKey } = run;
   if (room?.awaits === undefined) return '';
-  const owner = stepsBefore === undefined ? parent?.executionId : runIdOf(executionId);
+  const owner = stepsBefore === undefined ? parent?.executionId : rootRunIdOf(executionId);
   const mayHaveChildren = task.durable === true && room.awaits !== 'new' && (attempt > 0 || snooze !== undefined);
   const group = room.hasBorrowed === true || holdsOrderKey === true || mayHaveChildren ? `=${executionId}` : owner;
   return `!${room.awaits}${group === undefined ? '' : `.${hashOf(group)}`}`;
 }
 
 /** Creates a run unless an open or finished run has the same id. */
-export function placeNew(execution: Execution): Transaction {
-  return { ...createExecution(execution), then: putInPlace(execution, 1, 0) };
+export function placeNew(run: RunRecord): Transaction {
+  return { ...createRun(run), then: putInPlace(run, 1, 0) };
 }
 
 /** Like `placeNew`, for a run that is assigned on creation. */
 export function placeClaimed(
-  execution: Execution,
+  run: RunRecord,
   claim: Claim,
   position: number,
   { open, done }: IdKeys,
 ): Pick<Transaction, 'compare' | 'then'> {
-  const then = putInPlace(claimed(execution, claim), 2, position, open);
+  const then = putInPlace(claimed(run, claim), 2, position, open);
   return { compare: [isAbsent(open), isAbsent(done)], then };
 }
 
@@ -141,28 +141,28 @@ export function placeClaimed(
  */
 export function moveOn(
   before: StoredPlaced,
-  after: Execution,
+  after: RunRecord,
   position = 0,
   further: readonly Compare[] = [],
 ): Transaction {
-  const { execution, writes } = before.value;
-  const keys = idKeys(execution.executionId);
+  const { execution: run, writes } = before.value;
+  const keys = idKeys(run.executionId);
   const compare = [isUnchanged(keys.open, before.revision), ...further];
   const otherwise = readAt(keys);
-  const replaced = deleteReplacedInput(execution, after);
+  const replaced = deleteReplacedInput(run, after);
   // A running workflow is rewritten whenever a step changes. Its key stays the same, and `writes` is not incremented.
-  if (after.state === execution.state) {
+  if (after.state === run.state) {
     return { compare, then: [...putInPlace(after, writes, position, keys.open), ...replaced], else: otherwise };
   }
-  const leave: Operation = { kind: 'delete', key: placeOf(execution) };
+  const leave: Operation = { kind: 'delete', key: placeOf(run) };
   const arrive = isTerminal(after.state)
-    ? [...putEnded(after, keys), ...repayLoans(execution)]
+    ? [...putEnded(after, keys), ...repayLoans(run)]
     : putInPlace(after, writes + 1, position, keys.open);
   return { compare, then: [leave, ...arrive, ...replaced], else: otherwise };
 }
 
 /** A durable run or a workflow can also have loans that its children or steps have passed on. */
-function repayLoans({ executionId, task, room }: Execution): readonly Operation[] {
+function repayLoans({ executionId, task, room }: RunRecord): readonly Operation[] {
   const mayOwe = room?.hasBorrowed === true || task.durable === true || task.executor.kind === 'workflow';
   return mayOwe ? [{ kind: 'delete-prefix', prefix: loansPrefix(executionId) }] : [];
 }
@@ -189,32 +189,32 @@ export function leaveOrderQueue(before: StoredPlaced, guard: Compare, nowMs: num
 }
 
 /** Replaces a waiting run with `after`, which also waits, under the same key or another. */
-export function rewriteWaiting(before: StoredPlaced, after: Execution, ...guards: readonly Compare[]): Transaction {
+export function rewriteWaiting(before: StoredPlaced, after: RunRecord, ...guards: readonly Compare[]): Transaction {
   const move = moveOn(before, after, 0, guards);
   const key = placeOf(before.value.execution);
   return key === placeOf(after) ? move : { ...move, then: [{ kind: 'delete', key }, ...move.then] };
 }
 
 export function putInPlace(
-  execution: Execution,
+  run: RunRecord,
   writes: number,
   position: number,
-  open = openKey(execution.executionId),
+  open = openKey(run.executionId),
 ): readonly Operation[] {
-  const detached = detachInput(execution);
+  const detached = detachInput(run);
   if (detached !== undefined) return [...putInPlace(detached.run, writes, position, open), detached.write];
-  const { executionId } = execution;
-  const at = placeOf(execution);
-  const placed: Placed | string = packExecution(execution, writes, position) ?? { execution, writes, position };
+  const { executionId } = run;
+  const at = placeOf(run);
+  const placed: Placed | string = packRun(run, writes, position) ?? { execution: run, writes, position };
   return [put(at, placed), put(open, at.slice(0, -executionId.length))];
 }
 
 /** The writes that store a finished run, and that everything which waits for its end depends on. */
-export function putEnded(after: Execution, { open, done } = idKeys(after.executionId)): readonly Operation[] {
+export function putEnded(after: RunRecord, { open, done } = idKeys(after.executionId)): readonly Operation[] {
   const notification = notificationOf(after);
   return [
     { kind: 'delete', key: open },
-    put(done, packExecution(after) ?? after),
+    put(done, packRun(after) ?? after),
     ...eventsOnEnd(after),
     ...(after.holdsOrderKey === true ? unlockOrderKey(after.task) : []),
     ...messagesOnEnd(after),

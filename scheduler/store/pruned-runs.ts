@@ -1,6 +1,6 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
-import { decode } from '../model/execution/records.js';
+import { decode } from '../model/run/records.js';
 
 /**
  * The highest revision and the latest end time among the finished runs that retention has deleted. An archive whose

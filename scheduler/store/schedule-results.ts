@@ -1,13 +1,13 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
-import { isTerminal, reasonOf } from '../model/execution/execution.js';
+import { isTerminal, reasonOf } from '../model/run/run.js';
 import {
   decode,
   scheduleResultType,
   type ScheduleResults,
-  type Execution,
-  type ExecutionState,
-} from '../model/execution/records.js';
+  type RunRecord,
+  type RunState,
+} from '../model/run/records.js';
 import { shortened } from '../model/workflow/steps.js';
 import { resultKey } from './keys.js';
 import { put } from './operations.js';
@@ -24,17 +24,17 @@ export const RESULT_STATES = Object.freeze(['SUCCEEDED', 'FAILED', 'CANCELLED'] 
 const REASON_LENGTH = 200;
 
 /** Extends the transaction that stores `after`, so that it records the result if a schedule's run has ended. */
-export function withScheduleResult(transaction: Transaction, after: Execution): Transaction {
+export function withScheduleResult(transaction: Transaction, after: RunRecord): Transaction {
   const { executionId, task, state, history, finishedMs: endedMs } = after;
   const last = history.at(-1);
   if (task.schedule.kind !== 'cron' || !isTerminal(state) || last === undefined) return transaction;
   const reason = state === 'CANCELLED' && last.outcome !== 'cancelled' ? '' : shortened(reasonOf(last), REASON_LENGTH);
-  const outdated = RESULT_STATES.slice((RESULT_STATES as readonly ExecutionState[]).indexOf(state) + 1);
+  const outdated = RESULT_STATES.slice((RESULT_STATES as readonly RunState[]).indexOf(state) + 1);
   const result = put(resultKey(state, task.id), { executionId, endedMs, state, reason });
   return { ...transaction, then: [...transaction.then, result, ...deleteResults(task.id, outdated)] };
 }
 
-export function deleteResults(taskId: string, states: readonly ExecutionState[] = RESULT_STATES): readonly Operation[] {
+export function deleteResults(taskId: string, states: readonly RunState[] = RESULT_STATES): readonly Operation[] {
   return states.map((state) => ({ kind: 'delete', key: resultKey(state, taskId) }));
 }
 

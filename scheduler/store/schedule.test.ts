@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { declaredId } from '../model/execution/ids.js';
+import { declaredId } from '../model/run/ids.js';
 import { taskOf } from '../single-node.fixture.js';
-import type { Cursor } from '../model/execution/records.js';
+import type { Cursor } from '../model/run/records.js';
 import {
   adoptedSchedule,
   endedSchedule,

@@ -1,8 +1,8 @@
 import { assert } from '../../runtime/assert.js';
 import type { Calendar } from '../../runtime/ports.js';
-import { isDeclared } from '../model/execution/ids.js';
+import { isDeclared } from '../model/run/ids.js';
 import { idleReasonOf, isSame, isSameTask, type CronSchedule, type TaskDefinition } from '../model/task.js';
-import type { Cursor } from '../model/execution/records.js';
+import type { Cursor } from '../model/run/records.js';
 
 const SUBMISSIONS_REMEMBERED = 32;
 /** The year 3000, used as the start time of a schedule that must not fire. */

@@ -1,6 +1,6 @@
 import type { Calendar } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
-import type { Cursor } from '../model/execution/records.js';
+import type { Cursor } from '../model/run/records.js';
 import { idleReasonOf } from '../model/task.js';
 import { cronOf, isEnded, validateTimetables, lastTickUpTo, nextTickOf, type Timetable } from './schedule.js';
 

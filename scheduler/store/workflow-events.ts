@@ -2,12 +2,12 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
-import { mayHaveHappened } from '../model/execution/attempt-effect.js';
-import { reasonOf } from '../model/execution/execution.js';
+import { mayHaveHappened } from '../model/run/attempt-effect.js';
+import { reasonOf } from '../model/run/run.js';
 import { workflowEventKey } from './keys.js';
 import { put } from './operations.js';
-import type { Execution } from '../model/execution/records.js';
-import { openExecutionsOf, shortened, stepEndType, type StepEnd } from '../model/workflow/steps.js';
+import type { RunRecord } from '../model/run/records.js';
+import { openRunsOf, shortened, stepEndType, type StepEnd } from '../model/workflow/steps.js';
 import { jsonLength, typedResult, type TypedResult } from '../model/values/value-types.js';
 import { expandedResult } from '../model/values/opaque.js';
 
@@ -21,19 +21,19 @@ export const workflowEventType = t.variants({
 type WorkflowEvent = Infer<typeof workflowEventType>;
 
 /** The events to write when a run ends. Empty unless the run is a workflow or one of its steps. */
-export function eventsOnEnd(after: Execution): readonly Operation[] {
+export function eventsOnEnd(after: RunRecord): readonly Operation[] {
   const { executionId, steps, stepsBefore, finishedMs: endedMs } = after;
   if (stepsBefore !== undefined) return [stepEndedEvent(executionId, endOf(after), endedMs)];
-  const open = openExecutionsOf(executionId, steps ?? []);
+  const open = openRunsOf(executionId, steps ?? []);
   return open.length === 0 ? [] : [putEvent(executionId, { kind: 'run-ended', open })];
 }
 
-export function stepEndedEvent(executionId: string, end: StepEnd, endedMs: number): Operation {
-  return putEvent(executionId, { kind: 'step-ended', end, endedMs });
+export function stepEndedEvent(runId: string, end: StepEnd, endedMs: number): Operation {
+  return putEvent(runId, { kind: 'step-ended', end, endedMs });
 }
 
 /** Adds the size of a step's result to the event among the `operations` that end the step. */
-export function withKeptBytes(operations: readonly Operation[], { executionId, result }: Execution): Operation[] {
+export function withKeptBytes(operations: readonly Operation[], { executionId, result }: RunRecord): Operation[] {
   const key = workflowEventKey(executionId);
   const keptBytes = estimatedBytes(result);
   return operations.map((one) =>
@@ -41,11 +41,11 @@ export function withKeptBytes(operations: readonly Operation[], { executionId, r
   );
 }
 
-function putEvent(executionId: string, value: WorkflowEvent): Operation {
-  return put(workflowEventKey(executionId), value);
+function putEvent(runId: string, value: WorkflowEvent): Operation {
+  return put(workflowEventKey(runId), value);
 }
 
-export function endOf({ state, result, resultTypes, history, snooze, canBeUndone }: Execution): StepEnd {
+export function endOf({ state, result, resultTypes, history, snooze, canBeUndone }: RunRecord): StepEnd {
   const stillRunning = history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true };
   if (state === 'SUCCEEDED')
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...stillRunning };

@@ -6,7 +6,7 @@ import { nodeOf } from '../../runtime/actor/address.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../model/cluster-versions.js';
 import { schedulerActors } from '../program.js';
-import { execution, intercepted, SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
+import { exampleRun, intercepted, SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { doneKey, KEYS, openKey, understoodVersionKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { UPGRADER_ACTOR } from './after-upgrade.js';
@@ -14,7 +14,7 @@ import type { ClusterNodes } from './upgrader.js';
 
 const atVersion = (version: number) => put(KEYS.clusterVersion, { version });
 const announced = (node: string, version: number) => put(understoodVersionKey(node), { version });
-const OLD_RUN = put(openKey('old=1'), execution('old=1', 'PENDING', 4e12));
+const OLD_RUN = put(openKey('old=1'), exampleRun('old=1', 'PENDING', 4e12));
 
 /** The member n1, whose scheduler finds `contents` in the store. Its peers respond with the versions in `answers`. */
 class Upgrading extends SingleNode {
@@ -106,7 +106,7 @@ test('a store that is too full for the index of finished runs does not keep the 
     if (message.type !== 'txn' || !JSON.stringify(message).includes(KEYS.ended)) return handle(context);
     context.reply({ type: 'failed', error: 'invalid', detail: 'the store is full' });
   });
-  const finished = put(doneKey('old=2'), execution('old=2', 'SUCCEEDED', 1, 2));
+  const finished = put(doneKey('old=2'), exampleRun('old=2', 'SUCCEEDED', 1, 2));
   const member = new Upgrading([finished, atVersion(OLDEST_VERSION)], {}, full).run(10_000);
   expect([member.reached.at(-1), member.read(KEYS.allListed)]).toEqual([NEWEST_VERSION, []]);
 });

@@ -6,10 +6,10 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { SCHEDULER_ACTOR, type SchedulerRequest } from '../requests/messages.js';
 import { lastPartOf, openKey, runKey } from '../store/keys.js';
 import { isAbsent } from '../store/operations.js';
-import { decode, type Execution } from '../model/execution/records.js';
+import { decode, type RunRecord } from '../model/run/records.js';
 import { workflowEventType } from '../store/workflow-events.js';
 import { MIRRORS, sendMove, type ConductorContext, type ConductorState, type LeaderState } from './state.js';
-import { openExecutionsOf } from '../model/workflow/steps.js';
+import { openRunsOf } from '../model/workflow/steps.js';
 
 /** The timeout of a request to cancel a step. It is longer than the API actor's own retries take. */
 const CANCEL_TIMEOUT_MS = 15_000;
@@ -66,9 +66,9 @@ function askToCancel(context: ConductorContext, runId: string, open: readonly st
 export function cancelOpenSteps(
   context: ConductorContext,
   { stopping }: ConductorState,
-  { executionId, steps = [], undo }: Execution,
+  { executionId, steps = [], undo }: RunRecord,
 ): void {
-  const open = openExecutionsOf(executionId, steps, undo === undefined ? 'stopping' : 'all');
+  const open = openRunsOf(executionId, steps, undo === undefined ? 'stopping' : 'all');
   const asked = stopping.get(executionId);
   const unasked = open.filter((step) => asked?.has(step) !== true);
   askToCancel(context, executionId, unasked);
@@ -109,11 +109,11 @@ export function addEvent(state: ConductorState, runId: string, entry: KeyValue):
 export function removeEvent(
   { events, cancelling, runsToCheck }: ConductorState,
   runId: string,
-  executionId: string,
+  senderId: string,
 ): void {
   const ofRun = events.get(runId);
-  ofRun?.delete(executionId);
-  if (executionId === runId) cancelling.delete(runId);
+  ofRun?.delete(senderId);
+  if (senderId === runId) cancelling.delete(runId);
   if (ofRun?.size === 0) events.delete(runId);
   // Each check processes only the first few events of a run. Check again, because more may be waiting.
   else if (ofRun !== undefined) runsToCheck.add(runId);

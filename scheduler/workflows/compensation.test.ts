@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { randomStream } from '../../runtime/random.js';
 import { DEFAULT_RETRY, type Step } from '../model/task.js';
 import { taskOf } from '../single-node.fixture.js';
-import { withEffect } from '../model/execution/attempt-effect.js';
-import { attemptFailed, cancelled, claimed, newExecution, succeeded } from '../model/execution/execution.js';
-import type { Execution } from '../model/execution/records.js';
+import { withEffect } from '../model/run/attempt-effect.js';
+import { attemptFailed, cancelled, claimed, newRun, succeeded } from '../model/run/run.js';
+import type { RunRecord } from '../model/run/records.js';
 import { workflowEventType, eventsOnEnd } from '../store/workflow-events.js';
 import { startWorkflowRun, moveRun, type EndedStep } from './progress.js';
 import { stepsToRetry } from './retry.js';
@@ -20,24 +20,24 @@ function step(id: string, after: readonly string[] = [], canBeUndone = true): St
   return { id, after, when: 'succeeded', ...work, ...(canBeUndone ? { undo: work } : {}) };
 }
 
-function runOf(steps: readonly Step[]): Execution {
+function runOf(steps: readonly Step[]): RunRecord {
   const executor = { kind: 'workflow', steps } as const;
   const task = { ...taskOf('trip'), executor, retry: { ...DEFAULT_RETRY, maxAttempts: 1 } };
-  return newExecution({ executionId: 'trip=1', task, generation: 0, nominalMs: 0, createdMs: 5, notBeforeMs: 5 });
+  return newRun({ executionId: 'trip=1', task, generation: 0, nominalMs: 0, createdMs: 5, notBeforeMs: 5 });
 }
 
 type Ending = 'fails' | 'gets-no-answer' | 'times-out' | 'is-cancelled';
 
 /** Builds the stored event for a step that has ended as `how` says. */
-function eventOf(execution: Execution, how: Ending | undefined): EndedStep {
-  const running = claimed({ ...execution, task: { ...execution.task, retry: { ...retry, maxAttempts: 1 } } }, CLAIM);
+function eventOf(record: RunRecord, how: Ending | undefined): EndedStep {
+  const running = claimed({ ...record, task: { ...record.task, retry: { ...retry, maxAttempts: 1 } } }, CLAIM);
   const ends = {
     fails: () => attemptFailed(running, 'failed', 20, 'exit code 3', random),
     'gets-no-answer': () => withEffect(attemptFailed(running, 'failed', 20, 'socket hang up', random), true, true),
     'times-out': () => attemptFailed(running, 'timed-out', 20, 'took too long', random),
     'is-cancelled': () => cancelled(running, 20, 'by hand'),
   };
-  const [put] = eventsOnEnd(how === undefined ? succeeded(running, 20, execution.task.id) : ends[how]());
+  const [put] = eventsOnEnd(how === undefined ? succeeded(running, 20, record.task.id) : ends[how]());
   const { value } = put as unknown as { readonly value: EndedStep };
   expect(workflowEventType.check(value as never, 'news')).toBeUndefined();
   return value;
@@ -50,9 +50,9 @@ function runToEnd(first: Progress, ends: Readonly<Record<string, Ending>> = {}) 
   for (let progress: Progress | undefined = first; progress !== undefined;) {
     const names = progress.started.map(({ executionId }) => executionId.replace('trip=1+', ''));
     if (names.length > 0) rounds.push(names);
-    const events: readonly (readonly [string, EndedStep])[] = progress.started.map((execution, n) => [
-      execution.executionId,
-      eventOf(execution, ends[names[n]!]),
+    const events: readonly (readonly [string, EndedStep])[] = progress.started.map((record, n) => [
+      record.executionId,
+      eventOf(record, ends[names[n]!]),
     ]);
     progress = run.state === 'RUNNING' ? moveRun(run, new Map(events as never), 20, random) : undefined;
     run = progress?.run ?? run;

@@ -2,13 +2,13 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from '../model/task.js';
-import { undone } from '../model/execution/execution.js';
-import { undoId } from '../model/execution/ids.js';
-import type { Execution } from '../model/execution/records.js';
+import { undone } from '../model/run/run.js';
+import { undoId } from '../model/run/ids.js';
+import type { RunRecord } from '../model/run/records.js';
 import { nameOfElement } from './fan-out/elements.js';
 import { scopesOfElements } from './fan-out/lists.js';
 import { scopeOfRun, scopeOfStep, type Scope } from './scope.js';
-import { executionOf, type Turn } from './turn.js';
+import { runOf, type Turn } from './turn.js';
 import { hasFailed, isOpen, shortened, type Branch, type StepRun } from '../model/workflow/steps.js';
 import { branchesOf, definitionsBelow, isAnyToUndo, mapBranches } from '../model/workflow/tree.js';
 
@@ -23,7 +23,7 @@ function isDone({ state, isUncertain }: StepRun): boolean {
   return state === 'SUCCEEDED' || isUncertain === true;
 }
 
-export function advanceCompensation(turn: Turn, run: Execution): Execution {
+export function advanceCompensation(turn: Turn, run: RunRecord): RunRecord {
   // Open steps are being cancelled, but may still succeed and need compensation.
   if (run.steps?.some(isOpen) === true) return run;
   const { steps, isOver } = compensateNext(turn, scopeOfRun(run), stepsIn(run.task), run.steps ?? []);
@@ -76,8 +76,8 @@ function compensateStep(turn: Turn, scope: Scope, definition: Step, step: StepRu
   const notBeforeMs = step.isUncertain === true ? nowMs + leaseMs : nowMs;
   // Based on the step's own run id, so that the key stays the same when the workflow is retried under a new id.
   const idempotencyKey = undoId(step.executionId);
-  const execution = executionOf({ ...scope, id: executionId, outcomes }, undo, nowMs);
-  started.add({ ...execution, notBeforeMs, ...(idempotencyKey === executionId ? {} : { idempotencyKey }) });
+  const record = runOf({ ...scope, id: executionId, outcomes }, undo, nowMs);
+  started.add({ ...record, notBeforeMs, ...(idempotencyKey === executionId ? {} : { idempotencyKey }) });
   return { ...step, undo: { executionId, state: 'RUNNING', reason: '' } };
 }
 
@@ -165,7 +165,7 @@ export function stepsToUndo(before: readonly StepRun[]): readonly StepRun[] {
  * this. Such a step still needs its `undo`, but the update removes the `undo` or changes its `forEach` element or
  * shard.
  */
-export function findForgottenStep(run: Execution, updated: TaskDefinition): string | undefined {
+export function findForgottenStep(run: RunRecord, updated: TaskDefinition): string | undefined {
   const leftBy = (task: TaskDefinition): readonly Left[] =>
     leftToCompensate(scopeOfRun(run), stepsIn(task), run.steps ?? []);
   const known = new Map(leftBy(updated));

@@ -93,7 +93,7 @@ test('retries only the step cancellations that failed', () => {
   const node = new NodeWithRun('shards: 50, RUN', 'scheduler', failing);
   node.request({ type: 'cancel', executionId: 'flow=1' });
   node.passMs(3_000, 20);
-  expect(node.read(KEYS.openExecutions)).toEqual([]);
+  expect(node.read(KEYS.openRuns)).toEqual([]);
   expect(asked).toBe(100);
 });
 
@@ -117,7 +117,7 @@ test.each<Message>([
   expect(asked).toBeLessThan(15);
   isFailing = false;
   node.passMs(1_000, 20);
-  expect(node.read(KEYS.openExecutions)).toEqual([]);
+  expect(node.read(KEYS.openRuns)).toEqual([]);
 });
 
 test('waits before it repeats the submission of an unread signal', () => {
@@ -141,7 +141,7 @@ test('waits before it repeats the submission of an unread signal', () => {
   expect(asked).toBeLessThan(15);
   isFailing = false;
   node.passMs(1_000, 20);
-  expect(node.read(`${KEYS.openExecutions}cart=signal-`)).toHaveLength(1);
+  expect(node.read(`${KEYS.openRuns}cart=signal-`)).toHaveLength(1);
 });
 
 test("lists wait for space if together they would not fit in the run's record", () => {

@@ -7,7 +7,7 @@ import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { forgetAllDue, forgetDue, setDue } from '../../runtime/collections/timer-heap.js';
 import { KEYS, lastPartOf } from '../store/keys.js';
-import { runIdOf } from '../model/execution/ids.js';
+import { rootRunIdOf } from '../model/run/ids.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
 import { decodePlaced } from '../store/places.js';
 import { onCancelResponse, removeEvent, addEvent } from './cleanup.js';
@@ -146,8 +146,8 @@ function onClockWentBack(context: ConductorContext, state: ConductorState): void
 function noteChange(state: ConductorState, mirror: string, { key, after }: Change): void {
   const executionId = lastPartOf(key);
   if (mirror === MIRRORS.events) {
-    if (after === undefined) removeEvent(state, runIdOf(executionId), executionId);
-    else addEvent(state, runIdOf(executionId), after);
+    if (after === undefined) removeEvent(state, rootRunIdOf(executionId), executionId);
+    else addEvent(state, rootRunIdOf(executionId), after);
   } else if (mirror === MIRRORS.runs) {
     state.runsToCheck.add(executionId);
     const run = after === undefined ? undefined : decodePlaced(after)?.value.execution;

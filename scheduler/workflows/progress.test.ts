@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { randomStream } from '../../runtime/random.js';
 import { DEFAULT_RETRY, type Step } from '../model/task.js';
 import { taskOf } from '../single-node.fixture.js';
-import { newExecution } from '../model/execution/execution.js';
-import type { Execution } from '../model/execution/records.js';
+import { newRun } from '../model/run/run.js';
+import type { RunRecord } from '../model/run/records.js';
 import { startWorkflowRun, moveRun } from './progress.js';
 import { stepsToRetry } from './retry.js';
 import { deadlineMsOf } from './scope.js';
@@ -19,11 +19,11 @@ function step(id: string, after: readonly string[] = [], when: Step['when'] = 's
   return { id, after, when, executor: { kind: 'shell', command: id }, retry, timeoutMs, leaseMs, simulate };
 }
 
-function runOf(steps: readonly Step[]): Execution {
+function runOf(steps: readonly Step[]): RunRecord {
   const executor = { kind: 'workflow', steps } as const;
   const task = { ...taskOf('flow'), executor, retry: { ...DEFAULT_RETRY, maxAttempts: 1 }, timeoutMs: 1_000 };
   const times = { nominalMs: 7, createdMs: 5, notBeforeMs: 5 };
-  return newExecution({ executionId: 'flow=1', task, generation: 1, ...times });
+  return newRun({ executionId: 'flow=1', task, generation: 1, ...times });
 }
 
 /** Ends the running steps as specified, round by round. Returns the steps started in each round, and the final run. */

@@ -1,8 +1,8 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Random } from '../../runtime/ports.js';
 import { stepsIn } from '../model/workflow/sub-workflows.js';
-import { attemptFailed, claimed, isTerminal, succeeded, startCompensation } from '../model/execution/execution.js';
-import type { Execution } from '../model/execution/records.js';
+import { attemptFailed, claimed, isTerminal, succeeded, startCompensation } from '../model/run/run.js';
+import type { RunRecord } from '../model/run/records.js';
 import { moveSteps } from './step-transitions.js';
 import { Room, withinRecord } from './record-space.js';
 import { deadlineMsOf, scopeOfRun } from './scope.js';
@@ -12,7 +12,7 @@ import {
   succeededOrSkipped,
   isOpen,
   notStarted,
-  openExecutionsOf,
+  openRunsOf,
   type StepEnd,
   type StepRun,
 } from '../model/workflow/steps.js';
@@ -20,7 +20,7 @@ import { branchesOf, mapBranches } from '../model/workflow/tree.js';
 import { advanceCompensation } from './compensation.js';
 import { typedResult } from '../model/values/value-types.js';
 
-/** How and when a step's execution ended. */
+/** How and when a step's run ended. */
 export interface EndedStep {
   readonly end: StepEnd;
   readonly endedMs: number;
@@ -33,7 +33,7 @@ const NESTED_OPEN_MAX = 500;
 const NO_ROOM = 'it has more steps and elements than one run can hold; use shorter lists, or several runs';
 
 /** Starts a workflow run that is due, along with all its steps that have no dependencies. */
-export function startWorkflowRun(waiting: Execution, nowMs: number, random: Random, isNarrow = false): Progress {
+export function startWorkflowRun(waiting: RunRecord, nowMs: number, random: Random, isNarrow = false): Progress {
   const run = claimed(waiting, { worker: '', session: '', leaseId: '', claimedMs: nowMs });
   const steps = run.steps ?? stepsIn(run.task).map(({ id }) => notStarted(id));
   const startedRun = { ...run, steps };
@@ -49,7 +49,7 @@ export function startWorkflowRun(waiting: Execution, nowMs: number, random: Rand
 }
 
 /** The next time at which the run or one of its branches times out. */
-export function nextDeadlineMsOf(run: Execution): number {
+export function nextDeadlineMsOf(run: RunRecord): number {
   let nextMs = deadlineMsOf(run);
   for (const branch of branchesOf(run.steps ?? [])) {
     if (!isOpen(branch) || branch.stopping !== undefined) continue;
@@ -59,17 +59,17 @@ export function nextDeadlineMsOf(run: Execution): number {
   return nextMs;
 }
 
-export function isOverdue(run: Execution, timeouts: Timeouts): boolean {
+export function isOverdue(run: RunRecord, timeouts: Timeouts): boolean {
   return run.undo === undefined && timeouts.isOver(deadlineMsOf(run), run.task.timeoutMs);
 }
 
 /**
- * Advances a workflow run. The inputs are the finished steps (by execution id), the time and the live workers. Returns
+ * Advances a workflow run. The inputs are the finished steps (by run id), the time and the live workers. Returns
  * undefined if nothing changes. This is a pure function.
  * @param isNarrow The store lacks room, so the run may have only one open step, unless it is compensating.
  */
 export function moveRun(
-  before: Execution,
+  before: RunRecord,
   ends: ReadonlyMap<string, EndedStep>,
   nowMs: number,
   random: Random,
@@ -85,13 +85,13 @@ export function moveRun(
     const timedOut = notSucceeded({ ...before, steps: known }, 'timed-out', nowMs, detail, random);
     return { run: withinRecord(timedOut), started: [] };
   }
-  const open = openExecutionsOf(before.executionId, known).length;
+  const open = openRunsOf(before.executionId, known).length;
   const openMax = isNarrow && before.undo === undefined ? 1 : room.canGrow ? NESTED_OPEN_MAX : Infinity;
   const started = new Started(Math.min(startsMax, openMax - open));
   const turn: Turn = { nowMs, timeouts, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
   const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : advanceCompensation(turn, moved);
-  if (!plainEqual(run, before)) return { run: withinRecord(run), started: started.executions };
+  if (!plainEqual(run, before)) return { run: withinRecord(run), started: started.runs };
   // A step is waiting for space in the run's record, and no running step can free any. The run is stuck, so it fails.
   return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }
@@ -104,7 +104,7 @@ export function moveRun(
  * succeeded or was skipped. Otherwise returns undefined.
  */
 export function succeededInTime(
-  before: Execution,
+  before: RunRecord,
   ends: ReadonlyMap<string, EndedStep>,
   nowMs: number,
 ): Progress | undefined {
@@ -118,7 +118,7 @@ export function succeededInTime(
 
 /** Counts the results that are kept for compensations. Once they alone fill the store, the run starts no other step. */
 export function withinCapacity(
-  before: Execution,
+  before: RunRecord,
   ends: ReadonlyMap<string, EndedStep>,
   progress: Progress,
   capacity: number,
@@ -140,7 +140,7 @@ export function withinCapacity(
 
 /** Applies the results of finished steps and compensations, and returns the updated steps. */
 function withEnds(
-  { executionId, steps = [] }: Execution,
+  { executionId, steps = [] }: RunRecord,
   ends: ReadonlyMap<string, EndedStep>,
   room: Room,
 ): readonly StepRun[] {
@@ -159,7 +159,7 @@ function withEnds(
   });
 }
 
-function endedIfOver(run: Execution, nowMs: number, random: Random): Execution {
+function endedIfOver(run: RunRecord, nowMs: number, random: Random): RunRecord {
   const { steps = [] } = run;
   if (steps.some(isOpen)) return run;
   const failure = findFailure(steps);
@@ -168,11 +168,11 @@ function endedIfOver(run: Execution, nowMs: number, random: Random): Execution {
 
 /** Fails the run, or starts compensating if there is anything to compensate. */
 function notSucceeded(
-  run: Execution,
+  run: RunRecord,
   outcome: 'failed' | 'timed-out',
   nowMs: number,
   detail: string,
   random: Random,
-): Execution {
+): RunRecord {
   return startCompensation(run, outcome, detail) ?? attemptFailed(run, outcome, nowMs, detail, random);
 }

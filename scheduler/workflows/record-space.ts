@@ -1,8 +1,8 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { isPlain } from '../../runtime/schema/data.js';
 import { hasChildren, stepsIn } from '../model/workflow/sub-workflows.js';
-import { stepExecutionId } from '../model/execution/ids.js';
-import type { Execution } from '../model/execution/records.js';
+import { stepRunId } from '../model/run/ids.js';
+import type { RunRecord } from '../model/run/records.js';
 import { whyNotKept } from '../model/values/not-kept.js';
 import { shortened, type ElementRun, type StepRun } from '../model/workflow/steps.js';
 import { branchesOf, mapBranches } from '../model/workflow/tree.js';
@@ -40,7 +40,7 @@ export class Room {
   readonly #treeBytesMax: number = Infinity;
   #treeBytes = 0;
 
-  constructor({ executionId, task, steps = [] }: Execution) {
+  constructor({ executionId, task, steps = [] }: RunRecord) {
     for (const branch of branchesOf(steps)) this.#resultsBytes += bytesOfResult(branch);
     this.#isNested = stepsIn(task).some(hasChildren);
     this.canGrow = this.#isNested || stepsIn(task).some(({ forEach }) => forEach !== undefined);
@@ -94,8 +94,8 @@ function bytesOfResult({ result, resultTypes }: TypedResult): number {
 export function bytesOfSteps(runId: string, steps: readonly StepRun[] = []): number {
   let bytes = 0;
   for (const { id, planned = null, steps: below, elements } of steps) {
-    const stepId = stepExecutionId(runId, id);
-    // Includes the ids of the step's execution and of its compensation.
+    const stepId = stepRunId(runId, id);
+    // Includes the ids of the step's run and of its compensation.
     bytes += STEP_BYTES + plainSizeBytes([id, stepId, stepId, planned]);
     bytes += bytesOfSteps(stepId, below) + bytesOfElements(stepId, elements);
   }
@@ -113,7 +113,7 @@ export function bytesOfElements(stepId: string, elements: readonly ElementRun[] 
 }
 
 /** Truncates failure reasons if they make the workflow's record too large. Each step's own record keeps its reason. */
-export function withinRecord(run: Execution): Execution {
+export function withinRecord(run: RunRecord): RunRecord {
   if (plainSizeBytes(run) <= RECORD_BYTES) return run;
   const cut = (reason: string): string => shortened(reason, SHORT_REASON_LENGTH);
   const steps = mapBranches(run.executionId, run.steps ?? [], (branch) => ({

@@ -8,7 +8,7 @@ import { nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.j
 import { lastPartOf, openKey, runKey, waitsUntilMs } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace, type StoredPlaced } from '../store/places.js';
-import { decode } from '../model/execution/records.js';
+import { decode } from '../model/run/records.js';
 import { cancelOpenSteps, cleanUpRun } from './cleanup.js';
 import { liveWorkersFor } from './fan-out/broadcasts.js';
 import { workflowEventType } from '../store/workflow-events.js';
@@ -33,7 +33,7 @@ import {
 } from './state.js';
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
-import { isTerminal } from '../model/execution/execution.js';
+import { isTerminal } from '../model/run/run.js';
 import { capacityOf } from '../capacity/gate.js';
 import { StoreRoom } from './store-room.js';
 import { listingEnd } from '../store/end-run.js';
@@ -161,7 +161,7 @@ function moveTransaction(
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
       ...listingEnd(run, moveOn(before, run)).then,
-      ...started.flatMap((execution) => putInPlace(execution, 1, 0)),
+      ...started.flatMap((record) => putInPlace(record, 1, 0)),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],

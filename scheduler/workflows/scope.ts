@@ -1,14 +1,14 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import type { Route } from '../model/routing/route.js';
 import type { Step } from '../model/task.js';
-import { stepExecutionId } from '../model/execution/ids.js';
-import type { Execution } from '../model/execution/records.js';
+import { stepRunId } from '../model/run/ids.js';
+import type { RunRecord } from '../model/run/records.js';
 import type { Shard, StepRun, StepOutcomes } from '../model/workflow/steps.js';
 import { typedResult, type ValueTypes } from '../model/values/value-types.js';
 
 /** A position in a workflow run's step tree, with the values inherited from the enclosing workflows. */
 export interface Scope {
-  readonly run: Execution;
+  readonly run: RunRecord;
   /** The run id followed by the steps and elements that lead here, such as `import=7+shops+2+load`. */
   readonly id: string;
   readonly outcomes: StepOutcomes;
@@ -22,11 +22,11 @@ export interface Scope {
   readonly shard?: Shard;
 }
 
-export function deadlineMsOf({ task, claim }: Execution): number {
+export function deadlineMsOf({ task, claim }: RunRecord): number {
   return (claim?.claimedMs ?? 0) + task.timeoutMs;
 }
 
-export function scopeOfRun(run: Execution): Scope {
+export function scopeOfRun(run: RunRecord): Scope {
   const { executionId: id, task, undo } = run;
   return {
     run,
@@ -49,7 +49,7 @@ export function scopeOfStep(
   const { use, element, elementTypes } = steps.get(id)?.planned ?? {};
   return {
     ...outer,
-    id: stepExecutionId(outer.id, id),
+    id: stepRunId(outer.id, id),
     outcomes:
       use !== undefined && executor.kind === 'workflow'
         ? withElementOutcome(outcomes, use, element ?? null, elementTypes)

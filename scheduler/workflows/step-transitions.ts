@@ -2,7 +2,7 @@ import type { Step } from '../model/task.js';
 import { evaluateCondition } from './conditions.js';
 import { startElements, moveElements } from './fan-out/elements.js';
 import { scopeOfStep, type Scope } from './scope.js';
-import { executionOfStep, type Turn } from './turn.js';
+import { runOfStep, type Turn } from './turn.js';
 import { ENDED_BEFORE, isOpen, shortened, type StepRun, type StepState } from '../model/workflow/steps.js';
 import { startSubRun, moveSubRun } from './sub-runs.js';
 
@@ -60,7 +60,7 @@ function startStep(turn: Turn, scope: Scope, definition: Step, step: StepRun): S
   if ((forEach ?? shards ?? broadcast) !== undefined) return startElements(turn, scope, definition, step);
   if (turn.started.isFull) return step;
   if (executor.kind === 'workflow') return startSubRun(turn, scope, definition, step);
-  turn.started.add(executionOfStep(scope, definition, turn.nowMs));
+  turn.started.add(runOfStep(scope, definition, turn.nowMs));
   return { ...step, state: 'RUNNING', executionId: scope.id };
 }
 

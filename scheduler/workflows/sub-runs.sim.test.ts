@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { randomStream } from '../../runtime/random.js';
-import { attemptFailed, cancelled, claimed } from '../model/execution/execution.js';
+import { attemptFailed, cancelled, claimed } from '../model/run/run.js';
 import { CANCELLED, done, DrivenRun, failed, flowOf } from '../../service/node/driven-run.fixture.js';
 import { eventsOnEnd } from '../store/workflow-events.js';
 import { nextDeadlineMsOf } from './progress.js';
 import { stepsToRetry } from './retry.js';
-import { openExecutionsOf } from '../model/workflow/steps.js';
+import { openRunsOf } from '../model/workflow/steps.js';
 import { findForgottenStep, stepsToUndo } from './compensation.js';
 
 const SHOPS = `steps: [
@@ -47,7 +47,7 @@ test('at its deadline a sub-workflow starts no more steps, and fails once its st
   expect(nextDeadlineMsOf(driven.run)).toBe(11_000);
   driven.nowMs = 11_000;
   expect(driven.move({ 'shop+1+get': done() })).toEqual(['shop+2+get']);
-  expect(openExecutionsOf('flow=1', driven.run.steps!, 'stopping')).toEqual(['flow=1+shop+2+get']);
+  expect(openRunsOf('flow=1', driven.run.steps!, 'stopping')).toEqual(['flow=1+shop+2+get']);
   expect(nextDeadlineMsOf(driven.run)).toBeGreaterThan(11_000);
   expect(driven.move({ 'shop+2+get': CANCELLED })).toEqual(['last']);
   driven.finish();

@@ -5,9 +5,9 @@ import type { Scope } from './scope.js';
 import type { StepEnd, StepRun } from '../model/workflow/steps.js';
 import { isSurelyAfter } from '../clock/cluster-time-user.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
-import { newExecution } from '../model/execution/execution.js';
-import { stepTaskId } from '../model/execution/ids.js';
-import type { Execution } from '../model/execution/records.js';
+import { newRun } from '../model/run/run.js';
+import { stepTaskId } from '../model/run/ids.js';
+import type { RunRecord } from '../model/run/records.js';
 import { typedResult } from '../model/values/value-types.js';
 import { assert } from '../../runtime/assert.js';
 
@@ -60,8 +60,8 @@ export class Timeouts {
 
 /** The new state of a workflow run, plus a run for each newly started step. One transaction writes them all. */
 export interface Progress {
-  readonly run: Execution;
-  readonly started: readonly Execution[];
+  readonly run: RunRecord;
+  readonly started: readonly RunRecord[];
 }
 
 /**
@@ -73,42 +73,42 @@ const STARTED_BYTES = 256 * 1024;
 
 /** Collects the newly started steps during one update of a workflow run. They must all fit in one transaction. */
 export class Started {
-  readonly executions: Execution[] = [];
+  readonly runs: RunRecord[] = [];
   #bytes = 0;
 
   /** @param allowed How many more steps the workflow may run concurrently. */
   constructor(private readonly allowed: number) {}
 
   get isFull(): boolean {
-    return this.executions.length >= Math.min(STARTS_PER_UPDATE, this.allowed) || this.#bytes > STARTED_BYTES;
+    return this.runs.length >= Math.min(STARTS_PER_UPDATE, this.allowed) || this.#bytes > STARTED_BYTES;
   }
 
-  add(execution: Execution): void {
+  add(record: RunRecord): void {
     assert(!this.isFull, 'an update must not start more steps than its transaction can hold');
-    this.#bytes += plainSizeBytes(execution);
-    this.executions.push(execution);
+    this.#bytes += plainSizeBytes(record);
+    this.runs.push(record);
   }
 }
 
 /** Creates the run of a step or of one of its fan-out elements. */
-export function executionOfStep(scope: Scope, definition: Step, nowMs: number): Execution {
+export function runOfStep(scope: Scope, definition: Step, nowMs: number): RunRecord {
   return {
-    ...executionOf(scope, definition, nowMs),
+    ...runOf(scope, definition, nowMs),
     ...(definition.undo === undefined ? {} : { canBeUndone: true }),
     deadlineMs: scope.deadlineMs,
   };
 }
 
 /** Creates the run of a step or a compensation. */
-export function executionOf(
+export function runOf(
   { run, id, outcomes, route, element, elementTypes, shard }: Scope,
   work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs' | 'simulate'>,
   nowMs: number,
-): Execution {
+): RunRecord {
   const { executor, retry, timeoutMs, leaseMs, simulate } = work;
   const { executionId, task, generation, nominalMs } = run;
   const name = id.slice(executionId.length + 1);
-  const execution = newExecution({
+  const record = newRun({
     executionId: id,
     task: {
       id: stepTaskId(task.id, name),
@@ -138,7 +138,7 @@ export function executionOf(
     { state, ...typedResult(result, resultTypes), reason },
   ]);
   return {
-    ...execution,
+    ...record,
     stepsBefore: Object.fromEntries(ends),
     ...(run.trace === undefined ? {} : { trace: run.trace }),
     ...(element === undefined ? {} : { element }),

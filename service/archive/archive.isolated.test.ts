@@ -83,12 +83,12 @@ async function startMember(folder: string, name: string) {
       return { ids: done.map(({ executionId }) => executionId), gaps };
     },
     /** The attempts whose logs are in this member's own archive. */
-    ownLogs: (executionId: string) => archiveOf(running.node)!.listLogs(executionId),
-    async prune(executionId: string): Promise<boolean> {
+    ownLogs: (runId: string) => archiveOf(running.node)!.listLogs(runId),
+    async prune(runId: string): Promise<boolean> {
       const client = running.node.connect(() => undefined);
       client.ask('planner', { type: 'prune-now' });
       client.close();
-      const [found] = await readCoordinator(running.node, [{ kind: 'get', key: doneKey(executionId) }]);
+      const [found] = await readCoordinator(running.node, [{ kind: 'get', key: doneKey(runId) }]);
       return found !== undefined && foundIn(found) === undefined;
     },
   };

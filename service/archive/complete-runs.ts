@@ -71,8 +71,8 @@ async function complete(feed: Feed, runs: readonly CompleteRun[]): Promise<reado
   );
 }
 
-async function readJournal(feed: Feed, executionId: string): Promise<readonly Plain[]> {
+async function readJournal(feed: Feed, runId: string): Promise<readonly Plain[]> {
   const values: Plain[] = [];
-  for await (const page of feed.scan(keys.journalPrefix(executionId))) values.push(...page.map(({ value }) => value));
+  for await (const page of feed.scan(keys.journalPrefix(runId))) values.push(...page.map(({ value }) => value));
   return values;
 }

@@ -5,7 +5,7 @@ import { expect, it, vi } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { doneKey, type PrunedRuns } from '../../scheduler/store/index.js';
 import { searchRuns } from '../client/run-search.js';
 import type { NodeArchive } from '../client/node-archive.js';
@@ -21,7 +21,7 @@ import type { Feed } from './store-feed.js';
 const STEP_MS = 600_000;
 
 class Store {
-  readonly runs: Execution[] = [];
+  readonly runs: RunRecord[] = [];
   entries: KeyValue[] = [];
   pruned: PrunedRuns | undefined;
 
@@ -106,7 +106,7 @@ class Member {
   async contents() {
     const { runs } = await this.call('search', { limit: 1_000 });
     const { gaps } = await this.call('coverage');
-    const isInGap = ({ finishedMs }: Execution) =>
+    const isInGap = ({ finishedMs }: RunRecord) =>
       gaps.some(({ fromMs, toMs }) => fromMs <= finishedMs && finishedMs < toMs);
     return { ids: runs.map(({ executionId }) => executionId), gaps, isInGap };
   }

@@ -183,7 +183,7 @@ export class Follower {
     for (const deadlineMs = performance.now() + WATCH_TIMEOUT_MS; await drain(), revision < 0; await sleep(POLL_MS)) {
       if (performance.now() > deadlineMs) throw new StoreUnavailable("the cluster's store cannot be watched");
     }
-    for await (const page of feed.scan(KEYS.doneExecutions)) {
+    for await (const page of feed.scan(KEYS.doneRuns)) {
       // A watch may deliver a revision in parts, so the cursor's own revision is read again.
       const missed = page.filter(({ modRevision }) => !hasSharedRevisions || modRevision >= cursor.revision);
       await append(

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import type { Execution } from '../../scheduler/model/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { RETENTION_ACTOR } from '../../scheduler/retention/index.js';
 import {
   type ArchiveRecord,
@@ -162,11 +162,11 @@ export class MemberArchive {
     return { ...STORE_ONLY, ...gapsField([{ fromMs: 0, toMs, reason: page.message }], query) };
   }
 
-  async find(executionId: string): Promise<Execution | undefined> {
+  async find(runId: string): Promise<RunRecord | undefined> {
     if (await this.#isRedundant()) return undefined;
     await settledWithin(Promise.resolve(this.open()?.opened), QUERY_TIMEOUT_MS);
     try {
-      return await this.ask('find', executionId);
+      return await this.ask('find', runId);
     } catch (error) {
       // If the store has never deleted a run, it is right that there is no such run.
       if (this.#absence !== undefined || (await this.#prunedMs()) === undefined) return undefined;

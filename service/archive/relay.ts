@@ -66,7 +66,7 @@ const relay: Actor<RelayState, RelayMessage, null> = actor(relayMessages, {
     follow(context, state) {
       unfollow(context, state);
       const watchId = (state.watchId = context.uniqueId());
-      toCoordinator(context, { type: 'watch', watchId, prefix: KEYS.doneExecutions, fromRevision: 0 });
+      toCoordinator(context, { type: 'watch', watchId, prefix: KEYS.doneRuns, fromRevision: 0 });
     },
     unfollow,
     take(context, state) {
@@ -83,7 +83,7 @@ const relay: Actor<RelayState, RelayMessage, null> = actor(relayMessages, {
       state.revision = revision;
       for (const { kind, entry } of events) {
         if (kind !== 'put') continue;
-        state.ids.push(entry.key.slice(KEYS.doneExecutions.length));
+        state.ids.push(entry.key.slice(KEYS.doneRuns.length));
         state.values.push(entry.value);
         state.bytes += plainSizeBytes(entry.value);
       }

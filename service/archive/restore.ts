@@ -1,6 +1,6 @@
 import type { Store } from '../../protocols/store/index.js';
 import { isTerminal } from '../../scheduler/model/index.js';
-import { decodePlaced, executionIn, isPlace, KEYS } from '../../scheduler/store/index.js';
+import { decodePlaced, runIn, isPlace, KEYS } from '../../scheduler/store/index.js';
 import { readBackupFile } from '../backup/backup-file.js';
 import type { BackupRecord } from '../backup/take-backup.js';
 import { STORE_ID_KEY } from '../client/node-archive.js';
@@ -47,9 +47,9 @@ export async function restoreArchive(file: string, config: NodeConfig, store: St
 
 function* openRunsIn(store: Store): Generator<{ readonly executionId: string; readonly createdMs: number }> {
   for (const entry of store.entries.values()) {
-    const isOpenKey = entry.key.startsWith(KEYS.openExecutions);
+    const isOpenKey = entry.key.startsWith(KEYS.openRuns);
     if (!isOpenKey && !isPlace(entry.key)) continue;
-    const run = isOpenKey ? executionIn(entry)?.value : decodePlaced(entry)?.value.execution;
+    const run = isOpenKey ? runIn(entry)?.value : decodePlaced(entry)?.value.execution;
     if (run !== undefined && !isTerminal(run.state)) yield { executionId: run.executionId, createdMs: run.createdMs };
   }
 }

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import type { Execution, ExecutionState, TaskDefinition } from '../../scheduler/index.js';
-import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../../scheduler/model/index.js';
-import { responseOf, withExecutions } from '../../scheduler/api-actor/lists/partial-list.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
+import { DEFAULT_RETRY, DEFAULT_SIMULATE, type RunRecord, type RunState } from '../../scheduler/model/index.js';
+import { responseOf, withRuns } from '../../scheduler/api-actor/lists/partial-list.js';
 import { withinNamespace } from '../../scheduler/model/namespaces/names.js';
 import type { ListQuery } from '../../scheduler/requests/index.js';
 import type { Listed } from '../client/run-search.js';
-import { packExecution } from '../../scheduler/store/packed-execution.js';
+import { packRun } from '../../scheduler/store/packed-run.js';
 import type { ArchivedRun } from '../client/node-archive.js';
 import { Connection, type Location } from './database/connection.js';
 import type { Call } from './database/operations.js';
@@ -14,7 +14,7 @@ import { recordOf } from './database/records.js';
 export interface RunSketch {
   readonly task: string;
   readonly endedMs: number;
-  readonly state?: ExecutionState;
+  readonly state?: RunState;
   readonly durationMs?: number;
   readonly error?: string;
   readonly id?: string;
@@ -27,7 +27,7 @@ const OUTCOMES = { FAILED: 'failed', CANCELLED: 'cancelled' } as const;
 let made = 0;
 
 /** A finished run with one attempt. */
-export function finishedRun(sketch: RunSketch): Execution {
+export function finishedRun(sketch: RunSketch): RunRecord {
   const { task, endedMs, error = '', state = error === '' ? 'SUCCEEDED' : 'FAILED', durationMs = 100, cron } = sketch;
   const startedMs = endedMs - durationMs;
   const rules = { timeZone: 'UTC', misfire: 'run-once', misfireGraceMs: 5_000, overlap: 'skip' } as const;
@@ -59,8 +59,8 @@ export function finishedRun(sketch: RunSketch): Execution {
   };
 }
 
-export function archived(run: Execution): ArchivedRun {
-  return { id: run.executionId, record: recordOf(packExecution(run) ?? run) };
+export function archived(run: RunRecord): ArchivedRun {
+  return { id: run.executionId, record: recordOf(packRun(run) ?? run) };
 }
 
 /** Opens an archive on the calling thread. */
@@ -72,7 +72,7 @@ export function openArchive(location: Location): { readonly call: Call; close():
 /** Writes runs into the SQLite archive of a node that is not running. */
 export async function writeArchive(
   dataDirectory: string,
-  runs: readonly Execution[],
+  runs: readonly RunRecord[],
   cluster = 'single',
 ): Promise<void> {
   const archive = openArchive({ cluster, file: join(dataDirectory, 'archive', 'runs.sqlite') });
@@ -80,9 +80,9 @@ export async function writeArchive(
 }
 
 /** Lists finished runs as the API actor would, if the store held `runs`. */
-export function storeListing(runs: readonly Execution[]): (query: ListQuery) => Promise<Listed> {
+export function storeListing(runs: readonly RunRecord[]): (query: ListQuery) => Promise<Listed> {
   return async (query) => {
     const empty = { query: withinNamespace(query), firstRevision: null, open: [], done: [], schedules: [] };
-    return responseOf(withExecutions(empty, 'done', runs)) as Listed;
+    return responseOf(withRuns(empty, 'done', runs)) as Listed;
   };
 }

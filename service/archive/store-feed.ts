@@ -112,7 +112,7 @@ export class StoreFeed implements Feed {
 
   async newestRevision(): Promise<number> {
     const sort = { by: 'create', order: 'descending' } as const;
-    const newest = { kind: 'range', prefix: KEYS.doneExecutions, limit: 1, keysOnly: true, sort } as const;
+    const newest = { kind: 'range', prefix: KEYS.doneRuns, limit: 1, keysOnly: true, sort } as const;
     const { results: [result] = [], error } = await this.#read([newest]);
     if (result?.kind === 'range') return result.found[0]?.createRevision ?? 0;
     return error === 'invalid' ? 0 : fail(error);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import { finishedRun } from '../archive/runs.fixture.js';
@@ -7,7 +7,7 @@ import { retry, show } from './archived-requests.js';
 import type { NodeArchive } from './node-archive.js';
 import type { SchedulerReply } from './replies.js';
 
-const saga: Execution = {
+const saga: RunRecord = {
   ...finishedRun({
     task: 'saga',
     endedMs: 1_000,

@@ -13,7 +13,7 @@ export interface LogArchive {
   appendLogs(chunks: readonly ArchivedLogChunk[]): Promise<void>;
   /** Lists the attempts that have a log, of a run and of its steps. */
   listLogs(
-    executionId: string,
+    runId: string,
   ): Promise<readonly { readonly executionId: string; readonly token: number; readonly lastSequence: number }[]>;
   /** Reads an attempt's next chunks after the sequence `after`: about `maxBytes`, and at least one if there is any. */
   readLogs(query: {

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { ExecutionState } from '../../scheduler/index.js';
-import { stepRetryId, isTerminal, submittedExecutionId, type Execution } from '../../scheduler/model/index.js';
+import { stepRetryId, isTerminal, submittedRunId, type RunRecord, type RunState } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
 import { mapInBatches } from './map-in-batches.js';
 import type { SearchQuery, WithGaps } from './node-archive.js';
@@ -77,7 +76,7 @@ export async function changeMatching(client: Client, request: MatchingChange): P
   };
 }
 
-function statesFor({ change, state, dryRun }: MatchingChange): readonly ExecutionState[] {
+function statesFor({ change, state, dryRun }: MatchingChange): readonly RunState[] {
   if (state !== undefined || change === 'retry') return [state ?? 'FAILED'];
   // Waiting runs go first, or they would take the freed slots. A running one may fail and wait again meanwhile.
   return dryRun === true ? ['PENDING', 'RUNNING'] : ['PENDING', 'RUNNING', 'PENDING'];
@@ -93,7 +92,7 @@ function parseCursor(cursor: string): { readonly pass: number; readonly before?:
 /** Resolves with undefined if the run has finished meanwhile. */
 async function cancel(
   client: Client,
-  { executionId }: Execution,
+  { executionId }: RunRecord,
   dryRun: boolean,
   force: boolean,
 ): Promise<RunOutcome | undefined> {
@@ -110,12 +109,12 @@ async function cancel(
  */
 async function retryOnce(
   client: Client,
-  run: Execution,
+  run: RunRecord,
   { dryRun, fromFailedStep }: MatchingChange,
 ): Promise<RunOutcome | undefined> {
   const { executionId, createdMs, task } = run;
   const submissionId = retrySubmissionId(String(createdMs), executionId);
-  for (const retryId of [submittedExecutionId(task.id, submissionId), ...(task.durable ? [stepRetryId(run)] : [])]) {
+  for (const retryId of [submittedRunId(task.id, submissionId), ...(task.durable ? [stepRetryId(run)] : [])]) {
     const earlier = await client.ask({ type: 'show', executionId: retryId });
     if (!earlier.ok) return outcomeOf(executionId, earlier);
     if (runIn(earlier) !== null) return undefined;
@@ -135,13 +134,13 @@ async function retryOnce(
     : outcomeOf(executionId, reply);
 }
 
-function runIn(reply: SchedulerReply): Execution | null {
+function runIn(reply: SchedulerReply): RunRecord | null {
   return reply.ok && reply.result.type === 'shown' ? reply.result.execution : null;
 }
 
 /** Two runs of one task need different submission ids, or they would be retried as one run. */
-export function retrySubmissionId(key: string, executionId: string): string {
-  return `retry-${createHash('sha256').update(`${key} ${executionId}`).digest('hex').slice(0, 24)}`;
+export function retrySubmissionId(key: string, runId: string): string {
+  return `retry-${createHash('sha256').update(`${key} ${runId}`).digest('hex').slice(0, 24)}`;
 }
 
 export function outcomeOf(executionId: string, reply: SchedulerReply): RunOutcome {

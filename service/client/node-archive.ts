@@ -1,5 +1,5 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import type { Execution, ExecutionState } from '../../scheduler/index.js';
+import type { RunRecord, RunState } from '../../scheduler/model/index.js';
 import type { ListQuery, PlaceInList } from '../../scheduler/requests/index.js';
 import type { ArchivedLogChunk, LogArchive } from './log-archive.js';
 
@@ -23,7 +23,7 @@ export type SearchQuery = ListQuery & RunSearch;
 export type Gap = { readonly fromMs: number; readonly toMs: number; readonly reason: string };
 
 /** Finished runs, newest first. A page can be short, or even empty, and still have a `next` cursor. */
-export type RunPage = { readonly runs: readonly Execution[]; readonly next?: PlaceInList };
+export type RunPage = { readonly runs: readonly RunRecord[]; readonly next?: PlaceInList };
 
 export type TimeRange = { readonly fromMs: number; readonly toMs: number };
 
@@ -59,7 +59,7 @@ export type TaskStatsQuery = TimeRange & {
 
 export type RecentRun = {
   readonly executionId: string;
-  readonly state: ExecutionState;
+  readonly state: RunState;
   readonly endedMs: number;
   readonly durationMs: number | null;
 };
@@ -98,12 +98,9 @@ export interface NodeArchive extends LogArchive {
    */
   search(query: SearchQuery): Promise<WithGaps<RunPage> & { readonly isCurrent: boolean }>;
   /** The newest run with this id. Rejects if the archive cannot be read, and may have the run. */
-  find(executionId: string): Promise<Execution | undefined>;
+  find(runId: string): Promise<RunRecord | undefined>;
   /** A page of the journal of a durable run, from the record with the index `from`. Rejects if the archive is unavailable. */
-  readJournal(
-    executionId: string,
-    from: number,
-  ): Promise<{ readonly records: readonly Plain[]; readonly hasMore: boolean }>;
+  readJournal(runId: string, from: number): Promise<{ readonly records: readonly Plain[]; readonly hasMore: boolean }>;
   /** Rejects if the archive is unavailable. */
   series(query: SeriesQuery): Promise<WithGaps<{ readonly buckets: readonly Bucket[] }>>;
   /** Rejects if the archive is unavailable. */

@@ -1,16 +1,16 @@
-import { isTerminal, type Execution } from '../../scheduler/model/index.js';
+import { isTerminal, type RunRecord } from '../../scheduler/model/index.js';
 
 /** Only this many characters at the start of an error can be searched. */
 const ERROR_LENGTH = 2_000;
 
 /** The text that an `error` filter searches, in lower case: the last attempt's failure reason and output. */
-export function searchedError({ history }: Execution): string {
+export function searchedError({ history }: RunRecord): string {
   const last = history.at(-1);
   return last === undefined || last.outcome === 'succeeded' ? '' : last.detail.slice(0, ERROR_LENGTH).toLowerCase();
 }
 
 /** How long a finished run's last attempt took. Null if the run is open, or never started. */
-export function durationOf({ state, history }: Execution): number | null {
+export function durationOf({ state, history }: RunRecord): number | null {
   const last = history.at(-1);
   // The two times may come from different clocks.
   return last === undefined || !isTerminal(state) ? null : Math.max(0, last.endedMs - last.startedMs);

@@ -1,6 +1,6 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { performance } from '../../runtime/node/real-time.js';
-import { isTerminal, storedKey, type Execution } from '../../scheduler/model/index.js';
+import { isTerminal, storedKey, type RunRecord } from '../../scheduler/model/index.js';
 import {
   comparePlaces,
   LIST_LIMIT,
@@ -115,7 +115,7 @@ function merged(left: RunPage, right: RunPage, limit: number): RunPage {
   return cut(runs, limit, next);
 }
 
-function cut(runs: readonly Execution[], limit: number, next: PlaceInList | undefined): RunPage {
+function cut(runs: readonly RunRecord[], limit: number, next: PlaceInList | undefined): RunPage {
   if (runs.length <= limit) return { runs, ...nextOf({ next }) };
   return { runs: runs.slice(0, limit), next: placeInList(runs[limit - 1]!) };
 }
@@ -124,14 +124,14 @@ function nextOf({ next }: { readonly next?: PlaceInList | undefined }): Pick<Run
   return next === undefined ? {} : { next };
 }
 
-function without(runs: readonly Execution[], others: readonly Execution[]): readonly Execution[] {
-  const nameOf = ({ executionId, createdMs }: Execution): string => `${createdMs} ${executionId}`;
+function without(runs: readonly RunRecord[], others: readonly RunRecord[]): readonly RunRecord[] {
+  const nameOf = ({ executionId, createdMs }: RunRecord): string => `${createdMs} ${executionId}`;
   const names = new Set(others.map(nameOf));
   return runs.filter((run) => !names.has(nameOf(run)));
 }
 
 function matches(
-  run: Execution,
+  run: RunRecord,
   { name, key, error, attributes = {}, fromMs = 0, toMs = Infinity }: RunSearch,
 ): boolean {
   const { task, state, createdMs, finishedMs } = run;

@@ -99,11 +99,11 @@ export class SchedulerClient {
   }
 
   /** Says what a retry from the failed step would do, and changes nothing. */
-  async previewRetry(executionId: string): Promise<RetryPreview | RequestFailure> {
+  async previewRetry(runId: string): Promise<RetryPreview | RequestFailure> {
     return (await import('./step-retry.js')).previewRetry(
       (read) => this.ask(read),
       (request) => retry((plain) => this.#replyTo(plain), archiveOf(this.node), request),
-      executionId,
+      runId,
     );
   }
 

@@ -5,7 +5,7 @@ import {
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
-import { isTerminal, stepRetryId, storedValue, type Execution } from '../../scheduler/model/index.js';
+import { isTerminal, stepRetryId, storedValue, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import { inAppends } from '../journal/appends.js';
@@ -68,9 +68,9 @@ export async function previewRetry(
 ): Promise<RetryPreview | RequestFailure> {
   const shown = await ask({ type: 'show', executionId });
   if (!shown.ok) return shown;
-  const { execution } = shown.result as AnswerOf<'shown'>;
-  if (execution === null) return refusedPreview('there is no such run, or its history has been deleted');
-  if (execution.task.durable !== true || execution.task.executor.kind === 'workflow')
+  const { execution: run } = shown.result as AnswerOf<'shown'>;
+  if (run === null) return refusedPreview('there is no such run, or its history has been deleted');
+  if (run.task.durable !== true || run.task.executor.kind === 'workflow')
     return refusedPreview('only a durable run has a preview');
   const reply = await askWithoutJournal({
     type: 'retry-run',
@@ -81,7 +81,7 @@ export async function previewRetry(
   if (!reply.ok) return { ...reply, mayHaveHappened: false };
   const { result } = reply;
   if ('reason' in result) return refusedPreview(result.reason);
-  const retryId = stepRetryId(execution);
+  const retryId = stepRetryId(run);
   const copy = new JournalCopy(ask, retryId, true);
   try {
     if (result.type !== 'journal-needed' || (await copy.find(retryId)) !== null)
@@ -111,14 +111,14 @@ class JournalCopy {
     private readonly isDryRun = false,
   ) {}
 
-  async forCompensation(run: Execution): Promise<void> {
+  async forCompensation(run: RunRecord): Promise<void> {
     const source = (run.undo === undefined && run.resumes) || run;
     const records = await this.#read(source);
     if (records.length === 0) throw lost(source.executionId);
     await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
   }
 
-  async fromFailedStep(run: Execution, nextId: string): Promise<PreviewedStep[]> {
+  async fromFailedStep(run: RunRecord, nextId: string): Promise<PreviewedStep[]> {
     const { executionId, journalBytes = 0, undo, retryOf, continued } = run;
     const old = await this.#read(run);
     if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
@@ -191,7 +191,7 @@ class JournalCopy {
   }
 
   /** Follows the retries of a child's failed compensation. */
-  async #afterCompensation(child: Execution): Promise<Execution> {
+  async #afterCompensation(child: RunRecord): Promise<RunRecord> {
     const { executionId, state } = child;
     if (!isTerminal(state))
       throw new NotPrepared(`its child ${executionId} is still ${state}; wait for it, or cancel it`);
@@ -213,11 +213,11 @@ class JournalCopy {
     }
   }
 
-  async find(executionId: string): Promise<Execution | null> {
+  async find(executionId: string): Promise<RunRecord | null> {
     return (await this.#send({ type: 'show', executionId }, 'shown')).execution;
   }
 
-  async #read({ executionId, createdMs }: Pick<Execution, 'executionId' | 'createdMs'>): Promise<JournalRecord[]> {
+  async #read({ executionId, createdMs }: Pick<RunRecord, 'executionId' | 'createdMs'>): Promise<JournalRecord[]> {
     const pages: AnswerOf<'journal'>['records'][] = [];
     let cursor: JournalCursor | undefined;
     do {
@@ -234,10 +234,10 @@ class JournalCopy {
     throw new NotPrepared(`the journal of ${executionId} was not written by orrery/tasks; use a plain retry`);
   }
 
-  async #write(executionId: string, records: readonly JournalRecord[]): Promise<void> {
+  async #write(runId: string, records: readonly JournalRecord[]): Promise<void> {
     let at = 0;
     for (const part of inAppends(records)) {
-      await this.#copy(executionId, at, part, []);
+      await this.#copy(runId, at, part, []);
       at += part.length;
     }
   }
@@ -257,6 +257,6 @@ class JournalCopy {
   }
 }
 
-function lost(executionId: string): NotPrepared {
-  return new NotPrepared(`neither the store nor the archive has the steps of ${executionId}`);
+function lost(runId: string): NotPrepared {
+  return new NotPrepared(`neither the store nor the archive has the steps of ${runId}`);
 }

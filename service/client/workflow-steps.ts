@@ -3,7 +3,7 @@ import {
   mapBranches,
   notStarted,
   stepsIn,
-  type Execution,
+  type RunRecord,
   type StepRun,
 } from '../../scheduler/model/index.js';
 
@@ -11,7 +11,7 @@ import {
  * The steps of a workflow run, for display. In a finished run, `RUNNING` is shown as `CANCELLED`, and `PENDING` as
  * `UNREACHED`.
  */
-export function stepsOf({ executionId, task, state, steps }: Execution): readonly StepRun[] {
+export function stepsOf({ executionId, task, state, steps }: RunRecord): readonly StepRun[] {
   const known = steps ?? stepsIn(task).map(({ id }) => notStarted(id));
   if (!isTerminal(state)) return known;
   return mapBranches(executionId, known, (step) => {

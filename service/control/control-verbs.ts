@@ -91,8 +91,8 @@ export class ControlVerbs {
     return 'ok' in page ? page : { ok: true, result: { type: 'matching-changed', ...page } };
   }
 
-  async #previewRetry(executionId: string): Promise<ControlReply> {
-    const preview = await this.scheduler.previewRetry(executionId);
+  async #previewRetry(runId: string): Promise<ControlReply> {
+    const preview = await this.scheduler.previewRetry(runId);
     return 'ok' in preview ? preview : { ok: true, result: { type: 'retry-preview', ...preview } };
   }
 

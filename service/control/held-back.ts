@@ -1,5 +1,5 @@
-import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
-import { isRouted, namespaceOf, waitOf } from '../../scheduler/model/index.js';
+import type { Quota, TaskDefinition } from '../../scheduler/index.js';
+import { isRouted, namespaceOf, waitOf, type RunRecord } from '../../scheduler/model/index.js';
 import { awaitsOrderKey, orderQueueOf } from '../../scheduler/store/index.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
@@ -23,19 +23,19 @@ const PAGE = 1_000;
  */
 export async function readHeldBack(
   ask: Ask,
-  executions: readonly Execution[],
+  runs: readonly RunRecord[],
   nowMs: number,
 ): Promise<ReadonlyMap<string, string>> {
-  const due = executions.filter((execution) => {
-    const { state, notBeforeMs } = execution;
+  const due = runs.filter((run) => {
+    const { state, notBeforeMs } = run;
     // A workflow is in the RUNNING state even while it is paused and its steps cannot start.
-    const isDue = notBeforeMs <= nowMs || awaitsOrderKey(execution);
-    return (state === 'PENDING' && isDue) || (state === 'RUNNING' && !isForWorker(execution));
+    const isDue = notBeforeMs <= nowMs || awaitsOrderKey(run);
+    return (state === 'PENDING' && isDue) || (state === 'RUNNING' && !isForWorker(run));
   });
   const held = new Map<string, string>();
-  for (const execution of executions) {
-    const reason = debounceReason(execution, nowMs) ?? durableReason(execution);
-    if (reason !== undefined) held.set(execution.executionId, reason);
+  for (const run of runs) {
+    const reason = debounceReason(run, nowMs) ?? durableReason(run);
+    if (reason !== undefined) held.set(run.executionId, reason);
   }
   if (due.length === 0) return held;
   const holders = await readOrderHolders(ask, due.filter(awaitsOrderKey));
@@ -45,19 +45,17 @@ export async function readHeldBack(
     // The record of any other run shows whether it waits for room.
     due.some((run) => run.state === 'PENDING' && (!isForWorker(run) || awaitsOrderKey(run))),
   );
-  for (const execution of due) {
+  for (const run of due) {
     const reason =
-      orderReason(execution, holders) ??
-      (isForWorker(execution)
-        ? reasonToWait(execution, cluster)
-        : (pauseReason(execution.task, cluster) ?? roomReason(execution, cluster)));
-    if (reason !== undefined) held.set(execution.executionId, reason);
+      orderReason(run, holders) ??
+      (isForWorker(run) ? reasonToWait(run, cluster) : (pauseReason(run.task, cluster) ?? roomReason(run, cluster)));
+    if (reason !== undefined) held.set(run.executionId, reason);
   }
   return held;
 }
 
-function durableReason(execution: Execution): string | undefined {
-  const wait = waitOf(execution);
+function durableReason(run: RunRecord): string | undefined {
+  const wait = waitOf(run);
   return wait?.kind === 'paused' ? `paused: ${wait.reason}` : wait?.reason;
 }
 
@@ -84,7 +82,7 @@ export async function explainRun(
 }
 
 /** False for a workflow, which does not run on a worker itself; only its steps do. */
-function isForWorker({ task }: Execution): boolean {
+function isForWorker({ task }: RunRecord): boolean {
   return task.executor.kind !== 'workflow';
 }
 
@@ -113,7 +111,7 @@ async function readClusterState(
 }
 
 /** Reads which run holds each order key, by queue. It takes one request per key. */
-async function readOrderHolders(ask: Ask, waiting: readonly Execution[]): Promise<ReadonlyMap<string, string>> {
+async function readOrderHolders(ask: Ask, waiting: readonly RunRecord[]): Promise<ReadonlyMap<string, string>> {
   const holders = new Map<string, string>();
   for (const [queue, executionId] of new Map(waiting.map((run) => [orderQueueOf(run.task)!, run.executionId]))) {
     const { waitsFor } = (await ask({ verb: 'show', executionId })) as Result<'shown'>;
@@ -132,8 +130,8 @@ async function readQuotas(ask: Ask, tasks: readonly TaskDefinition[]): Promise<R
   return byNamespace;
 }
 
-async function readRunning(ask: Ask): Promise<readonly Execution[]> {
-  const running: Execution[] = [];
+async function readRunning(ask: Ask): Promise<readonly RunRecord[]> {
+  const running: RunRecord[] = [];
   let before: Result<'listed'>['next'];
   do {
     const page = { limit: PAGE, state: 'RUNNING', ...(before === undefined ? {} : { before }) } as const;

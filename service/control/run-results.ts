@@ -2,9 +2,9 @@ import { COORDINATOR_ACTOR, type KeyValue, type WatchEvent } from '../../protoco
 import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
-import { isTerminal, submittedExecutionId, type Execution, type TaskDefinition } from '../../scheduler/model/index.js';
+import { isTerminal, submittedRunId, type RunRecord, type TaskDefinition } from '../../scheduler/model/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { KEYS, lastPartOf, opaqueExecutionIn } from '../../scheduler/store/index.js';
+import { KEYS, lastPartOf, opaqueRunIn } from '../../scheduler/store/index.js';
 import { StoreReader } from '../backup/store-reader.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
 import type { NodePart } from '../lifecycle/node-part.js';
@@ -17,7 +17,7 @@ export interface ResultListener {
    * The last call. `run` is null if there is no such run. Its result may be opaque, and its input may be detached. If
    * `isShared`, other listeners get the same object.
    */
-  ended(run: Execution | null, isShared: boolean): void;
+  ended(run: RunRecord | null, isShared: boolean): void;
   /** Called when the run cannot be read. Unless `isFinal`, the node tries again until the listener is removed. */
   failed(error: string, isFinal: boolean): void;
 }
@@ -84,41 +84,38 @@ export class RunResults {
     reply: Promise<ControlReply>,
   ): void {
     if (!this.#isWatching || task.dedupeKey !== '') return;
-    const executionId = submittedExecutionId(task.id, submissionId);
-    const run = this.#remember(executionId, { wasOpen: false, entry: undefined });
+    const runId = submittedRunId(task.id, submissionId);
+    const run = this.#remember(runId, { wasOpen: false, entry: undefined });
     void reply.then((sent) => {
       run.wasOpen =
-        sent.ok &&
-        sent.result.type === 'accepted' &&
-        sent.result.executionId === executionId &&
-        !sent.result.isDuplicate;
+        sent.ok && sent.result.type === 'accepted' && sent.result.executionId === runId && !sent.result.isDuplicate;
     });
   }
 
   /** The listener may be called before this returns. */
-  listen(executionId: string, listener: ResultListener): void {
+  listen(runId: string, listener: ResultListener): void {
     if (this.#client.isClosed) return listener.failed(STOPPED, true);
     this.#idleChanges = 0;
-    this.#listeners.set(executionId, (this.#listeners.get(executionId) ?? new Set()).add(listener));
-    const run = this.#find(executionId);
-    if (run?.wasOpen !== true) this.#queueRead(executionId);
-    else if (run.entry !== undefined) this.#finished(executionId, run.entry);
+    this.#listeners.set(runId, (this.#listeners.get(runId) ?? new Set()).add(listener));
+    const run = this.#find(runId);
+    if (run?.wasOpen !== true) this.#queueRead(runId);
+    else if (run.entry !== undefined) this.#finished(runId, run.entry);
   }
 
   /** Returns false if the listener was not waiting. */
-  unlisten(executionId: string, listener: ResultListener): boolean {
-    const listeners = this.#listeners.get(executionId);
+  unlisten(runId: string, listener: ResultListener): boolean {
+    const listeners = this.#listeners.get(runId);
     if (listeners?.delete(listener) !== true) return false;
     if (listeners.size > 0) return true;
-    this.#listeners.delete(executionId);
-    this.#unread.delete(executionId);
+    this.#listeners.delete(runId);
+    this.#unread.delete(runId);
     return true;
   }
 
   /** Replaces a watch that may have missed a change, and reads all awaited runs again. */
   restart(): void {
     this.#closeWatch();
-    for (const executionId of this.#listeners.keys()) this.#unread.add(executionId);
+    for (const runId of this.#listeners.keys()) this.#unread.add(runId);
     if (this.isAwaited) this.#retryLater();
   }
 
@@ -127,44 +124,43 @@ export class RunResults {
     this.#closeWatch();
     this.#client.close();
     this.#unread.clear();
-    for (const executionId of this.#listeners.keys()) {
-      this.#fail(executionId, STOPPED, true);
-      this.#listeners.delete(executionId);
+    for (const runId of this.#listeners.keys()) {
+      this.#fail(runId, STOPPED, true);
+      this.#listeners.delete(runId);
     }
   }
 
   /** Passes a run's record to its listeners. If the record is not the whole run, `show` provides the rest. */
-  #finished(executionId: string, entry: KeyValue): void {
-    this.#forget(executionId);
-    const run = opaqueExecutionIn(entry)?.value;
-    if (run === undefined || isRememberedKey(run)) this.#queueRead(executionId);
-    else this.#notify(executionId, run);
+  #finished(runId: string, entry: KeyValue): void {
+    this.#forget(runId);
+    const run = opaqueRunIn(entry)?.value;
+    if (run === undefined || isRememberedKey(run)) this.#queueRead(runId);
+    else this.#notify(runId, run);
   }
 
-  #notify(executionId: string, run: Execution | null, listeners = this.#listenersOf(executionId)): void {
-    for (const listener of listeners)
-      if (this.unlisten(executionId, listener)) listener.ended(run, listeners.length > 1);
+  #notify(runId: string, run: RunRecord | null, listeners = this.#listenersOf(runId)): void {
+    for (const listener of listeners) if (this.unlisten(runId, listener)) listener.ended(run, listeners.length > 1);
   }
 
-  #listenersOf(executionId: string): readonly ResultListener[] {
-    return [...(this.#listeners.get(executionId) ?? [])];
+  #listenersOf(runId: string): readonly ResultListener[] {
+    return [...(this.#listeners.get(runId) ?? [])];
   }
 
-  #fail(executionId: string, error: string, isFinal = false): void {
-    for (const listener of this.#listenersOf(executionId)) listener.failed(error, isFinal);
+  #fail(runId: string, error: string, isFinal = false): void {
+    for (const listener of this.#listenersOf(runId)) listener.failed(error, isFinal);
   }
 
-  #queueRead(executionId: string): void {
-    this.#unread.add(executionId);
+  #queueRead(runId: string): void {
+    this.#unread.add(runId);
     inNodeContext(this.#time, () => this.#proceed());
   }
 
   #proceed(): void {
     if (this.#watch === undefined && this.#retryTimer === undefined && this.isAwaited) this.#openWatch();
     while (this.#isWatching && this.#reads < READS_IN_FLIGHT && this.#unread.size > 0) {
-      const executionId = (this.#nextUnread ??= this.#unread.values()).next().value!;
-      this.#unread.delete(executionId);
-      void this.#read(executionId);
+      const runId = (this.#nextUnread ??= this.#unread.values()).next().value!;
+      this.#unread.delete(runId);
+      void this.#read(runId);
     }
     if (this.#unread.size === 0) this.#nextUnread = undefined;
   }
@@ -184,17 +180,17 @@ export class RunResults {
     this.#proceed();
   }
 
-  #readFailed(executionId: string, error: string): void {
-    this.#fail(executionId, error);
-    if (!this.#listeners.has(executionId)) return;
-    this.#unreadable.add(executionId);
+  #readFailed(runId: string, error: string): void {
+    this.#fail(runId, error);
+    if (!this.#listeners.has(runId)) return;
+    this.#unreadable.add(runId);
     this.#retryLater();
   }
 
   #retryLater(): void {
     this.#retryTimer ??= setTimeout(() => {
       this.#retryTimer = undefined;
-      for (const executionId of this.#unreadable) if (this.#listeners.has(executionId)) this.#unread.add(executionId);
+      for (const runId of this.#unreadable) if (this.#listeners.has(runId)) this.#unread.add(runId);
       this.#unreadable.clear();
       this.#proceed();
     }, RETRY_MS).unref();
@@ -204,7 +200,7 @@ export class RunResults {
     const watch = new StoreReader(
       this.node,
       (events) => this.#changed(events),
-      KEYS.doneExecutions,
+      KEYS.doneRuns,
       () => this.restart(),
     );
     this.#watch = watch;
@@ -216,7 +212,7 @@ export class RunResults {
       },
       ({ message }: Error) => {
         if (this.#watch !== watch) return;
-        for (const executionId of this.#listeners.keys()) this.#fail(executionId, message);
+        for (const runId of this.#listeners.keys()) this.#fail(runId, message);
         this.restart();
       },
     );
@@ -233,9 +229,9 @@ export class RunResults {
 
   #changed(events: readonly WatchEvent[]): void {
     for (const { kind, entry } of events) {
-      const executionId = lastPartOf(entry.key);
-      if (kind === 'put' && this.#listeners.has(executionId)) this.#finished(executionId, entry);
-      else this.#keepOrForget(executionId, entry);
+      const runId = lastPartOf(entry.key);
+      if (kind === 'put' && this.#listeners.has(runId)) this.#finished(runId, entry);
+      else this.#keepOrForget(runId, entry);
     }
     // A full mailbox drops messages. The messages in it arrive later, so this check always follows a loss.
     if (this.#countDropped() !== this.#droppedMessages) this.restart();
@@ -247,30 +243,30 @@ export class RunResults {
   }
 
   /** A short run can finish before its caller asks for the result. */
-  #keepOrForget(executionId: string, entry: KeyValue): void {
-    const run = this.#find(executionId);
+  #keepOrForget(runId: string, entry: KeyValue): void {
+    const run = this.#find(runId);
     if (run === undefined) return;
-    this.#forget(executionId);
+    this.#forget(runId);
     if (typeof entry.value !== 'string' || entry.value.length > KEPT_LENGTH) return;
     run.entry = entry;
-    this.#remember(executionId, run, 2 * entry.value.length);
+    this.#remember(runId, run, 2 * entry.value.length);
   }
 
-  #find(executionId: string): KnownRun | undefined {
-    return this.#known.get(executionId) ?? this.#knownEarlier.get(executionId);
+  #find(runId: string): KnownRun | undefined {
+    return this.#known.get(runId) ?? this.#knownEarlier.get(runId);
   }
 
-  #remember(executionId: string, run: KnownRun, recordBytes = 0): KnownRun {
+  #remember(runId: string, run: KnownRun, recordBytes = 0): KnownRun {
     if (this.#knownBytes >= KNOWN_BYTES)
       [this.#knownEarlier, this.#known, this.#knownBytes] = [this.#known, new Map(), 0];
-    this.#knownBytes += BYTES_PER_RUN + executionId.length + recordBytes;
-    this.#known.set(executionId, run);
+    this.#knownBytes += BYTES_PER_RUN + runId.length + recordBytes;
+    this.#known.set(runId, run);
     return run;
   }
 
-  #forget(executionId: string): void {
-    this.#known.delete(executionId);
-    this.#knownEarlier.delete(executionId);
+  #forget(runId: string): void {
+    this.#known.delete(runId);
+    this.#knownEarlier.delete(runId);
   }
 }
 

@@ -7,8 +7,9 @@ import {
   ownerOf,
   ringOf,
   whyIneligible,
+  type RunRecord,
 } from '../../scheduler/model/index.js';
-import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
+import type { Quota, TaskDefinition } from '../../scheduler/index.js';
 import { awaitsOrderKey, orderQueueOf, pauseNamesOf } from '../../scheduler/store/index.js';
 import type { Result } from './control-protocol.js';
 import { levelOf, LEVELS } from '../../scheduler/capacity/index.js';
@@ -25,7 +26,7 @@ export interface ClusterState {
   readonly openBreakers: ReadonlySet<string>;
   readonly runningByLimit: ReadonlyMap<string, number>;
   readonly runningByNamespace: ReadonlyMap<string, number>;
-  readonly runningShards: readonly Execution[];
+  readonly runningShards: readonly RunRecord[];
   /** Absent if it was not read, or the cluster does not hold runs back. */
   readonly capacity?: Capacity | undefined;
 }
@@ -37,18 +38,18 @@ const WORKERS_SHOWN = 5;
  * Explains why a due run has not started. A client cannot see how much of a rate limit or retry budget is left. These
  * are therefore listed only as possible reasons, and only if no definite reason is found.
  */
-export function reasonToWait(execution: Execution, cluster: ClusterState): string | undefined {
+export function reasonToWait(run: RunRecord, cluster: ClusterState): string | undefined {
   return (
-    certainReason(execution.task, cluster) ??
-    roomReason(execution, cluster) ??
-    (possibleReasons(execution, cluster).join(', or ') || undefined)
+    certainReason(run.task, cluster) ??
+    roomReason(run, cluster) ??
+    (possibleReasons(run, cluster).join(', or ') || undefined)
   );
 }
 
-export function roomReason(execution: Execution, { capacity }: ClusterState): string | undefined {
-  const level = execution.state === 'PENDING' ? levelOf(execution) : undefined;
+export function roomReason(run: RunRecord, { capacity }: ClusterState): string | undefined {
+  const level = run.state === 'PENDING' ? levelOf(run) : undefined;
   const isShort = level !== undefined && capacity?.unit === 'bytes' && capacity.used >= LEVELS[level] * capacity.limit;
-  if (!isShort && execution.room?.awaits === undefined) return undefined;
+  if (!isShort && run.room?.awaits === undefined) return undefined;
   return 'waits for room in the store; finish or cancel other runs, or raise the capacity (see "orrery status")';
 }
 
@@ -66,30 +67,30 @@ function certainReason(task: TaskDefinition, cluster: ClusterState): string | un
   );
 }
 
-function possibleReasons(execution: Execution, { workers, quotas }: ClusterState): readonly string[] {
-  const { task } = execution;
+function possibleReasons(run: RunRecord, { workers, quotas }: ClusterState): readonly string[] {
+  const { task } = run;
   const { limit } = task;
   const namespace = namespaceOf(task.id);
   return [
-    limit?.retryBudget && awaitsRetry(execution) ? `waits for the retry budget of limit ${limit.key}` : undefined,
+    limit?.retryBudget && awaitsRetry(run) ? `waits for the retry budget of limit ${limit.key}` : undefined,
     limit && describeRate(`limit ${limit.key}`, limit),
     describeRate(`the quota of ${namespace}`, quotas.get(namespace) ?? {}),
     workers && (describeMismatch(task, workers) ?? describeSlotWait(task, workers)),
-    awaitsOrderKey(execution) ? `waits for a slot or for earlier runs with order key ${task.orderKey}` : undefined,
+    awaitsOrderKey(run) ? `waits for a slot or for earlier runs with order key ${task.orderKey}` : undefined,
     task.fairnessKey &&
       `takes turns with other runs as fairness key ${task.fairnessKey} (weight ${task.fairnessWeight ?? 1})`,
   ].filter((reason) => reason !== undefined);
 }
 
 /** If another run holds the run's order key, names that run. `holders` has the id of each holder, by queue. */
-export function orderReason(execution: Execution, holders: ReadonlyMap<string, string>): string | undefined {
-  const holder = awaitsOrderKey(execution) ? holders.get(orderQueueOf(execution.task)!) : undefined;
-  return holder && `held back by order key ${execution.task.orderKey}: the earlier run ${holder} has not ended`;
+export function orderReason(run: RunRecord, holders: ReadonlyMap<string, string>): string | undefined {
+  const holder = awaitsOrderKey(run) ? holders.get(orderQueueOf(run.task)!) : undefined;
+  return holder && `held back by order key ${run.task.orderKey}: the earlier run ${holder} has not ended`;
 }
 
 /** If a debounced run is waiting for more submissions, says how long. */
-export function debounceReason(execution: Execution, nowMs: number): string | undefined {
-  const { task, state, attempt, snooze, createdMs, notBeforeMs } = execution;
+export function debounceReason(run: RunRecord, nowMs: number): string | undefined {
+  const { task, state, attempt, snooze, createdMs, notBeforeMs } = run;
   const isFirstWait = state === 'PENDING' && attempt === 0 && snooze === undefined && notBeforeMs > nowMs;
   if (task.debounceMs === undefined || !isFirstWait) return undefined;
   const isAtMaximum = notBeforeMs >= createdMs + (task.debounceMaxWaitMs ?? Infinity);
@@ -135,7 +136,7 @@ function describeRate(what: string, { starts, perMs }: Pick<Quota, 'starts' | 'p
   return `rate limited: ${what} allows ${starts} ${starts === 1 ? 'start' : 'starts'} per ${formatDuration(perMs)}`;
 }
 
-function describeShardMove(task: TaskDefinition, workers: Workers, running: readonly Execution[]): string | undefined {
+function describeShardMove(task: TaskDefinition, workers: Workers, running: readonly RunRecord[]): string | undefined {
   const shard = task.route?.shard;
   if (shard === undefined) return undefined;
   const owner = shardOwner(shard, task, workers);

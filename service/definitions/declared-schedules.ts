@@ -2,7 +2,7 @@ import type { KnownSchedule, SchedulerAnswer, SchedulerRequest } from '../../sch
 import type { TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerReply } from '../client/scheduler-client.js';
 import { createHash } from 'node:crypto';
-import { declaredId, executionIdOf, isSameTask } from '../../scheduler/model/index.js';
+import { declaredId, runIdOfSubmission, isSameTask } from '../../scheduler/model/index.js';
 import { changedFields } from '../../scheduler/definitions/index.js';
 import { findFieldNeedingDispatcher } from '../../scheduler/definitions/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';
@@ -67,7 +67,7 @@ export async function readChanges(
   if (schedules === undefined) return undefined;
   const once = tasks.filter(({ schedule }) => schedule.kind !== 'cron');
   const shown = await mapInBatches(once, async (task) =>
-    resultOf(await ask({ type: 'show', executionId: executionIdOf(task, submissionIdOf(task)) }), 'shown'),
+    resultOf(await ask({ type: 'show', executionId: runIdOfSubmission(task, submissionIdOf(task)) }), 'shown'),
   );
   if (shown.includes(undefined)) return undefined;
   return changesOf(schedules, tasks, new Set(once.filter((_, n) => shown[n]?.execution === null)), coordinator);

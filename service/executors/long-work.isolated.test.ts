@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { WAIT, WorkingNode } from '../../tasks/working-node.fixture.js';
 
 const MODULE = `
@@ -35,7 +35,7 @@ afterAll(() => node.remove());
 
 const script = (source: string, ...args: string[]) => ({ script: { interpreter: 'sh', source, args } });
 const twice = { maxAttempts: 2, initial: '1ms' };
-const hasStarted = ({ progress }: Execution): boolean => progress?.value === 'started';
+const hasStarted = ({ progress }: RunRecord): boolean => progress?.value === 'started';
 const failedWith = (text: string, outcome = 'failed') => ({
   state: 'FAILED',
   history: [{ outcome, detail: expect.stringContaining(text) }],

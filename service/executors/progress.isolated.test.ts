@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
-import { execution } from '../../scheduler/single-node.fixture.js';
+import { exampleRun } from '../../scheduler/single-node.fixture.js';
 import { workInput } from '../../scheduler/model/executors/work.js';
 import { FunctionExecutor, type FunctionContext, type TaskFunction } from './function/function-executor.js';
 import { lineOf, ProgressLines } from './shell/progress-lines.js';
@@ -14,7 +14,7 @@ afterEach(() => void vi.useRealTimers());
 function startEndlessWork() {
   let context!: FunctionContext;
   const endless: TaskFunction = (_input, given) => new Promise(() => (context = given));
-  const input = { ...workInput(execution('a=1', 'RUNNING', 1), 7), timeoutMs: 60_000, heartbeatMs: 5_000 };
+  const input = { ...workInput(exampleRun('a=1', 'RUNNING', 1), 7), timeoutMs: 60_000, heartbeatMs: 5_000 };
   const sent: Plain[] = [];
   const done = vi.fn();
   const cluster = { sendProgress: (_work: unknown, value: Plain) => sent.push(value) };

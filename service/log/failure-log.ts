@@ -1,7 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import type { AttemptOutcome, ExecutionState } from '../../scheduler/index.js';
+import type { AttemptOutcome } from '../../scheduler/index.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
-import type { WorkInput } from '../../scheduler/model/index.js';
+import type { WorkInput, RunState } from '../../scheduler/model/index.js';
 import { LogSampler } from './log-sampler.js';
 import type { Log } from './log.js';
 
@@ -72,7 +72,7 @@ interface StoredEnd {
   readonly attempt: number;
   readonly outcome: AttemptOutcome;
   /** The run's state after the attempt. */
-  readonly state: ExecutionState;
+  readonly state: RunState;
   /** The task and the reason are set if the attempt was lost. */
   readonly taskId?: string;
   readonly reason?: string;

@@ -24,8 +24,8 @@ export class TaskMetrics {
     counter('orrery_task_success_seconds_total', 'Total duration of the attempts that succeeded, by task.', 'seconds');
   }
 
-  count(executionId: string, outcome: AttemptOutcome, seconds: number): void {
-    const tally = this.#tallyOf(taskIdOf(executionId));
+  count(runId: string, outcome: AttemptOutcome, seconds: number): void {
+    const tally = this.#tallyOf(taskIdOf(runId));
     if (outcome === 'succeeded') {
       tally.succeeded++;
       tally.seconds += seconds;

@@ -7,8 +7,8 @@ import { parseYamlText, toSourceNode } from '../parsing/yaml-text.js';
 import { readDefinitions, type DefinitionsRead } from '../../scheduler/task-files/read-definitions.js';
 import { formatFault } from '../../scheduler/task-files/source.js';
 import type { TaskDefinition } from '../../scheduler/model/task.js';
-import { isTerminal, newExecution } from '../../scheduler/model/execution/execution.js';
-import { executionType, type Execution } from '../../scheduler/model/execution/records.js';
+import { isTerminal, newRun } from '../../scheduler/model/run/run.js';
+import { runRecordType, type RunRecord } from '../../scheduler/model/run/records.js';
 import { startWorkflowRun, moveRun, type EndedStep } from '../../scheduler/workflows/progress.js';
 import type { Progress } from '../../scheduler/workflows/turn.js';
 import type { StepEnd } from '../../scheduler/model/workflow/steps.js';
@@ -39,16 +39,16 @@ export const CANCELLED: StepEnd = Object.freeze({ state: 'CANCELLED', result: nu
  * still be stored.
  */
 export class DrivenRun {
-  run: Execution;
+  run: RunRecord;
   nowMs = 1_000;
   workers: readonly string[] | undefined;
   /** The unfinished steps, by name. */
-  readonly open = new Map<string, Execution>();
+  readonly open = new Map<string, RunRecord>();
   readonly #random = randomStream('test');
 
-  constructor(task: TaskDefinition, goingOn: Partial<Execution> = {}) {
+  constructor(task: TaskDefinition, goingOn: Partial<RunRecord> = {}) {
     const times = { generation: 0, nominalMs: 0, createdMs: 5, notBeforeMs: 5 };
-    this.run = { ...newExecution({ executionId: `${task.id}=1`, task, ...times }), ...goingOn };
+    this.run = { ...newRun({ executionId: `${task.id}=1`, task, ...times }), ...goingOn };
     this.#take(startWorkflowRun(this.run, this.nowMs, this.#random));
     this.move();
   }
@@ -89,11 +89,11 @@ export class DrivenRun {
 
   #take({ run, started }: Progress): void {
     this.run = run;
-    const fault = executionType.check(run, 'run');
+    const fault = runRecordType.check(run, 'run');
     assert(
       fault === undefined && isPlain(run) && plainSizeBytes(run) < 1024 * 1024,
       fault ?? 'the run cannot be stored',
     );
-    for (const execution of started) this.open.set(execution.executionId.slice(run.executionId.length + 1), execution);
+    for (const record of started) this.open.set(record.executionId.slice(run.executionId.length + 1), record);
   }
 }

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCalendar } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
-import type { Execution } from '../../scheduler/model/execution/records.js';
+import type { RunRecord } from '../../scheduler/model/run/records.js';
 import { ControlClient } from '../control/control-client.js';
 import { readDefinitionsFile } from '../definitions/definitions-file.js';
 
@@ -109,7 +109,7 @@ afterAll(async () => {
 });
 
 /** Submits a task from the file, and waits for it to finish. */
-async function run(taskId: string): Promise<Execution> {
+async function run(taskId: string): Promise<RunRecord> {
   const tasks = readDefinitionsFile(join(folder, 'tasks.json'), createCalendar());
   const task = tasks.find(({ id }) => id === taskId) as TaskDefinition;
   await client.ask({ verb: 'submit', submissionId: 'first', task });

@@ -1,7 +1,7 @@
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Calendar } from '../../runtime/ports.js';
 import { KEYS } from '../../scheduler/store/keys.js';
-import type { Tick } from '../../scheduler/model/execution/records.js';
+import type { Tick } from '../../scheduler/model/run/records.js';
 import { WholeNode } from '../../scheduler/whole-node.fixture.js';
 
 /** A complete node with a real calendar. The test decides when its attempts finish. */

@@ -115,18 +115,18 @@ it(
     await cluster.configure();
     NODES.forEach((node) => cluster!.start(node));
     const first = await cluster.runAt('n1', 'before');
-    const executions = [first];
+    const runs = [first];
     for (const [at, node] of NODES.entries()) {
       await cluster.kill(node);
       const other = NODES[(at + 1) % NODES.length]!;
       expect(await cluster.runAt(other, 'before')).toBe(first);
-      executions.push(await cluster.runAt(other, `without-${node}`));
+      runs.push(await cluster.runAt(other, `without-${node}`));
       cluster.start(node);
       expect(await cluster.runAt(node, 'before')).toBe(first);
     }
     // The shell command checks no fencing token, so its effect may be repeated if an attempt's result was never
     // reported.
-    expect(new Set(cluster.effects())).toEqual(new Set(executions));
+    expect(new Set(cluster.effects())).toEqual(new Set(runs));
   },
   6 * WAIT_MS,
 );

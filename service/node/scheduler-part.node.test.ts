@@ -76,17 +76,17 @@ async function submit(id: string, submissionId = 'first'): Promise<string> {
   return ((await client.ask({ verb: 'submit', submissionId, task })) as Result<'accepted'>).executionId;
 }
 
-async function executionOf(executionId: string): Promise<Result<'shown'>['execution']> {
+async function runOf(executionId: string): Promise<Result<'shown'>['execution']> {
   return ((await client.ask({ verb: 'show', executionId })) as Result<'shown'>).execution;
 }
 
-async function ended(executionId: string): Promise<NonNullable<Result<'shown'>['execution']>> {
+async function ended(runId: string): Promise<NonNullable<Result<'shown'>['execution']>> {
   for (let i = 0; i < 2000; i++) {
-    const execution = await executionOf(executionId);
-    if (execution !== null && !['PENDING', 'RUNNING'].includes(execution.state)) return execution;
+    const run = await runOf(runId);
+    if (run !== null && !['PENDING', 'RUNNING'].includes(run.state)) return run;
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
-  throw new Error(`${executionId} never ended`);
+  throw new Error(`${runId} never ended`);
 }
 
 async function until(what: string, holds: () => boolean): Promise<void> {
@@ -131,9 +131,9 @@ async function raw(bytes: string): Promise<string> {
 
 describe('a scheduler node', () => {
   it('runs a shell task once, however often it is submitted', async () => {
-    const executionId = await submit('hello');
-    expect(await submit('hello')).toBe(executionId);
-    expect(await ended(executionId)).toMatchObject({
+    const runId = await submit('hello');
+    expect(await submit('hello')).toBe(runId);
+    expect(await ended(runId)).toMatchObject({
       state: 'SUCCEEDED',
       attempt: 1,
       result: { exitCode: 0, output: 'done\n' },
@@ -146,9 +146,9 @@ describe('a scheduler node', () => {
   });
 
   it('kills each attempt that times out, with its child processes', async () => {
-    const execution = await ended(await submit('stuck'));
-    expect(execution).toMatchObject({ state: 'FAILED', attempt: 2 });
-    expect(execution.history.map(({ outcome }) => outcome)).toEqual(['timed-out', 'timed-out']);
+    const run = await ended(await submit('stuck'));
+    expect(run).toMatchObject({ state: 'FAILED', attempt: 2 });
+    expect(run.history.map(({ outcome }) => outcome)).toEqual(['timed-out', 'timed-out']);
     expect(pidsIn('children')).toHaveLength(2);
     for (const pid of pidsIn('children')) await until(`${pid} ends`, () => !isRunning(pid));
   });
@@ -162,7 +162,7 @@ describe('a scheduler node', () => {
     for (const pid of pidsIn('longs')) await until(`${pid} ends`, () => !isRunning(pid));
     expect(await ended(long)).toMatchObject({ state: 'CANCELLED' });
     expect(await client.ask({ verb: 'cancel', executionId: long })).toMatchObject({ type: 'not-cancelled' });
-    expect(await executionOf('unheard-of')).toBeNull();
+    expect(await runOf('unheard-of')).toBeNull();
   });
 
   it('lists runs and reports its status', async () => {

@@ -1,4 +1,4 @@
-import { isTerminal, type Execution } from '../../scheduler/model/index.js';
+import { isTerminal, type RunRecord } from '../../scheduler/model/index.js';
 import type { ClusterLogs } from './cluster-logs.js';
 import { FIRST_CURSOR, formatCursor, parseCursor } from './cursor.js';
 import { LOG_LIMITS, type LogLine, type LogPage, type LogQuery } from './lines.js';
@@ -12,7 +12,7 @@ const AFTER_RECORD = '1';
 const NOTHING = Object.freeze({ lines: [], hasMore: false, unreachable: [] });
 
 /** Reads a page of a run's log. Read `run` first, so that the log of a finished run is complete. */
-export async function readLogPage(logs: ClusterLogs | undefined, run: Execution, query: LogQuery): Promise<LogPage> {
+export async function readLogPage(logs: ClusterLogs | undefined, run: RunRecord, query: LogQuery): Promise<LogPage> {
   const { after = FIRST_CURSOR, attempt, tail, limit = DEFAULT_LIMIT } = query;
   const isFinished = isTerminal(run.state);
   let page = await readOnePage(logs, { ...query, limit: tail === undefined ? limit : LOG_LIMITS.pageLines });
@@ -59,7 +59,7 @@ function lastLines(lines: readonly LogLine[], count: number): readonly LogLine[]
  * The end of the output, as the run's record holds it. It stands in for the log of an HTTP or gRPC call, and for a log
  * that was lost or that the worker never sent.
  */
-function outputInRecord({ executionId, task, history, result }: Execution): readonly LogLine[] {
+function outputInRecord({ executionId, task, history, result }: RunRecord): readonly LogLine[] {
   if (task.executor.kind === 'function' || task.executor.kind === 'workflow') return [];
   return history.flatMap(({ attempt, endedMs: atMs, outcome, detail }) => {
     const output = outcome === 'succeeded' ? (result as { output?: unknown } | null)?.output : undefined;

@@ -1,5 +1,5 @@
 import type { RunningNode } from '../../runtime/node/index.js';
-import { dueMsOf, endOfQueue, KEYS, opaqueExecutionIn, queueOf } from '../../scheduler/store/index.js';
+import { dueMsOf, endOfQueue, KEYS, opaqueRunIn, queueOf } from '../../scheduler/store/index.js';
 import { readCoordinator } from '../client/node-queries.js';
 import { gossipCapacity } from './capacity.js';
 
@@ -32,10 +32,10 @@ async function readQueueHeads(node: RunningNode): Promise<readonly number[] | un
 
 /** Gossip has no queues, and few enough runs to read them all. */
 async function readUnclaimed(node: RunningNode): Promise<readonly number[] | undefined> {
-  const [open] = await readCoordinator(node, [{ kind: 'range', prefix: KEYS.openExecutions, limit: 0 }]);
+  const [open] = await readCoordinator(node, [{ kind: 'range', prefix: KEYS.openRuns, limit: 0 }]);
   if (open?.kind !== 'range') return undefined;
   return open.found.flatMap((entry) => {
-    const run = opaqueExecutionIn(entry)?.value;
+    const run = opaqueRunIn(entry)?.value;
     return run?.claim === null ? run.notBeforeMs : [];
   });
 }

@@ -6,7 +6,7 @@ import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-ho
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { expect, it, onTestFinished } from 'vitest';
-import { traceIn } from '../../scheduler/model/execution/trace.js';
+import { traceIn } from '../../scheduler/model/run/trace.js';
 import { Scheduler } from '../../tasks/index.js';
 
 const traceId = '0123456789abcdef0123456789abcdef';

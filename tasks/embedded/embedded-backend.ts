@@ -1,7 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { inVirtualTime, performance, sleep as wait } from '../../runtime/node/real-time.js';
 import { copyPlain } from '../../runtime/schema/data.js';
-import { reasonOf, type Execution } from '../../scheduler/model/index.js';
+import { reasonOf, type RunRecord } from '../../scheduler/model/index.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { inItsVersion } from '../../scheduler/rollouts/index.js';
@@ -68,7 +68,7 @@ export class EmbeddedBackend implements Backend {
     return this.#client.nextSubmissionId();
   }
 
-  ended(runId: string): Promise<Execution | null> {
+  ended(runId: string): Promise<RunRecord | null> {
     const { host } = this;
     const ended = inVirtualTime(host.time, () => host.pollRun?.(this.#client, runId) ?? this.#awaitEnd(runId));
     return host.awaitResult?.(runId, ended) ?? ended;
@@ -138,7 +138,7 @@ export class EmbeddedBackend implements Backend {
     return reply.ok ? reply : this.#resend(request, reply, tries + 1);
   }
 
-  #awaitEnd(runId: string): Promise<Execution | null> {
+  #awaitEnd(runId: string): Promise<RunRecord | null> {
     return new Promise((resolve, reject) =>
       this.#results.listen(runId, {
         ended: (run, isShared) => this.owner.events.afterEventOf(run, () => resolve(isShared ? copyPlain(run) : run)),
@@ -172,7 +172,7 @@ export class EmbeddedBackend implements Backend {
 }
 
 /** Builds an event's details from the run's record, for an attempt whose handler did not provide them. */
-function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: Execution | undefined): AttemptDetails {
+function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: RunRecord | undefined): AttemptDetails {
   const executor = run && inItsVersion(run).task.executor;
   const work =
     executor?.kind === 'function'

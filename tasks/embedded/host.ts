@@ -1,6 +1,6 @@
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { VirtualTime } from '../../runtime/node/real-time.js';
-import type { Execution } from '../../scheduler/model/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerClient } from '../../service/client/scheduler-client.js';
 import type { NodeConfig } from '../../service/config/config.js';
 import type { ConfiguredNode, ConfiguredNodeOptions } from '../../service/node/configured-node.js';
@@ -18,7 +18,7 @@ export interface SchedulerHost {
   /** The clock and timers of the scheduler and its node. Default: real time. */
   readonly time?: VirtualTime;
   /** Waits for a run to finish, on a node that has no store to watch. Otherwise returns undefined. */
-  pollRun?(client: NodeClient, runId: string): Promise<Execution | null> | undefined;
+  pollRun?(client: NodeClient, runId: string): Promise<RunRecord | null> | undefined;
   /** Called by `run.result()`, which returns the promise that this method returns. */
   awaitResult?<Result>(runId: string, result: Promise<Result>): Promise<Result>;
 }

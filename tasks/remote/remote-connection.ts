@@ -1,4 +1,4 @@
-import type { Execution, TypedResult } from '../../scheduler/model/index.js';
+import type { RunRecord, TypedResult } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import type { SchedulerReply } from '../../service/client/scheduler-client.js';
 import { isOldCluster, OLD_CLUSTER, type ClusterAge } from '../../service/control/old-releases.js';
@@ -11,7 +11,7 @@ import type { RequestQueue } from './request-queue.js';
 
 type ResultResponse =
   | ({ readonly type: 'succeeded' } & TypedResult)
-  | { readonly type: 'shown'; readonly execution: Execution | null };
+  | { readonly type: 'shown'; readonly execution: RunRecord | null };
 
 type Hello = ClusterAge & { readonly coordinator: string; readonly namespace?: string };
 

@@ -1,5 +1,5 @@
 import { inVirtualTime } from '../../runtime/node/real-time.js';
-import type { Execution, TaskDefinition } from '../../scheduler/model/index.js';
+import type { RunRecord, TaskDefinition } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import type { Backend, BackendOwner } from '../../tasks/backend/backend.js';
@@ -80,8 +80,8 @@ export class TrialNode {
     unwrapReply(await this.#backend!.ask(request));
 
   /** Waits for the end of a run, and does not move the clock. */
-  ended(runId: string): Promise<Execution> {
-    return inVirtualTime(this.host.time, () => this.#backend!.ended(runId)) as Promise<Execution>;
+  ended(runId: string): Promise<RunRecord> {
+    return inVirtualTime(this.host.time, () => this.#backend!.ended(runId)) as Promise<RunRecord>;
   }
 
   async close(): Promise<void> {

@@ -7,7 +7,7 @@ import {
   reasonOf,
   waitOf,
   type AttemptFailure,
-  type Execution,
+  type RunRecord,
   type TaskDefinition,
 } from '../../scheduler/model/index.js';
 import { FunctionOwner } from '../../tasks/replay/function-owner.js';
@@ -260,7 +260,7 @@ class TrialRunner implements WorkerListener {
     const { ask } = this.#node;
     const executionId = this.#runId;
     const effects = [...this.#effects];
-    const { execution: run } = (await ask({ type: 'show', executionId })) as { readonly execution: Execution };
+    const { execution: run } = (await ask({ type: 'show', executionId })) as { readonly execution: RunRecord };
     const read = await readSteps(ask, executionId);
     const unread: InboxMessage[] = [];
     for (let hasMore = this.#accepted.size > 0; hasMore;) {
@@ -290,7 +290,7 @@ function signalIdOf(index: number): string {
   return `signal-${index}`;
 }
 
-function whyUnsuccessful(run: Execution, records: readonly WrittenRecord[]): string | undefined {
+function whyUnsuccessful(run: RunRecord, records: readonly WrittenRecord[]): string | undefined {
   if (run.state === 'SUCCEEDED') return undefined;
   if (run.state === 'CANCELLED') return 'cancelled by the test';
   if (run.state !== 'FAILED') return waitOf(run)?.reason ?? 'running';

@@ -1,7 +1,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Attempt } from '../../scheduler/index.js';
-import { reasonOf, runIdOf, type StoredValue } from '../../scheduler/model/index.js';
+import { reasonOf, rootRunIdOf, type StoredValue } from '../../scheduler/model/index.js';
 import { isError } from '../../service/process/user-code.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { PROCESS_ACTOR } from '../../sim/process/messages.js';
@@ -111,5 +111,5 @@ function finishedRuns(all: readonly RunEnded[]): readonly FinishedRun[] {
       steps: Object.fromEntries(steps.map((step) => [step.runId.slice(id.length + 1), finished(step)])),
     };
   };
-  return all.filter(({ runId }) => runIdOf(runId) === runId).map(finished);
+  return all.filter(({ runId }) => rootRunIdOf(runId) === runId).map(finished);
 }

@@ -1,5 +1,11 @@
-import type { Execution } from '../../scheduler/index.js';
-import { allSteps, LIMITS, stepsIn, storedValue, type StoredValue } from '../../scheduler/model/index.js';
+import {
+  allSteps,
+  LIMITS,
+  stepsIn,
+  storedValue,
+  type StoredValue,
+  type RunRecord,
+} from '../../scheduler/model/index.js';
 import { resultOf } from '../../tasks/runs.js';
 import { encodeValue } from '../../service/values/encode.js';
 import type { RunEnded } from './observations.js';
@@ -8,9 +14,9 @@ import type { RunEnded } from './observations.js';
 const RESULT_DEPTH_MAX = 2 * LIMITS.storedDepth;
 
 /** Describes a finished run for the user's check. */
-export function runEnded(execution: Execution): RunEnded {
-  const { executionId: runId, task, state, undo, history } = execution;
-  const input = inputOf(execution);
+export function runEnded(run: RunRecord): RunEnded {
+  const { executionId: runId, task, state, undo, history } = run;
+  const input = inputOf(run);
   return {
     type: 'run-ended',
     runId,
@@ -18,7 +24,7 @@ export function runEnded(execution: Execution): RunEnded {
     state,
     ...(input !== undefined && { input }),
     ...(state === 'SUCCEEDED' && {
-      result: encodeValue(resultOf(execution), 'result', RESULT_DEPTH_MAX, { bytesMax: Infinity }),
+      result: encodeValue(resultOf(run), 'result', RESULT_DEPTH_MAX, { bytesMax: Infinity }),
     }),
     ...(undo !== undefined && undo.state !== 'UNDOING' && { undo: undo.state }),
     attempts: history,
@@ -26,7 +32,7 @@ export function runEnded(execution: Execution): RunEnded {
 }
 
 /** A workflow stores its input in each of its steps. */
-function inputOf({ task }: Execution): StoredValue | undefined {
+function inputOf({ task }: RunRecord): StoredValue | undefined {
   for (const { executor } of [task, ...allSteps(stepsIn(task))]) {
     if (executor.kind === 'function') return storedValue(executor.input, executor.inputTypes);
   }

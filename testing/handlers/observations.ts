@@ -1,13 +1,13 @@
 import { observationReader } from '../../runtime/actor/observation.js';
-import type { Attempt, ExecutionState } from '../../scheduler/index.js';
-import type { StoredValue } from '../../scheduler/model/index.js';
+import type { Attempt } from '../../scheduler/index.js';
+import type { StoredValue, RunState } from '../../scheduler/model/index.js';
 
 /** The stored record of a run or a workflow step that has ended. */
 export type RunEnded = {
   readonly type: 'run-ended';
   readonly runId: string;
   readonly task: string;
-  readonly state: ExecutionState;
+  readonly state: RunState;
   readonly input?: StoredValue;
   readonly result?: StoredValue;
   readonly undo?: 'UNDONE' | 'UNDO_FAILED';

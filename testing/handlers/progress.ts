@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { schedulerObservation, type ExecutionChanged } from '../../scheduler/index.js';
-import { runIdOf } from '../../scheduler/model/index.js';
+import { rootRunIdOf } from '../../scheduler/model/index.js';
 import type { Setup } from '../../sim/setup.js';
 import { handlerObservation } from './observations.js';
 
@@ -81,7 +81,7 @@ export class Progress {
 
   #changed({ executionId, nominalMs, notBeforeMs }: ExecutionChanged, nowMs: number): void {
     const { durationMs, faultMs } = this.timing;
-    const runId = runIdOf(executionId);
+    const runId = rootRunIdOf(executionId);
     if (!this.#isAwaited.has(runId)) {
       const dueMs = Math.max(nowMs, notBeforeMs - (this.setup.epochMs ?? 0));
       this.#isAwaited.set(runId, nominalMs === 0 ? dueMs <= faultMs : nowMs <= durationMs);
@@ -116,7 +116,7 @@ export class Progress {
     return fact.type === 'submission-accepted' || this.#awaits(fact.runId);
   }
 
-  #awaits(executionId: string): boolean {
-    return this.#isAwaited.get(runIdOf(executionId)) === true;
+  #awaits(runId: string): boolean {
+    return this.#isAwaited.get(rootRunIdOf(runId)) === true;
   }
 }

@@ -1,11 +1,11 @@
-import { submissionIsOneExecution } from '../../props/scheduler/effects.js';
+import { submissionIsOneRun } from '../../props/scheduler/effects.js';
 import {
   claimsExclusive,
-  executionEndsOnce,
+  runEndsOnce,
   reportsExclusive,
   tokensDiffer,
   transitionsLegal,
-} from '../../props/scheduler/executions.js';
+} from '../../props/scheduler/runs.js';
 import type { Lookout, Monitor, Properties } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
 import { checking, type HandlerCheck } from './check.js';
@@ -17,9 +17,9 @@ export const WORK_FINISHED = 'work-finished';
 
 /** The scheduler's safety properties that hold for any workload. */
 const OF_SCHEDULER: Properties['always'] = Object.freeze({
-  'submission-is-one-execution': submissionIsOneExecution,
+  'submission-is-one-execution': submissionIsOneRun,
   'transitions-legal': transitionsLegal,
-  'execution-ends-once': executionEndsOnce,
+  'execution-ends-once': runEndsOnce,
   'claims-exclusive': claimsExclusive,
   'tokens-differ': tokensDiffer,
   'reports-exclusive': reportsExclusive,

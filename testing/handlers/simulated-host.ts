@@ -5,7 +5,7 @@ import { inVirtualTime, sleep, type VirtualTime, type VirtualTimer } from '../..
 import { checkedResult, noWork } from '../../runtime/node/work.js';
 import type { WorkPort, WorkResult } from '../../runtime/ports.js';
 import { SCHEDULER_ACTOR, schedulerObservation, type SchedulerRequest } from '../../scheduler/index.js';
-import { isTerminal, NEWEST_VERSION, RUNNER_ACTOR, type Execution } from '../../scheduler/model/index.js';
+import { isTerminal, NEWEST_VERSION, RUNNER_ACTOR, type RunRecord } from '../../scheduler/model/index.js';
 import { askActor, readOpenBreakers } from '../../service/client/node-queries.js';
 import { SchedulerClient } from '../../service/client/scheduler-client.js';
 import type { NodeConfig } from '../../service/config/config.js';
@@ -96,7 +96,7 @@ export class SimulatedHost implements SchedulerHost {
     return Object.assign(new SchedulerClient(node), { nextSubmissionId: submissionIds(prefix) });
   }
 
-  pollRun(client: NodeClient, runId: string): Promise<Execution | null> | undefined {
+  pollRun(client: NodeClient, runId: string): Promise<RunRecord | null> | undefined {
     return this.membership.isWorker ? undefined : pollThroughRelay(client, runId);
   }
 
@@ -177,7 +177,7 @@ interface Started {
 }
 
 /** A client program has no store, and its relay passes on only requests and their responses. */
-async function pollThroughRelay(client: NodeClient, executionId: string): Promise<Execution | null> {
+async function pollThroughRelay(client: NodeClient, executionId: string): Promise<RunRecord | null> {
   for (let pauseMs = POLL_MIN_MS; !client.isClosed; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
     const reply = await client.ask({ type: 'show', executionId });
     const run = reply.ok && reply.result.type === 'shown' ? reply.result.execution : undefined;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { newExecution } from '../../scheduler/model/execution/execution.js';
+import { newRun } from '../../scheduler/model/run/run.js';
 import { runHere } from '../../cli/command-line.fixture.js';
 import type { WhatIf } from './what-if.js';
 import { declaredTasks, nextTicks, whatIf, type StatedWork, type WhatIfOptions } from '../index.js';
@@ -72,7 +72,7 @@ it.each([
 
 it('a given duration overrides the recorded one, but the recorded result is kept', () => {
   const made = { executionId: 'e', generation: 1, nominalMs: 1, createdMs: 0, notBeforeMs: 0 };
-  const shops = newExecution({ ...made, task: { ...declared[0]!, id: 'nightly+shops', executor: FUNCTION } });
+  const shops = newRun({ ...made, task: { ...declared[0]!, id: 'nightly+shops', executor: FUNCTION } });
   const attempt = { attempt: 1, worker: 'n1', startedMs: 0, endedMs: MINUTE_MS, outcome: 'succeeded', detail: '' };
   const done = [{ ...shops, state: 'SUCCEEDED', result: [1, 2, 3, 4, 5], history: [attempt] }];
   const history = [join(folder, 'list.json')];

@@ -7,7 +7,8 @@ import {
   type Forecast,
   type StatedWork,
 } from '../../scheduler/forecast/index.js';
-import type { Execution, StartLimit, TaskDefinition } from '../../scheduler/index.js';
+import type { StartLimit, TaskDefinition } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { formatDuration, formatNumber } from '../../terminal/output.js';
 import { UsageError } from '../../terminal/usage-error.js';
 
@@ -24,7 +25,7 @@ export interface Variant {
 
 export interface ForecastRequest {
   readonly variants: readonly Variant[];
-  readonly history: readonly Execution[];
+  readonly history: readonly RunRecord[];
   /** Durations and results supplied by the caller, keyed by `task`, `task+step` or `task+step+undo`. */
   readonly stated?: ReadonlyMap<string, StatedWork>;
   readonly deadlinesMs: ReadonlyMap<string, number>;

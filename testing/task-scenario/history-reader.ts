@@ -12,10 +12,9 @@ import { actor, type Actor } from '../../runtime/actor/actor.js';
 import type { Context } from '../../runtime/actor/context.js';
 import type { Observation } from '../../runtime/actor/observation.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema/schema.js';
-import { executionType, type Execution } from '../../scheduler/index.js';
 import {
   attachInput,
-  decodeExecution,
+  decodeRun,
   detachedBytesOf,
   doneKey,
   inputAmong,
@@ -23,13 +22,13 @@ import {
   readInput,
 } from '../../scheduler/store/index.js';
 import type { ExecutionEnded } from './observations.js';
-import { expandedRun } from '../../scheduler/model/index.js';
+import { expandedRun, runRecordType, type RunRecord } from '../../scheduler/model/index.js';
 
-const own = messages('history-reader', { 'tell-end': { execution: executionType } });
+const own = messages('history-reader', { 'tell-end': { execution: runRecordType } });
 const understood = combineMessages('history-reader', own, storeTimers, coordinatorAnswers);
 type ReaderMessage = MessageOf<typeof understood>;
 type ReaderContext = Context<ReaderMessage>;
-type ReaderState = { readonly store: StoreClient<Execution> };
+type ReaderState = { readonly store: StoreClient<RunRecord> };
 type HistoryReader = Actor<ReaderState, ReaderMessage, null>;
 
 /**
@@ -43,10 +42,10 @@ const RESYNC_MS = 60_000;
  * Creates an actor that reports each run that enters the history. Every member has this actor, so a crash cannot hide
  * the end of a run.
  */
-export function historyReaderOf(describe: (execution: Execution) => Observation): HistoryReader {
+export function historyReaderOf(describe: (run: RunRecord) => Observation): HistoryReader {
   return actor(understood, {
     init: (): ReaderState => ({ store: newStoreClient(DEFAULT_STORE_OPTIONS) }),
-    start: (context, { store }) => openMirror(context, store, 'done', KEYS.doneExecutions, { resyncMs: RESYNC_MS }),
+    start: (context, { store }) => openMirror(context, store, 'done', KEYS.doneRuns, { resyncMs: RESYNC_MS }),
     on: {
       ...storeHandlers<ReaderState, ReaderContext>(onStore),
       'tell-end': (context, _state, { execution }) => context.observe(describe(execution)),
@@ -57,10 +56,10 @@ export function historyReaderOf(describe: (execution: Execution) => Observation)
 
 export const historyReader: HistoryReader = historyReaderOf(endOf);
 
-function onStore(context: ReaderContext, { store }: ReaderState, event: StoreEvent<Execution>): void {
-  const report = (execution: Execution): void => {
-    if (detachedBytesOf(execution) > 0) readStore(context, store, [readInput(execution.executionId)], execution);
-    else context.setTimer(doneKey(execution.executionId), EFFECTS_ARRIVE_MS, { type: 'tell-end', execution });
+function onStore(context: ReaderContext, { store }: ReaderState, event: StoreEvent<RunRecord>): void {
+  const report = (run: RunRecord): void => {
+    if (detachedBytesOf(run) > 0) readStore(context, store, [readInput(run.executionId)], run);
+    else context.setTimer(doneKey(run.executionId), EFFECTS_ARRIVE_MS, { type: 'tell-end', execution: run });
   };
   if (event.kind === 'settled') {
     const { settled } = event;
@@ -68,13 +67,13 @@ function onStore(context: ReaderContext, { store }: ReaderState, event: StoreEve
     return report(settled.kind === 'failed' ? run : expandedRun(attachInput(run, inputAmong(settled.results))));
   }
   for (const { after } of event.changes) {
-    const execution = after && decodeExecution(after)?.value;
-    if (execution !== undefined) report(execution);
+    const run = after && decodeRun(after)?.value;
+    if (run !== undefined) report(run);
   }
 }
 
-function endOf(execution: Execution): ExecutionEnded {
-  const { executionId, state, task, undo, nominalMs, createdMs, finishedMs, history } = execution;
+function endOf(run: RunRecord): ExecutionEnded {
+  const { executionId, state, task, undo, nominalMs, createdMs, finishedMs, history } = run;
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : 0;
   return {
     type: 'execution-ended',

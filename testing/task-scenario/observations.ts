@@ -1,11 +1,12 @@
 import { observationReader } from '../../runtime/actor/observation.js';
-import type { Attempt, ExecutionState } from '../../scheduler/index.js';
+import type { Attempt } from '../../scheduler/index.js';
+import type { RunState } from '../../scheduler/model/index.js';
 
 /** The stored record of a run that has ended. Times are cluster time. */
 export type ExecutionEnded = {
   readonly type: 'execution-ended';
   readonly executionId: string;
-  readonly state: ExecutionState;
+  readonly state: RunState;
   readonly taskId: string;
   readonly undo: 'UNDONE' | 'UNDO_FAILED' | null;
   readonly dueMs: number;

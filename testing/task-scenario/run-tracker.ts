@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { schedulerObservation, tickExecutionId, type Attempt, type TickRecorded } from '../../scheduler/index.js';
-import { runIdOf } from '../../scheduler/model/index.js';
+import { schedulerObservation, type Attempt, type TickRecorded } from '../../scheduler/index.js';
+import { rootRunIdOf, tickRunId } from '../../scheduler/model/index.js';
 import type { Observer } from '../../sim/properties/property.js';
 import { taskObservation, type ExecutionEnded } from './observations.js';
 
@@ -126,24 +126,24 @@ export class RunTracker implements Observer {
       entry.ended.set(executionId, fact);
       entry.open.delete(executionId);
     }
-    return runOf(runIdOf(executionId), entry);
+    return runOf(rootRunIdOf(executionId), entry);
   }
 
-  #open(executionId: string): Entry {
-    const entry = this.#entryOf(executionId);
-    if (!entry.ended.has(executionId)) entry.open.add(executionId);
+  #open(runId: string): Entry {
+    const entry = this.#entryOf(runId);
+    if (!entry.ended.has(runId)) entry.open.add(runId);
     return entry;
   }
 
   #skip({ taskId: task, nominalMs, generation, outcome }: TickRecorded): SimulatedRun | undefined {
-    const id = tickExecutionId(task, nominalMs, generation);
+    const id = tickRunId(task, nominalMs, generation);
     if (this.#skipped.has(id)) return undefined;
     this.#skipped.add(id);
     return { ...NEVER_STARTED, reason: outcome, id, task, dueMs: nominalMs, tookMs: 0, undo: null, steps: new Map() };
   }
 
-  #entryOf(executionId: string): Entry {
-    const id = runIdOf(executionId);
+  #entryOf(runId: string): Entry {
+    const id = rootRunIdOf(runId);
     const entry: Entry = this.#entries.get(id) ?? {
       isAwaited: !this.#isCalm,
       open: new Set(),

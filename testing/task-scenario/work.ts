@@ -3,7 +3,7 @@ import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import type { Random } from '../../runtime/ports.js';
 import { t } from '../../runtime/schema/schema.js';
 import {
-  runIdOf,
+  rootRunIdOf,
   workNameOf,
   type AttemptResult,
   type NamedWork,
@@ -103,7 +103,7 @@ function nameOf({ taskId, executor }: WorkInput, named: ReadonlyMap<string, Name
   const own = workNameOf(taskId, named);
   if (named.has(own)) return own;
   const isTemplate = ({ name, work }: NamedWork): boolean =>
-    runIdOf(name) === runIdOf(own) && plainEqual(work.executor, executor);
+    rootRunIdOf(name) === rootRunIdOf(own) && plainEqual(work.executor, executor);
   return [...named.values()].find(isTemplate)?.name ?? own;
 }
 

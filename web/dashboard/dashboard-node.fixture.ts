@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { writeArchive } from '../../service/archive/runs.fixture.js';
 import { singleNodeConfig } from '../../service/config/config.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
@@ -35,7 +35,7 @@ export class DashboardNode {
   origin = '';
 
   /** Writes finished runs into the archive. Call it before `start`. */
-  archive(runs: readonly Execution[]): Promise<void> {
+  archive(runs: readonly RunRecord[]): Promise<void> {
     return writeArchive(this.#dataDirectory, runs, CLUSTER);
   }
 

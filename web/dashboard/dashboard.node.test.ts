@@ -1,6 +1,6 @@
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
 import { DashboardNode, logIn } from './dashboard-node.fixture.js';
 import { DAY_MS } from './page/format.js';
@@ -63,7 +63,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const confirm = () => page.locator('dialog [type=submit]').click();
   const listed = () => expect.poll(() => card('Results').locator('td.main a').allInnerTexts(), POLL);
-  const currentRun = async () => node.api<Execution>(`tasks/${await page.locator('.run-id').innerText()}`);
+  const currentRun = async () => node.api<RunRecord>(`tasks/${await page.locator('.run-id').innerText()}`);
 
   it("leads from the overview to last week's failure, and retries it", async () => {
     await open('');

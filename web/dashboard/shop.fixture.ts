@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { randomStream } from '../../runtime/random.js';
-import type { Execution } from '../../scheduler/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import { finishedRun } from '../../service/archive/runs.fixture.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import type { QueueDepthResponse } from '../../service/http/dashboard/queue-depth.js';
@@ -56,10 +56,10 @@ export function queueDepth(): QueueDepthResponse {
 }
 
 /** Two weeks of runs. The CRM was down two days ago, and two tasks have become slower. */
-function history(): readonly Execution[] {
+function history(): readonly RunRecord[] {
   const random = randomStream('shop');
   const nowMs = Date.now();
-  const runs: Execution[] = [];
+  const runs: RunRecord[] = [];
   for (let hoursAgo = 14 * 24; hoursAgo > 0; hoursAgo--) {
     const atMs = nowMs - hoursAgo * HOUR_MS;
     const hour = new Date(atMs).getUTCHours();

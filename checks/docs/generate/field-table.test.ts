@@ -8,8 +8,8 @@ import { fieldValues, fileNameOf, type FieldGroup, type FieldSpec } from '../../
 import { FIELDS, HASHES } from '../../../scheduler/model/fields.js';
 import { LIMITS, ROLLOUT_LIMITS } from '../../../scheduler/model/limits.js';
 import { fannedOut, type FanOut } from '../../../scheduler/model/workflow/fan-out.js';
-import { packExecution, unpackExecution } from '../../../scheduler/store/packed-execution.js';
-import { newExecution } from '../../../scheduler/model/execution/execution.js';
+import { packRun, unpackRun } from '../../../scheduler/store/packed-run.js';
+import { newRun } from '../../../scheduler/model/run/run.js';
 import {
   checkedOptions,
   cronOf,
@@ -188,7 +188,7 @@ describe.each(Object.entries<FieldGroup>(FIELDS))('%s', (groupName, group) => {
       for (const task of [...tasks, ...(usage.library ? [usage.library(valuesWith(value))] : [])]) {
         expect(findDefinitionFault(task, calendar)).toBeUndefined();
         expect(objectAt(task, usage.path)[name] ?? row.implied ?? row.default).toBe(value);
-        const execution = newExecution({
+        const record = newRun({
           executionId: 'a=1',
           task,
           generation: 0,
@@ -196,7 +196,7 @@ describe.each(Object.entries<FieldGroup>(FIELDS))('%s', (groupName, group) => {
           createdMs: 1,
           notBeforeMs: 1,
         });
-        expect(unpackExecution('a=1', packExecution(execution)!)?.execution).toEqual(execution);
+        expect(unpackRun('a=1', packRun(record)!)?.execution).toEqual(record);
       }
     }
     for (const value of invalid) {

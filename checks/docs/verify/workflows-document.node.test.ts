@@ -5,7 +5,8 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { isTerminal, type Execution, type TaskDefinition } from '../../../scheduler/index.js';
+import { isTerminal, type TaskDefinition } from '../../../scheduler/index.js';
+import type { RunRecord } from '../../../scheduler/model/index.js';
 import { readConfig } from '../../../service/config/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../../../service/node/configured-node.js';
 import { ControlClient } from '../../../service/control/control-client.js';
@@ -48,15 +49,15 @@ function shownWorkflow(change: (text: string) => string = (text) => text, id = '
   return { ...task!, schedule: { kind: 'now' } };
 }
 
-async function runToEnd(submissionId: string, task: TaskDefinition): Promise<Execution> {
+async function runToEnd(submissionId: string, task: TaskDefinition): Promise<RunRecord> {
   await expect
     .poll(async () => client.ask({ verb: 'submit', submissionId, task }), { timeout: 30_000 })
     .toMatchObject({
       type: 'accepted',
     });
-  const show = async (): Promise<Execution> => {
+  const show = async (): Promise<RunRecord> => {
     const shown = await client.ask({ verb: 'show', executionId: `${task.id}=${submissionId}` });
-    return (shown as { readonly execution: Execution }).execution;
+    return (shown as { readonly execution: RunRecord }).execution;
   };
   await expect.poll(async () => isTerminal((await show()).state), { timeout: 30_000 }).toBe(true);
   return show();

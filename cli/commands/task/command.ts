@@ -11,7 +11,7 @@ import {
 } from '../../client/flags.js';
 import type { CancelFlags } from './cancel-task.js';
 import type { PauseFlags } from './pause-task.js';
-import type { RetryFlags } from './retry-execution.js';
+import type { RetryFlags } from './retry-run.js';
 import type { LogsFlags } from './show-logs.js';
 import type { ShowFlags } from './show-task.js';
 import type { SignalFlags } from './signal-run.js';
@@ -70,8 +70,8 @@ export function registerTaskCommands(program: Command): void {
     .description("Shows a run's task and state, and the outcome of each attempt.")
     .argument('<execution>', 'the run id, as printed by `list`')
     .option('--steps <n>', 'how many of the last steps of a durable run to list', wholeNumber(1, 100_000), 50)
-    .action(async (executionId: string, flags: ShowFlags) => {
-      process.exitCode = await (await import('./show-task.js')).showTask(executionId, flags);
+    .action(async (runId: string, flags: ShowFlags) => {
+      process.exitCode = await (await import('./show-task.js')).showTask(runId, flags);
     });
   registerLogsCommand(task);
   addRunOrFilters(addNodeOptions(task.command('retry')), 'retry', ['with', 'input'])
@@ -80,12 +80,12 @@ export function registerTaskCommands(program: Command): void {
     .option('--with <file>', 'use the corrected task definition in this file')
     .option('--input <json>', "a new input for the task's function")
     .option('--from-failed-step', 'continue a durable run, keeping its recorded results and idempotency keys')
-    .action(async (executionId: string | undefined, flags: RetryFlags) => {
-      if (executionId === undefined) return changeMatching('retry', flags);
+    .action(async (runId: string | undefined, flags: RetryFlags) => {
+      if (runId === undefined) return changeMatching('retry', flags);
       const retry = flags.dryRun
         ? (await import('./preview-retry.js')).previewRetry
-        : (await import('./retry-execution.js')).retryExecution;
-      process.exitCode = await retry(executionId, flags);
+        : (await import('./retry-run.js')).retryRun;
+      process.exitCode = await retry(runId, flags);
     });
   addNodeOptions(task.command('workers'))
     .summary('list workers with their queues, labels and types of work')
@@ -118,9 +118,9 @@ function registerRunControls(task: Command): void {
     .summary('cancel a run, or all that match filters')
     .description('Cancels a run. A running attempt is aborted, but may already have had its effect.')
     .option('--force', 'end a durable run immediately, without compensating or cancelling its children')
-    .action(async (executionId: string | undefined, flags: CancelFlags) => {
-      if (executionId === undefined) return changeMatching('cancel', flags);
-      process.exitCode = await (await import('./cancel-task.js')).cancelTask(executionId, flags);
+    .action(async (runId: string | undefined, flags: CancelFlags) => {
+      if (runId === undefined) return changeMatching('cancel', flags);
+      process.exitCode = await (await import('./cancel-task.js')).cancelTask(runId, flags);
     });
 }
 

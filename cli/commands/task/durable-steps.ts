@@ -1,5 +1,4 @@
-import { stepRetryId } from '../../../scheduler/model/index.js';
-import type { Execution } from '../../../scheduler/index.js';
+import { stepRetryId, type RunRecord } from '../../../scheduler/model/index.js';
 import type { SchedulerAnswer } from '../../../scheduler/requests/index.js';
 import type { ControlRequestBody } from '../../../service/control/control-protocol.js';
 import type { StepSummary } from '../../../service/journal/describe-journal.js';
@@ -11,15 +10,15 @@ import type { NodeClient, Result } from '../../client/with-node.js';
 
 const DETAIL_LENGTH = 80;
 
-export function fetchSteps(client: NodeClient, executionId: string): Promise<RunSteps | string> {
+export function fetchSteps(client: NodeClient, runId: string): Promise<RunSteps | string> {
   return readSteps(
     ({ type: verb, ...fields }) => client.ask({ verb, ...fields } as ControlRequestBody) as Promise<SchedulerAnswer>,
-    executionId,
+    runId,
   );
 }
 
 /** Finds the run that retries `run` from its failed step. */
-export async function fetchRetry(client: NodeClient, run: Execution): Promise<Execution | null> {
+export async function fetchRetry(client: NodeClient, run: RunRecord): Promise<RunRecord | null> {
   if (run.task.durable !== true || run.state !== 'FAILED') return null;
   return ((await client.ask({ verb: 'show', executionId: stepRetryId(run) })) as Result<'shown'>).execution;
 }

@@ -1,7 +1,7 @@
 import {
   isTerminal,
   reasonOf as whyEnded,
-  type Execution,
+  type RunRecord,
   type TaskDefinition,
 } from '../../../scheduler/model/index.js';
 import { placeInList, type PlaceInList } from '../../../scheduler/requests/index.js';
@@ -67,14 +67,14 @@ function printList(
   heldBack: ReadonlyMap<string, string>,
 ): void {
   const heads = ['EXECUTION', 'STATE', 'ATTEMPT', 'WORKER', 'CREATED', 'ENDED', 'REASON'];
-  const rows = [...open, ...done].map((execution) => [
-    execution.executionId,
-    colouredState(output, execution),
-    String(execution.attempt),
-    execution.claim?.worker ?? execution.history.at(-1)?.worker ?? '',
-    formatTime(output, execution.createdMs),
-    isTerminal(execution.state) ? formatTime(output, execution.finishedMs) : '',
-    heldBack.get(execution.executionId) ?? [dueOf(execution), reasonOf(output, execution)].filter(Boolean).join('; '),
+  const rows = [...open, ...done].map((run) => [
+    run.executionId,
+    colouredState(output, run),
+    String(run.attempt),
+    run.claim?.worker ?? run.history.at(-1)?.worker ?? '',
+    formatTime(output, run.createdMs),
+    isTerminal(run.state) ? formatTime(output, run.finishedMs) : '',
+    heldBack.get(run.executionId) ?? [dueOf(run), reasonOf(output, run)].filter(Boolean).join('; '),
   ]);
   output.print(renderTable(output, heads, rows, [2]));
   if (next !== undefined) output.note(`next page: --before ${formatPlace(next)}`);
@@ -94,7 +94,7 @@ export function formatPlace({ executionId, atMs }: PlaceInList): string {
 }
 
 /** Describes when a pending run is due, if that is in the future. */
-export function dueOf({ state, notBeforeMs }: Execution): string | undefined {
+export function dueOf({ state, notBeforeMs }: RunRecord): string | undefined {
   return state === 'PENDING' && notBeforeMs > Date.now() ? `due at ${new Date(notBeforeMs).toISOString()}` : undefined;
 }
 
@@ -106,7 +106,7 @@ export function formatTime(output: Output, atMs: number): string {
 const REASON_WIDTH = 60;
 
 /** Why the last attempt did not succeed, on one line. */
-function reasonOf(output: Output, { history }: Execution): string {
+function reasonOf(output: Output, { history }: RunRecord): string {
   const last = history.at(-1);
   return last === undefined ? '' : formatReason(output, whyEnded(last));
 }
@@ -116,7 +116,7 @@ export function formatReason(output: Output, text: string): string {
   return output.isTerminal && reason.length > REASON_WIDTH ? `${reason.slice(0, REASON_WIDTH - 1)}…` : reason;
 }
 
-export function colouredState({ colours }: Output, { state }: Execution): string {
+export function colouredState({ colours }: Output, { state }: RunRecord): string {
   if (state === 'SUCCEEDED') return colours.green(state);
   if (state === 'FAILED') return colours.red(state);
   return state === 'RUNNING' ? colours.cyan(state) : state === 'CANCELLED' ? colours.yellow(state) : state;

@@ -4,7 +4,7 @@ import { formatCount, renderTable, type Output } from '../../../terminal/output.
 import { UsageError } from '../../../terminal/usage-error.js';
 import { stripControls } from '../../client/format.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
-import type { RetryFlags } from './retry-execution.js';
+import type { RetryFlags } from './retry-run.js';
 
 /** Returns the exit code. */
 export function previewRetry(runId: string, flags: RetryFlags): Promise<number> {

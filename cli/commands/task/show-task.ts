@@ -1,5 +1,5 @@
-import { isFullTaskId, reasonOf, waitOf } from '../../../scheduler/model/index.js';
-import type { Attempt, Execution } from '../../../scheduler/index.js';
+import { isFullTaskId, reasonOf, waitOf, type RunRecord } from '../../../scheduler/model/index.js';
+import type { Attempt } from '../../../scheduler/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
@@ -18,22 +18,22 @@ export interface ShowFlags extends TaskFlags {
 /** Returns the exit code. */
 export async function showTask(executionId: string, flags: ShowFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
-    const read = execution?.task.durable === true ? await fetchSteps(client, executionId) : undefined;
+    const { execution: run } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
+    const read = run?.task.durable === true ? await fetchSteps(client, executionId) : undefined;
     if (typeof read === 'string') output.note(stripControls(read));
     const steps = typeof read === 'string' ? undefined : read;
     if (flags.json === true) {
-      const durable = execution && steps && { wait: waitOf(execution) ?? null, ...steps };
-      output.print(JSON.stringify(durable ? { ...execution, durable } : execution, null, 2));
-    } else if (execution !== null) {
-      const heldBack = await heldBackReasons(client, [execution]);
-      printExecution(output, execution, heldBack.get(executionId) ?? dueOf(execution));
+      const durable = run && steps && { wait: waitOf(run) ?? null, ...steps };
+      output.print(JSON.stringify(durable ? { ...run, durable } : run, null, 2));
+    } else if (run !== null) {
+      const heldBack = await heldBackReasons(client, [run]);
+      printRun(output, run, heldBack.get(executionId) ?? dueOf(run));
       if (steps !== undefined) printSteps(output, steps, flags.steps);
-      const retry = await fetchRetry(client, execution);
+      const retry = await fetchRetry(client, run);
       if (retry !== null)
         output.print(`  retried from its failed step as ${retry.executionId}  ${colouredState(output, retry)}`);
     }
-    if (execution !== null) return EXIT.fine;
+    if (run !== null) return EXIT.fine;
     // If the argument looks like a task id instead of a run id, suggest listing that task's runs.
     const list = isFullTaskId(executionId) ? `orrery task list --task ${executionId}` : 'orrery task list';
     output.note(`no run with the id ${executionId}. Use "${list}" to see the run ids.`);
@@ -41,29 +41,28 @@ export async function showTask(executionId: string, flags: ShowFlags): Promise<n
   });
 }
 
-function printExecution(output: Output, execution: Execution, heldBack: string | undefined): void {
-  const { executionId, task, history, result } = execution;
-  output.print(`${executionId}  ${colouredState(output, execution)}`);
-  if (isRememberedKey(execution)) {
-    if (execution.reason !== undefined) output.print(`  reason: ${stripControls(execution.reason)}`);
+function printRun(output: Output, run: RunRecord, heldBack: string | undefined): void {
+  const { executionId, task, history, result } = run;
+  output.print(`${executionId}  ${colouredState(output, run)}`);
+  if (isRememberedKey(run)) {
+    if (run.reason !== undefined) output.print(`  reason: ${stripControls(run.reason)}`);
     return output.print(
       '  the history of this run has expired; only its key is kept, so that a duplicate submission does not run again',
     );
   }
-  output.print(`  task ${task.id}: ${formatWork(inItsVersion(execution).task.executor)}`);
-  if (execution.versions !== undefined) output.print(`  version of each attempt: ${execution.versions.join(', ')}`);
-  if (execution.parent !== undefined)
-    output.print(`  started by step ${stripControls(execution.parent.step)} of ${execution.parent.executionId}`);
-  if (task.durable === true && execution.undo !== undefined) output.print(`  compensation: ${execution.undo.state}`);
-  if (execution.snooze !== undefined && task.durable !== true)
-    output.print(`  snoozes: ${execution.snooze.count}, the last at ${new Date(execution.snooze.atMs).toISOString()}`);
+  output.print(`  task ${task.id}: ${formatWork(inItsVersion(run).task.executor)}`);
+  if (run.versions !== undefined) output.print(`  version of each attempt: ${run.versions.join(', ')}`);
+  if (run.parent !== undefined)
+    output.print(`  started by step ${stripControls(run.parent.step)} of ${run.parent.executionId}`);
+  if (task.durable === true && run.undo !== undefined) output.print(`  compensation: ${run.undo.state}`);
+  if (run.snooze !== undefined && task.durable !== true)
+    output.print(`  snoozes: ${run.snooze.count}, the last at ${new Date(run.snooze.atMs).toISOString()}`);
   if (task.priority !== undefined) output.print(`  priority ${task.priority}`);
   if (task.route !== undefined) output.print(`  route ${stripControls(JSON.stringify(task.route))}`);
   if (heldBack !== undefined) output.print(`  ${heldBack}`);
   if (task.executor.kind === 'workflow') output.print(`  to see its steps: orrery workflow show ${executionId}`);
-  else if (execution.claim !== null)
-    output.print(`  attempt ${execution.attempt} is running on ${execution.claim.worker}`);
-  if (execution.progress !== undefined) output.print(`  ${formatProgress(execution.progress)}`);
+  else if (run.claim !== null) output.print(`  attempt ${run.attempt} is running on ${run.claim.worker}`);
+  if (run.progress !== undefined) output.print(`  ${formatProgress(run.progress)}`);
   const row = (a: Attempt): readonly string[] => [
     String(a.attempt),
     a.worker,

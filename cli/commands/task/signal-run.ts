@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { dedupedExecutionId, isFullTaskId, storedKey } from '../../../scheduler/model/index.js';
+import { dedupedRunId, isFullTaskId, storedKey } from '../../../scheduler/model/index.js';
 import type { Signal } from '../../../scheduler/requests/index.js';
 import type { ControlRequestBody } from '../../../service/control/control-protocol.js';
 import { EXIT } from '../../../terminal/exit-code.js';
@@ -41,7 +41,7 @@ function requestOf(id: string, name: string, { payload, key, runKey, submit }: S
   const signal: Signal = { id: randomUUID(), name, value, ...(key !== undefined && { key }) };
   const dedupeKey = runKey && storedKey(runKey);
   if (submit === undefined)
-    return { verb: 'signal', executionId: dedupeKey === undefined ? id : dedupedExecutionId(id, dedupeKey), signal };
+    return { verb: 'signal', executionId: dedupeKey === undefined ? id : dedupedRunId(id, dedupeKey), signal };
   const task = { ...taskInFile('--submit', submit, id), ...(dedupeKey !== undefined && { dedupeKey }) };
   return { verb: 'submit', submissionId: signal.id, task, signal, keepsSchedule: true };
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { namespaceValue, addNodeOptions, stateOption, type ListFlags, type TaskFlags } from '../../client/flags.js';
-import type { RetryFlags } from '../task/retry-execution.js';
+import type { RetryFlags } from '../task/retry-run.js';
 import { addSearchOptions } from '../../client/search-options.js';
 
 const EXAMPLES = `
@@ -46,6 +46,6 @@ export function registerWorkflowCommands(program: Command): void {
     .argument('<run>', 'the id of a failed or cancelled run')
     .option('--with <file>', 'use the corrected workflow definition in this file')
     .action(async (runId: string, flags: RetryFlags) => {
-      process.exitCode = await (await import('../task/retry-execution.js')).retryExecution(runId, flags);
+      process.exitCode = await (await import('../task/retry-run.js')).retryRun(runId, flags);
     });
 }

@@ -1,14 +1,14 @@
 import { plainEqual } from '../../../protocols/store/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { stepsIn, type Step, type StepRun } from '../../../scheduler/model/index.js';
-import type { Execution, TaskDefinition } from '../../../scheduler/index.js';
+import { stepsIn, type Step, type StepRun, type RunRecord } from '../../../scheduler/model/index.js';
+import type { TaskDefinition } from '../../../scheduler/index.js';
 import { stepsToRetry } from '../../../scheduler/workflows/index.js';
 
 /**
  * Retrying a workflow does not rerun the steps that already succeeded. If the user changed such a step in `corrected`,
  * the change has no effect. Returns the names of those steps, so that the CLI can warn about them.
  */
-export function keptDespiteChanges({ task, steps = [] }: Execution, corrected: TaskDefinition): readonly string[] {
+export function keptDespiteChanges({ task, steps = [] }: RunRecord, corrected: TaskDefinition): readonly string[] {
   return [...new Set(among(stepsToRetry(corrected, steps, task), stepsIn(corrected), stepsIn(task)))];
 }
 

@@ -1,4 +1,4 @@
-import { isTerminal, reasonOf, type Execution } from '../../../scheduler/model/index.js';
+import { isTerminal, reasonOf, type RunRecord } from '../../../scheduler/model/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';
@@ -31,7 +31,7 @@ export async function listWorkflows(flags: ListFlags): Promise<number> {
 }
 
 /** Formats the number of succeeded steps, such as `2/5`. */
-function stepsDone({ task, steps = [] }: Execution): string {
+function stepsDone({ task, steps = [] }: RunRecord): string {
   const count = task.executor.kind === 'workflow' ? task.executor.steps.length : 0;
   return `${steps.filter(({ state }) => state === 'SUCCEEDED').length}/${count}`;
 }

@@ -1,5 +1,4 @@
-import { reasonOf, stepsIn } from '../../../scheduler/model/index.js';
-import type { Execution } from '../../../scheduler/index.js';
+import { reasonOf, stepsIn, type RunRecord } from '../../../scheduler/model/index.js';
 import { stepsOf } from '../../../service/client/workflow-steps.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
@@ -25,16 +24,15 @@ const STEPS_QUERIED_MAX = 50;
 /** Returns the exit code. */
 export async function showWorkflow(runId: string, flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const { execution } = (await client.ask({ verb: 'show', executionId: runId })) as Result<'shown'>;
-    const isRun = execution?.task.executor.kind === 'workflow';
-    if (execution !== null && isRun) {
-      if (flags.json === true) output.print(JSON.stringify({ ...execution, steps: stepsOf(execution) }, null, 2));
-      else printRun(output, execution, await readRows(client, execution));
+    const { execution: run } = (await client.ask({ verb: 'show', executionId: runId })) as Result<'shown'>;
+    const isRun = run?.task.executor.kind === 'workflow';
+    if (run !== null && isRun) {
+      if (flags.json === true) output.print(JSON.stringify({ ...run, steps: stepsOf(run) }, null, 2));
+      else printRun(output, run, await readRows(client, run));
       return EXIT.fine;
     }
     if (flags.json === true) output.print('null');
-    const seeElse =
-      execution === null ? 'Use "orrery workflow list" to see the run ids.' : 'Use "orrery task show" instead.';
+    const seeElse = run === null ? 'Use "orrery workflow list" to see the run ids.' : 'Use "orrery task show" instead.';
     output.note(`${runId} is not a workflow run. ${seeElse}`);
     return REFUSED;
   });
@@ -44,18 +42,18 @@ export async function showWorkflow(runId: string, flags: TaskFlags): Promise<num
  * Builds one table row per workflow step. A step counts as RUNNING even while it is still queued. The REASON column
  * then says what the step is waiting for.
  */
-async function readRows(client: NodeClient, run: Execution): Promise<readonly Row[]> {
+async function readRows(client: NodeClient, run: RunRecord): Promise<readonly Row[]> {
   const rows = rowsOfSteps(run.executionId, stepsIn(run.task), stepsOf(run));
   const running = rows
     .filter(({ STATE, EXECUTION }) => STATE === 'RUNNING' && EXECUTION !== '')
     .slice(0, STEPS_QUERIED_MAX);
   const shown = await Promise.all(running.map((row) => client.ask({ verb: 'show', executionId: row.EXECUTION })));
-  const executions = shown.flatMap((result) => (result as Result<'shown'>).execution ?? []);
-  const heldBack = await heldBackReasons(client, executions);
+  const runs = shown.flatMap((result) => (result as Result<'shown'>).execution ?? []);
+  const heldBack = await heldBackReasons(client, runs);
   return rows.map((row) => ({ ...row, REASON: row.REASON || (heldBack.get(row.EXECUTION) ?? '') }));
 }
 
-function printRun(output: Output, run: Execution, rows: readonly Row[]): void {
+function printRun(output: Output, run: RunRecord, rows: readonly Row[]): void {
   const { executionId, history } = run;
   const undo = run.undo === undefined ? '' : `, ${UNDO_WORDS[run.undo.state]}`;
   output.print(`${executionId}  ${colouredState(output, run)}${undo}`);

@@ -1,6 +1,6 @@
 import {
   definitionsBelow,
-  stepExecutionId,
+  stepRunId,
   type Branch,
   type Step,
   type StepRun,
@@ -42,7 +42,7 @@ export function rowsOfSteps(runId: string, definitions: readonly Step[], steps: 
       EXECUTION: executionId,
     };
     if (definition === undefined) return [row];
-    const stepId = stepExecutionId(runId, id);
+    const stepId = stepRunId(runId, id);
     return [row, ...rowsBelow(stepId, definition, step), ...indented(rowsOfElements(stepId, definition, step))];
   });
 }
@@ -55,11 +55,11 @@ function rowsOfElements(stepId: string, definition: Step, { elements = [] }: Ste
   const notable = [...elements.entries()].filter(([, element]) => needsAttention(element));
   notable.sort(([, left], [, right]) => byUrgency(left, right));
   return notable.slice(0, ELEMENTS_SHOWN).flatMap(([index, element]) => {
-    const id = stepExecutionId(stepId, String(index + 1));
+    const id = stepRunId(stepId, String(index + 1));
     const note = element.state === 'RUNNING' && element.awaitedUntilMs !== undefined ? 'its worker is gone' : '';
     const row = rowOf(nameOfElement(definition, elements, index), element, note);
-    const hasExecution = definition.executor.kind !== 'workflow' && element.state !== 'SKIPPED';
-    return [{ ...row, EXECUTION: hasExecution ? id : '' }, ...rowsBelow(id, definition, element)];
+    const hasRun = definition.executor.kind !== 'workflow' && element.state !== 'SKIPPED';
+    return [{ ...row, EXECUTION: hasRun ? id : '' }, ...rowsBelow(id, definition, element)];
   });
 }
 

@@ -4,7 +4,7 @@ import type { Series, TaskStatsList } from '../../../service/http/api/history-ro
 import type { Search } from '../programs/host/calls.js';
 import type { ValueOf } from '../programs/user/hosts.js';
 import { groupBy, type Attempt, type History } from './history.js';
-import type { Execution } from '../../../scheduler/model/index.js';
+import type { RunRecord } from '../../../scheduler/model/index.js';
 import type { Excuses } from '../../exemptions.js';
 import { itemAt, lastOf, required } from '../../required.js';
 
@@ -109,7 +109,7 @@ export function* statisticsAreTrue(history: History, excuses: Excuses): Iterable
 export function* creationsAreTrue(history: History): Iterable<string> {
   for (const { id, options } of history.jobs) {
     const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
-    for (const { executionId, createdMs, task } of bodiesOf<Execution>(history, id, 'record')) {
+    for (const { executionId, createdMs, task } of bodiesOf<RunRecord>(history, id, 'record')) {
       // A receipt has no creation time.
       if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < itemAt(calls, 0).startMs)
         yield `${id} was created by a call that promised to have had no effect`;

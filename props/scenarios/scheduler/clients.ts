@@ -3,7 +3,7 @@ import type { Scenario, Setup } from '../../../sim/index.js';
 import { simulatedProperties } from '../../scheduler/index.js';
 import { withListProperties } from '../../scheduler/clients/listings.js';
 import { withResponseProperties } from '../../scheduler/clients/responses.js';
-import { executionCancelled, submissionDeduplicated } from '../../scheduler/reachability.js';
+import { runCancelled, submissionDeduplicated } from '../../scheduler/reachability.js';
 import { drawCommands, drawQueries, type Cluster } from '../../scheduler/workloads/client-workload.js';
 import { oneIn, sometimes } from '../../scheduler/workloads/draws.js';
 import { drawAdministration, RESTART_AFTER_SHUTDOWN, withNodeAdmin } from '../../scheduler/workloads/node-admin.js';
@@ -74,7 +74,7 @@ export const schedulerClientsScenario: Scenario = onAnyCoordinator({
     const ofWork = withWorkerProperties({ ...usual, always }, isLinearizable);
     return {
       ...withListProperties(withResponseProperties(ofWork, isLinearizable), isLinearizable),
-      sometimes: { 'execution-cancelled': executionCancelled, 'submission-deduplicated': submissionDeduplicated },
+      sometimes: { 'execution-cancelled': runCancelled, 'submission-deduplicated': submissionDeduplicated },
     };
   },
 });

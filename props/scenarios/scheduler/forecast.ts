@@ -1,7 +1,7 @@
 import type { Random } from '../../../runtime/ports.js';
 import type { ScheduleForecast } from '../../../scheduler/forecast/index.js';
 import type { TickRecorded } from '../../../scheduler/index.js';
-import { runIdOf } from '../../../scheduler/model/index.js';
+import { rootRunIdOf } from '../../../scheduler/model/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
 import { scenario, type Monitor, type Scenario, type Setup, type Shared } from '../../../sim/index.js';
 import { firstViolation, RunLog } from '../../scheduler/run-log.js';
@@ -45,7 +45,7 @@ function setup(random: Random): Setup {
 
 function findDifference(expected: ScheduleForecast, ticks: readonly TickRecorded[], log: RunLog): string | undefined {
   const ends = ticks.flatMap(({ executionId }) => log.get(executionId)?.states.at(-1) ?? []);
-  const works = log.all().filter(({ executionId }) => runIdOf(executionId).startsWith(`${expected.task}@`));
+  const works = log.all().filter(({ executionId }) => rootRunIdOf(executionId).startsWith(`${expected.task}@`));
   const waitsMs = works.flatMap(({ states, works: ofRun }) =>
     ofRun.map(({ input, startedMs }) => {
       const { notBeforeMs } = states.find(({ attempt }) => attempt === input.attempt)!;

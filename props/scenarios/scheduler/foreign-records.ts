@@ -24,7 +24,7 @@ import { watching } from '../../watching.js';
 import { onAnyCoordinator, withOptions, withParams } from './any-coordinator.js';
 
 const USE_CALENDAR: readonly string[] = Object.freeze(['planner', 'auditor', SCHEDULER_ACTOR]);
-const HISTORY: readonly string[] = Object.freeze([KEYS.schedules, KEYS.ticks, KEYS.doneExecutions]);
+const HISTORY: readonly string[] = Object.freeze([KEYS.schedules, KEYS.ticks, KEYS.doneRuns]);
 
 function schedule(id: string, timeZone: string): TaskDefinition {
   const policies = { misfire: 'skip', misfireGraceMs: 2_000, overlap: 'allow' } as const;

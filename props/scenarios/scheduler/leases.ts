@@ -3,7 +3,7 @@ import { DEFAULT_LEASE_MS, LIMITS } from '../../../scheduler/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
 import type { Monitor, PlannedFault, Scenario, Setup } from '../../../sim/index.js';
 import { simulatedProperties, SINK_NODE } from '../../scheduler/index.js';
-import { executionReaped } from '../../scheduler/reachability.js';
+import { runReaped } from '../../scheduler/reachability.js';
 import { requester, type Cluster } from '../../scheduler/workloads/client-workload.js';
 import { task } from '../../scheduler/workloads/tasks/default-tasks.js';
 import { oneIn, pickSome } from '../../scheduler/workloads/draws.js';
@@ -101,7 +101,7 @@ export const schedulerLeasesScenario: Scenario = onAnyCoordinator({
     return {
       always: { ...always, 'long-leases-are-honoured': longLeasesAreHonoured },
       eventually,
-      sometimes: { 'execution-reaped': executionReaped },
+      sometimes: { 'execution-reaped': runReaped },
     };
   },
 });

@@ -86,7 +86,7 @@ function flowScenario(coordinator: Coordinator['name']): Scenario {
         sometimes: {
           'attempt-retried': reachability.attemptRetried,
           'dispatcher-changed': reachability.dispatcherChanged,
-          'execution-cancelled': reachability.executionCancelled,
+          'execution-cancelled': reachability.runCancelled,
           'submission-deduplicated': reachability.submissionDeduplicated,
           'worker-died-holding-task': reachability.workerDiedHoldingTask,
         },

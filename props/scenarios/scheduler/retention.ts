@@ -3,10 +3,10 @@ import type { Properties, Scenario, Setup } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
 import { historyKeepsToItsBounds } from '../../scheduler/retention/bounds.js';
 import { effectAtMostOnce } from '../../scheduler/effects.js';
-import { recordsReadable } from '../../scheduler/executions.js';
+import { recordsReadable } from '../../scheduler/runs.js';
 import { whileHistoryKeeps } from '../../scheduler/retention/recreated-runs.js';
 import { withListProperties } from '../../scheduler/clients/listings.js';
-import { executionsHaveOnePlace } from '../../scheduler/places.js';
+import { runsHaveOnePlace } from '../../scheduler/places.js';
 import { withResponseProperties } from '../../scheduler/clients/responses.js';
 import { withRetentionProperties } from '../../scheduler/retention/retention.js';
 import { drawQueries } from '../../scheduler/workloads/client-workload.js';
@@ -31,7 +31,7 @@ function properties({ consistency }: Guarantees): Properties {
       'records-readable': recordsReadable,
     },
     eventually: isLinearizable
-      ? { 'history-keeps-to-its-bounds': historyKeepsToItsBounds, 'executions-have-one-place': executionsHaveOnePlace }
+      ? { 'history-keeps-to-its-bounds': historyKeepsToItsBounds, 'executions-have-one-place': runsHaveOnePlace }
       : {},
     sometimes: { 'key-remembered': () => watching(['execution-changed'], ({ notBeforeMs }) => notBeforeMs === 0) },
   });
@@ -82,7 +82,7 @@ export const schedulerCapacityScenario: Scenario = onAnyCoordinator({
   properties: () => ({
     ...CAPACITY_PROPERTIES,
     always: { ...CAPACITY_PROPERTIES.always, 'records-readable': recordsReadable },
-    eventually: { ...CAPACITY_PROPERTIES.eventually, 'executions-have-one-place': executionsHaveOnePlace },
+    eventually: { ...CAPACITY_PROPERTIES.eventually, 'executions-have-one-place': runsHaveOnePlace },
   }),
   simulateWork: simulatePayloadWork,
 });

@@ -1,13 +1,7 @@
 import { plainEqual } from '../../../protocols/store/index.js';
-import {
-  isTerminal,
-  type Execution,
-  type Quota,
-  type SchedulerAnswer,
-  type TickRecorded,
-} from '../../../scheduler/index.js';
+import { isTerminal, type Quota, type SchedulerAnswer, type TickRecorded } from '../../../scheduler/index.js';
 import type { ListQuery } from '../../../scheduler/requests/index.js';
-import { runIdOf } from '../../../scheduler/model/index.js';
+import { rootRunIdOf, type RunRecord } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';
@@ -38,7 +32,7 @@ function matches({ task, namespace, workflows }: ListQuery, taskId: string, isWo
  * Checks the sort order of a list. RUNNING runs come first, newest first. Waiting runs follow, ordered by due time.
  * Finished runs are listed newest first.
  */
-function isOutOfOrder(earlier: Execution, later: Execution): boolean {
+function isOutOfOrder(earlier: RunRecord, later: RunRecord): boolean {
   if (isTerminal(earlier.state)) return earlier.finishedMs < later.finishedMs;
   if (earlier.state !== later.state) return earlier.state === 'PENDING';
   return earlier.state === 'PENDING' ? earlier.notBeforeMs > later.notBeforeMs : earlier.createdMs < later.createdMs;
@@ -77,7 +71,7 @@ function mustBeListed(
 ): boolean {
   const known = stateBefore(run, askedMs);
   if (known === undefined || mayBeRemoved(run, answeredMs, evidence)) return false;
-  const isRun = runIdOf(run.executionId) === run.executionId;
+  const isRun = rootRunIdOf(run.executionId) === run.executionId;
   const isWorkflow =
     request.workflows === true && isRun && tasksOf(evidence.setup).get(known.taskId)?.executor.kind === 'workflow';
   if (!matches(request, known.taskId, isWorkflow)) return false;

@@ -1,13 +1,13 @@
 import { plainEqual } from '../../../protocols/store/index.js';
 import { isPlain } from '../../../runtime/schema/data.js';
-import { isTerminal, LIMITS, submittedExecutionId, type Execution } from '../../../scheduler/index.js';
+import { isTerminal, LIMITS } from '../../../scheduler/index.js';
 import type { Properties } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
 import { ofEachOperation, ofEachResponse, wasRefused, type Evidence, type Operation } from './operation-log.js';
 import { keysLastTheirTime, keysLastWhileOpen } from './reusable-keys.js';
 import { clockErrorMs, firstViolation, stateBefore, type LoggedRun } from '../run-log.js';
 import { TRACEPARENT } from '../workloads/client-workload.js';
-import { whyNotKept } from '../../../scheduler/model/index.js';
+import { whyNotKept, submittedRunId, type RunRecord } from '../../../scheduler/model/index.js';
 
 /** A result with more characters than this may be too large to be stored together with the task's definition. */
 const ALWAYS_KEPT_LENGTH = 100_000;
@@ -29,7 +29,7 @@ const refusedSubmissionsNeverRun = ofEachOperation((operation, { runs, operation
   const { request } = operation;
   if (request.type !== 'submit' || !wasRefused(operation)) return undefined;
   if (!operations.every((other) => !isSameSubmission(operation, other) || wasRefused(other))) return undefined;
-  const run = runs.get(submittedExecutionId(request.task.id, request.submissionId));
+  const run = runs.get(submittedRunId(request.task.id, request.submissionId));
   return run && `was refused with ${JSON.stringify(operation.answers[0])}, but ${run.executionId} exists`;
 });
 
@@ -41,7 +41,7 @@ const duplicatesAreReported = ofEachResponse('submit', (operation, { runs, opera
   const { request, answers } = operation;
   const [answer] = answers;
   if (answer?.type !== 'accepted' || answer.executionId === '' || runs.wasReused(answer.executionId)) return undefined;
-  const own = submittedExecutionId(request.task.id, request.submissionId);
+  const own = submittedRunId(request.task.id, request.submissionId);
   if (request.task.dedupeKey === '' && answer.executionId !== own) return `returned ${answer.executionId}`;
   const created = ({ answers: [other] }: Operation): boolean =>
     other?.type === 'accepted' && other.executionId === answer.executionId && !other.isDuplicate;
@@ -101,12 +101,12 @@ export function mayBeRemoved(run: LoggedRun, atMs: number, { setup, runs }: Evid
 }
 
 /** Returns a number that increases with each state transition of a run, so that two states can be ordered. */
-function progressOf({ state, attempt }: Pick<Execution, 'state' | 'attempt'>): number {
+function progressOf({ state, attempt }: Pick<RunRecord, 'state' | 'attempt'>): number {
   return isTerminal(state) ? Infinity : 2 * attempt + Number(state === 'PENDING');
 }
 
 /** Compares a run as shown in an API response with the store's history and with the attempts that actually ran. */
-export function findMisreported(shown: Execution, askedMs: number, { runs }: Evidence): string | undefined {
+export function findMisreported(shown: RunRecord, askedMs: number, { runs }: Evidence): string | undefined {
   const { executionId, state, attempt, history, result } = shown;
   const run = runs.get(executionId);
   const known = stateBefore(run, askedMs);
@@ -140,10 +140,10 @@ const runsAreShownAsTheyRan = ofEachResponse(
   'show',
   ({ request, askedMs, answeredMs, answers: [answer] }, evidence) => {
     if (answer?.type !== 'shown') return `got ${answer?.type}`;
-    const { execution } = answer;
-    if (execution !== null && execution.executionId !== request.executionId) return `shows ${execution.executionId}`;
+    const { execution: record } = answer;
+    if (record !== null && record.executionId !== request.executionId) return `shows ${record.executionId}`;
     // After a run is removed, only its dedupe key may remain.
-    if (execution !== null && execution.createdMs > 0) return findMisreported(execution, askedMs, evidence);
+    if (record !== null && record.createdMs > 0) return findMisreported(record, askedMs, evidence);
     const run = evidence.runs.get(request.executionId);
     const known = stateBefore(run, askedMs);
     return known === undefined || mayBeRemoved(run!, answeredMs, evidence)

@@ -123,8 +123,8 @@ export function ofEachRun(check: (run: ScriptedRun, evidence: Evidence) => strin
 }
 
 /** The run's script. It is empty if no attempt has started. */
-export function scriptOf(executionId: string, log: RunLog): readonly Instruction[] {
-  const { works = [], snoozes = [] } = log.get(executionId) ?? {};
+export function scriptOf(runId: string, log: RunLog): readonly Instruction[] {
+  const { works = [], snoozes = [] } = log.get(runId) ?? {};
   const executor = [...works, ...snoozes].map(({ input }) => withExpandedInput(input).executor)[0];
   return executor?.kind === 'function' ? (executor.input as readonly Instruction[]) : [];
 }

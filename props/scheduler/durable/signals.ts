@@ -2,7 +2,7 @@ import { DURABLE_LIMITS } from '../../../scheduler/durable/index.js';
 import { isTerminal } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor, Setup } from '../../../sim/index.js';
-import { submissionIsOneExecution } from '../effects.js';
+import { submissionIsOneRun } from '../effects.js';
 import { factOf } from '../facts.js';
 import { clockErrorMs, firstViolation } from '../run-log.js';
 import { submissionsOf, tasksOf } from '../workloads/workload.js';
@@ -92,7 +92,7 @@ export const unreadSignalsAreHandled = ofEachRun(
  * creates count, and `signalsArriveOnce` checks the rest.
  */
 export function submissionCreatesOneRun(setup: Setup): Monitor {
-  const [tasks, monitor] = [tasksOf(setup), submissionIsOneExecution()];
+  const [tasks, monitor] = [tasksOf(setup), submissionIsOneRun()];
   return {
     ...monitor,
     observe(record) {

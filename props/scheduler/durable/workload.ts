@@ -1,6 +1,6 @@
 import type { Random } from '../../../runtime/ports.js';
 import type { SchedulerRequest, TaskDefinition } from '../../../scheduler/index.js';
-import { dedupedExecutionId, executionIdOf, LIMITS, qualified } from '../../../scheduler/model/index.js';
+import { dedupedRunId, runIdOfSubmission, LIMITS, qualified } from '../../../scheduler/model/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
 import type { WorkItem } from '../../../sim/index.js';
 import { oneIn } from '../workloads/draws.js';
@@ -57,7 +57,7 @@ function drawRun(random: Random, id: string, n: number): readonly WorkItem[] {
   const script = drawScript(random, id, true);
   const keyed = oneIn(random, 3) && { dedupeKey: 'k' };
   const definition = { ...scriptedTask(random, id, script), ...keyed };
-  const executionId = executionIdOf(definition, `s${n}`);
+  const executionId = runIdOfSubmission(definition, `s${n}`);
   const rounds = script.some(({ op }) => op === 'continue') ? 2 : 1;
   const waits = rounds * script.filter(({ op }) => op === 'receive').length;
   const items = drawSignals(random, n, waits)
@@ -76,7 +76,7 @@ function drawMailbox(random: Random, id: string, n: number): readonly WorkItem[]
   const receive = { op: 'receive', timeoutMs: 0 } as const;
   const script = [receive, receive, { op: 'step', ms: pickOne(random, [0, 50, 300]) }] as const;
   const definition = { ...scriptedTask(random, id, script), dedupeKey: 'k', dedupeWhileOpen: true };
-  const executionId = dedupedExecutionId(id, 'k');
+  const executionId = dedupedRunId(id, 'k');
   const spanMs = pickOne(random, [5, 500, 2_000]);
   return drawSignals(random, n, 8).flatMap((signal) => {
     const submit = { type: 'submit', submissionId: signal.id, task: definition, signal } as const;
@@ -103,9 +103,9 @@ function drawRetriedRun(random: Random, id: string, n: number): readonly WorkIte
   ] as const;
   const keyed = oneIn(random, 2) && { dedupeKey: 'k', dedupeWhileOpen: oneIn(random, 2) };
   const definition = { ...scriptedTask(random, id, script), ...keyed };
-  const runId = executionIdOf(definition, `s${n}`);
+  const runId = runIdOfSubmission(definition, `s${n}`);
   const signals = drawSignals(random, n, 4).map((signal, m) => {
-    const executionId = keyed && oneIn(random, 2) ? dedupedExecutionId(id, 'k') : runId;
+    const executionId = keyed && oneIn(random, 2) ? dedupedRunId(id, 'k') : runId;
     const atMs = random.between(0, m < 3 ? 100 : 3_000);
     return request(atMs, executionId, { type: 'signal', executionId, signal }, ['unknown-run', 'ended']);
   });
@@ -128,7 +128,7 @@ function drawCancelledFanOut(random: Random, id: string, n: number): readonly Wo
     { op: 'step', ms: 0 },
     { op: 'fan-out', tasks },
   ]);
-  const executionId = executionIdOf(definition, `s${n}`);
+  const executionId = runIdOfSubmission(definition, `s${n}`);
   return [submission(n, definition), request(random.between(0, 3_000), executionId, { type: 'cancel', executionId })];
 }
 
@@ -138,7 +138,7 @@ function drawSignalBurst(random: Random, id: string, n: number): readonly WorkIt
   const rest = Array.from({ length: random.between(6, 9) }, () => receive);
   // After the sleep, a new attempt reads the whole inbox.
   const definition = scriptedTask(random, id, [receive, { op: 'sleep', ms: pickOne(random, [0, 300, 300]) }, ...rest]);
-  const executionId = executionIdOf(definition, `s${n}`);
+  const executionId = runIdOfSubmission(definition, `s${n}`);
   const atMs = random.between(1_000, 3_000);
   const signals = drawSignals(random, n, 10).map((signal) =>
     request(atMs + random.between(0, 3), executionId, { type: 'signal', executionId, signal }),

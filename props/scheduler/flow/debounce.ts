@@ -10,7 +10,7 @@ import {
   type Submitted,
 } from './submission-times.js';
 import { CLOCK_SLACK_MS, firstViolation, RunLog } from '../run-log.js';
-import { submittedExecutionId } from '../../../scheduler/index.js';
+import { submittedRunId } from '../../../scheduler/model/index.js';
 
 /**
  * Checks that a debounced run gets the last input that was accepted for it. The input of each submission must be its
@@ -80,7 +80,7 @@ function ofEachStored(check: (submission: Submitted, all: readonly Submitted[], 
 }
 
 function createdItsRun({ task, submissionId, executionId }: Submitted): boolean {
-  return executionId === submittedExecutionId(task.id, submissionId);
+  return executionId === submittedRunId(task.id, submissionId);
 }
 
 /** When the run was due just after this submission. NaN if no auditor saw that state. */

@@ -207,7 +207,7 @@ function isWaiting(
   { waitingSinceMs, startedAt }: Tenant,
   revision: number,
   atMs: number,
-  matches: (executionId: string) => boolean = () => true,
+  matches: (runId: string) => boolean = () => true,
 ): boolean {
   return [...waitingSinceMs].some(
     ([id, sinceMs]) => sinceMs + NOTICE_MS <= atMs && (startedAt.get(id) ?? 0) > revision && matches(id),

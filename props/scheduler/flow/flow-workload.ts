@@ -1,6 +1,6 @@
 import type { Random } from '../../../runtime/ports.js';
-import { submittedExecutionId, type TaskDefinition } from '../../../scheduler/index.js';
-import type { Step } from '../../../scheduler/model/index.js';
+import type { TaskDefinition } from '../../../scheduler/index.js';
+import { type Step, submittedRunId } from '../../../scheduler/model/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
 import type { WorkItem } from '../../../sim/setup.js';
 import { oneIn } from '../workloads/draws.js';
@@ -30,7 +30,7 @@ function drawSubmission(random: Random, atMs: number, id: string, definition: Ta
 }
 
 function drawCancellation(random: Random, atMs: number, taskId: string, submissionId: string): readonly WorkItem[] {
-  const message = { type: 'cancel-execution', executionId: submittedExecutionId(taskId, submissionId) };
+  const message = { type: 'cancel-execution', executionId: submittedRunId(taskId, submissionId) };
   return oneIn(random, 8) ? [{ atMs: atMs + random.between(10, 400), to: CLIENT, message }] : [];
 }
 

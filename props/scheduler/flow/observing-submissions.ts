@@ -26,7 +26,7 @@ function observeArrival(context: Context, { submissionId }: { readonly submissio
 function observeWrites(context: Context, { events }: Extract<CoordinatorAnswer, { type: 'watch-events' }>): void {
   for (const { kind, entry } of events) {
     const { key, version, modRevision: revision } = entry;
-    if (kind === 'put' && version === 1 && (key.startsWith(KEYS.openExecutions) || key.startsWith(KEYS.expiringKeys)))
+    if (kind === 'put' && version === 1 && (key.startsWith(KEYS.openRuns) || key.startsWith(KEYS.expiringKeys)))
       context.observe({ type: 'submission-stored', ownId: lastPartOf(key), revision } satisfies SubmissionObservation);
   }
 }

@@ -1,5 +1,4 @@
-import { submittedExecutionId } from '../../../scheduler/index.js';
-import { namespaceOf } from '../../../scheduler/model/index.js';
+import { namespaceOf, submittedRunId } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
@@ -24,7 +23,7 @@ interface Span {
  */
 export function orderPerKey(setup: Setup): Monitor {
   const submissions = submissionsWhere(setup, ({ orderKey }) => orderKey !== undefined);
-  const idOf = ({ task, submissionId }: Submitted): string => submittedExecutionId(task.id, submissionId);
+  const idOf = ({ task, submissionId }: Submitted): string => submittedRunId(task.id, submissionId);
   const spans = new Map<string, Span>(
     [...submissions.values()].map((one) => [idOf(one), { startedAt: Infinity, lastAt: 0 }]),
   );

@@ -1,7 +1,7 @@
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { isTerminal, type ExecutionChanged } from '../../../scheduler/index.js';
-import { runIdOf } from '../../../scheduler/model/index.js';
+import { rootRunIdOf } from '../../../scheduler/model/index.js';
 import { watching } from '../../watching.js';
 import { findTooMany, type Span } from './spans.js';
 import { tasksOf } from '../workloads/workload.js';
@@ -16,7 +16,7 @@ export function limitsKept(setup: Setup): Monitor {
   const histories = new Map<string, Map<number, ExecutionChanged>>();
   return {
     ...watching(['execution-changed'], (fact) => {
-      const task = tasks.get(runIdOf(fact.taskId));
+      const task = tasks.get(rootRunIdOf(fact.taskId));
       // A workflow's limit applies to its steps. The workflow run itself does not count.
       const isRun = task?.executor.kind === 'workflow' && !isStep(fact.executionId);
       if (task?.limit === undefined || isRun) return undefined;
@@ -29,7 +29,7 @@ export function limitsKept(setup: Setup): Monitor {
       const most = new Map<string, number>();
       for (const history of histories.values()) {
         const facts = [...history.values()].sort((left, right) => left.revision - right.revision);
-        const limit = tasks.get(runIdOf(facts[0]?.taskId ?? ''))?.limit;
+        const limit = tasks.get(rootRunIdOf(facts[0]?.taskId ?? ''))?.limit;
         if (limit === undefined) continue;
         most.set(limit.key, limit.atOnce ?? Infinity);
         spans.set(limit.key, [...(spans.get(limit.key) ?? []), ...spansOf(facts)]);

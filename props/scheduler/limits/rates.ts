@@ -1,4 +1,4 @@
-import { runIdOf, type StartLimit } from '../../../scheduler/model/index.js';
+import { rootRunIdOf, type StartLimit } from '../../../scheduler/model/index.js';
 import { paceOf } from '../../../scheduler/dispatcher/index.js';
 import type { Lookout, Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
@@ -29,7 +29,7 @@ export function ratesKept(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const starts = new PacedStarts();
   // A workflow's limit applies to its steps.
-  const limitOf = ({ taskId }: Start): StartLimit | undefined => tasks.get(runIdOf(taskId))?.limit;
+  const limitOf = ({ taskId }: Start): StartLimit | undefined => tasks.get(rootRunIdOf(taskId))?.limit;
   return {
     ...watching(START_FACTS, (fact, record) => starts.add(fact, record)),
     end() {

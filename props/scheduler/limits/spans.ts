@@ -13,7 +13,7 @@ export function findTooMany(
 ): string | undefined {
   const running = new Map<string, Span>();
   for (const span of spans.toSorted((left, right) => left.from - right.from)) {
-    for (const [executionId, { to }] of running) if (to <= span.from) running.delete(executionId);
+    for (const [runId, { to }] of running) if (to <= span.from) running.delete(runId);
     running.set(span.executionId, span);
     if (running.size > most)
       return `${running.size} active at ${describe(span.from)}, but the limit is ${most}: ${[...running.keys()].join(', ')}`;

@@ -1,8 +1,8 @@
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import type { SchedulerOptions } from '../../../scheduler/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
-import { executionIn, KEYS } from '../../../scheduler/store/index.js';
-import type { Execution } from '../../../scheduler/model/index.js';
+import { runIn, KEYS } from '../../../scheduler/store/index.js';
+import type { RunRecord } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Setup } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';
@@ -35,8 +35,8 @@ export function historyKeepsToItsBounds(setup: Setup): Monitor {
       if (nowMs === Infinity) return undefined;
       for (const node of end.core) {
         const history = [...auditedRecords(end, node).values()]
-          .flatMap((entry) => (entry.key.startsWith(KEYS.doneExecutions) ? (executionIn(entry)?.value ?? []) : []))
-          .filter((execution) => !isRememberedKey(execution));
+          .flatMap((entry) => (entry.key.startsWith(KEYS.doneRuns) ? (runIn(entry)?.value ?? []) : []))
+          .filter((run) => !isRememberedKey(run));
         const overdue = overdueIn(history, options, nowMs);
         if (overdue > SURPLUS * history.length)
           return `${node}: ${overdue} of ${history.length} runs should have been removed`;
@@ -47,16 +47,16 @@ export function historyKeepsToItsBounds(setup: Setup): Monitor {
 }
 
 /** Counts the runs that were already eligible for removal `GRACE_MS` ago. */
-function overdueIn(history: readonly Execution[], options: SchedulerOptions, nowMs: number): number {
+function overdueIn(history: readonly RunRecord[], options: SchedulerOptions, nowMs: number): number {
   const thenMs = nowMs - GRACE_MS;
   const newestFirst = history
     .filter(({ finishedMs }) => finishedMs < thenMs)
     .sort((a, b) => b.finishedMs - a.finishedMs);
   let [bytes, roomFromMs] = [0, Infinity];
-  for (const [index, execution] of newestFirst.entries()) {
-    bytes += plainSizeBytes(execution);
+  for (const [index, run] of newestFirst.entries()) {
+    bytes += plainSizeBytes(run);
     if (index > 0 && (index >= options.retentionCount || bytes > options.retentionBytes)) break;
-    roomFromMs = execution.finishedMs;
+    roomFromMs = run.finishedMs;
   }
   const keptFromMs = Math.min(roomFromMs, thenMs - options.retentionLeastMs);
   return newestFirst.filter(({ finishedMs }) => finishedMs < keptFromMs).length;

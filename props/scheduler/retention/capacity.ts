@@ -4,17 +4,16 @@ import { RAFT_ACTOR, type RaftState } from '../../../protocols/raft/index.js';
 import { imageOfStore, plainEqual, type Store } from '../../../protocols/store/index.js';
 import { observationReader } from '../../../runtime/actor/observation.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
-import type { Execution, SchedulerRequest, TaskDefinition } from '../../../scheduler/index.js';
-import { executionIdOf, expandedValue, storedValue, whyNotKept } from '../../../scheduler/model/index.js';
-import { isRememberedKey } from '../../../scheduler/retention/index.js';
+import type { SchedulerRequest, TaskDefinition } from '../../../scheduler/index.js';
 import {
-  decodePlaced,
-  detachedBytesOf,
-  executionIn,
-  isPlace,
-  KEYS,
-  lastPartOf,
-} from '../../../scheduler/store/index.js';
+  runIdOfSubmission,
+  expandedValue,
+  storedValue,
+  whyNotKept,
+  type RunRecord,
+} from '../../../scheduler/model/index.js';
+import { isRememberedKey } from '../../../scheduler/retention/index.js';
+import { decodePlaced, detachedBytesOf, runIn, isPlace, KEYS, lastPartOf } from '../../../scheduler/store/index.js';
 import type { EndOfRun, Monitor, Properties, Setup } from '../../../sim/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { watching } from '../../watching.js';
@@ -30,13 +29,13 @@ function inputOf({ executor }: Pick<TaskDefinition, 'executor'>): Plain {
   return executor.kind === 'function' ? executor.input : null;
 }
 
-function wasSubmitted({ workload }: Setup, executionId: string, input: Plain): boolean {
+function wasSubmitted({ workload }: Setup, runId: string, input: Plain): boolean {
   return workload.some(({ message }) => {
     const request = message['request'] as SchedulerRequest | undefined;
     if (request?.type !== 'submit') return false;
     const { task, submissionId } = request;
     const isOfRun =
-      task.id === DEBOUNCED_TASK ? executionId.startsWith(task.id) : executionIdOf(task, submissionId) === executionId;
+      task.id === DEBOUNCED_TASK ? runId.startsWith(task.id) : runIdOfSubmission(task, submissionId) === runId;
     return isOfRun && plainEqual(inputOf(task), input);
   });
 }
@@ -54,7 +53,7 @@ function attemptsGetTheirInput(setup: Setup): Monitor {
 }
 
 const clientsSeeWholeValues = ofEachOperation(({ answers }, { setup }) => {
-  const runs = answers.flatMap((answer): readonly Execution[] => {
+  const runs = answers.flatMap((answer): readonly RunRecord[] => {
     if (answer.type === 'shown') return answer.execution === null ? [] : [answer.execution];
     // A list reads the inputs last, and says so if an open run has lost its input by then.
     return answer.type === 'listed'
@@ -120,7 +119,7 @@ const inputsBelongToRuns = ofEachStore((store) => {
   }));
   const inputs = entries.flatMap(({ key }) => (key.startsWith(KEYS.inputs) ? lastPartOf(key) : []));
   const owners = entries
-    .flatMap((entry) => (isPlace(entry.key) ? decodePlaced(entry)?.value.execution : executionIn(entry)?.value) ?? [])
+    .flatMap((entry) => (isPlace(entry.key) ? decodePlaced(entry)?.value.execution : runIn(entry)?.value) ?? [])
     .flatMap((run) => (detachedBytesOf(run) > 0 ? run.executionId : []));
   const odd = [...inputs, ...owners].find((id) => inputs.includes(id) !== owners.includes(id));
   return odd && `${odd} has an input without a run, or a run without its input`;

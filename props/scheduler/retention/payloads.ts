@@ -1,7 +1,7 @@
 import type { Random } from '../../../runtime/ports.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { submittedExecutionId, type TaskDefinition, type WorkInput } from '../../../scheduler/index.js';
-import { functionCall, storedValue } from '../../../scheduler/model/index.js';
+import type { TaskDefinition, WorkInput } from '../../../scheduler/index.js';
+import { functionCall, storedValue, submittedRunId } from '../../../scheduler/model/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
 import type { Scenario, WorkItem } from '../../../sim/index.js';
 import { simulateTaskWork } from '../index.js';
@@ -40,7 +40,7 @@ export function drawPayloads(random: Random, cluster: Cluster, capacityBytes: nu
   for (let atMs = 1_500; atMs < faultMs; atMs += pickOne(random, [0, 0, 1, 300, 1_200])) {
     const bytes = pickOne(random, [0, 200, 3_000, 9_000, capacityBytes / 10]);
     const request = submit(atMs, drawKind(random, `key${items.length}`), bytes);
-    const executionId = submittedExecutionId(request.task.id, request.submissionId);
+    const executionId = submittedRunId(request.task.id, request.submissionId);
     const laterMs = (): number => atMs + random.between(1, 6_000);
     if (oneIn(random, 3)) items.push(ask(laterMs(), request));
     if (oneIn(random, 3)) items.push(ask(laterMs(), { type: 'show', executionId }));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { PlainObject } from '../../../runtime/schema/data.js';
 import type { Observer, Shared } from '../../../sim/index.js';
-import { transitionsLegal } from '../executions.js';
+import { transitionsLegal } from '../runs.js';
 import { whileHistoryKeeps } from './recreated-runs.js';
 import { changed, DONE, PENDING, recordOf, setup } from '../observations.fixture.js';
 

@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { DEFAULT_SCHEDULER_OPTIONS, isTerminal } from '../../../scheduler/index.js';
-import { runIdOf } from '../../../scheduler/model/index.js';
+import { rootRunIdOf } from '../../../scheduler/model/index.js';
 import type { Observer, Properties } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
 import { factOf } from '../facts.js';
@@ -93,6 +93,6 @@ class RecreatedRuns implements Observer {
    * If the observation's run was recreated, returns the age of the original run at that moment. Otherwise returns 0.
    */
   ageMsAtRecreation({ observation: { executionId } }: ObservedRecord): number {
-    return (typeof executionId === 'string' ? this.#lifetimes.get(runIdOf(executionId))?.againAtAgeMs : 0) ?? 0;
+    return (typeof executionId === 'string' ? this.#lifetimes.get(rootRunIdOf(executionId))?.againAtAgeMs : 0) ?? 0;
   }
 }

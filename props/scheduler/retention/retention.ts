@@ -1,7 +1,7 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { SchedulerOptions } from '../../../scheduler/index.js';
 import { forgottenMs, isRememberedKey } from '../../../scheduler/retention/index.js';
-import { executionIn, expiringKeyIn, KEYS, scheduleKey } from '../../../scheduler/store/index.js';
+import { runIn, expiringKeyIn, KEYS, scheduleKey } from '../../../scheduler/store/index.js';
 import { decode, decodeCursor, tickType } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
@@ -17,7 +17,7 @@ function expiryMsOf(entry: KeyValue, options: SchedulerOptions): number {
   const { key } = entry;
   if (key.startsWith(KEYS.ticks)) return (decode(tickType, entry)?.value.recordedMs ?? Infinity) + options.retentionMs;
   if (key.startsWith(KEYS.expiringKeys)) return (expiringKeyIn(entry)?.untilMs ?? Infinity) + options.retentionLeastMs;
-  const run = key.startsWith(KEYS.doneExecutions) ? executionIn(entry)?.value : undefined;
+  const run = key.startsWith(KEYS.doneRuns) ? runIn(entry)?.value : undefined;
   if (run === undefined) return Infinity;
   return isRememberedKey(run) ? forgottenMs(run) : run.finishedMs + options.retentionMs;
 }
@@ -36,7 +36,7 @@ function expiredHistoryIsRemoved(setup: Setup, shared: Shared): Monitor {
         const overdue = entries.find((entry) => expiryMsOf(entry, options) < dueMs);
         if (overdue !== undefined) return `${node} still has ${overdue.key}`;
         const keys = entries
-          .flatMap((entry) => (entry.key.startsWith(KEYS.doneExecutions) && executionIn(entry)?.value) || [])
+          .flatMap((entry) => (entry.key.startsWith(KEYS.doneRuns) && runIn(entry)?.value) || [])
           .filter(isRememberedKey);
         // Count distinct timestamps, because dedupe keys with the same timestamp are kept or removed together. One more
         // key may have been added since the last cleanup pass.
@@ -71,18 +71,18 @@ const keysOutliveTheirRuns = ofEachResponse('submit', (operation, { setup, runs,
   const { request, answeredMs } = operation;
   const createdBy = ({ answers: [answer] }: Operation): string | undefined =>
     answer?.type === 'accepted' && !answer.isDuplicate ? answer.executionId : undefined;
-  const executionId = createdBy(operation);
+  const runId = createdBy(operation);
   const { dedupeKeyMs, dedupeKeyCount } = optionsOf(setup);
-  const isRemembered = executionId?.includes('~') === true || request.submissionId.startsWith('definition-');
-  if (executionId === undefined || executionId === '' || !isRemembered || dedupeKeyCount < 10) return undefined;
+  const isRemembered = runId?.includes('~') === true || request.submissionId.startsWith('definition-');
+  if (runId === undefined || runId === '' || !isRemembered || dedupeKeyCount < 10) return undefined;
   const earlier = operations.find(
     (other) =>
       other !== operation &&
-      createdBy(other) === executionId &&
+      createdBy(other) === runId &&
       other.answeredMs <= answeredMs &&
       answeredMs + clockErrorMs(runs) < other.askedMs + dedupeKeyMs,
   );
-  return earlier && `created ${executionId} again, ${Math.round(answeredMs - earlier.askedMs)} ms after the first time`;
+  return earlier && `created ${runId} again, ${Math.round(answeredMs - earlier.askedMs)} ms after the first time`;
 });
 
 /**

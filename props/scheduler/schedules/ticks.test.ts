@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ticksFallToOneEdition } from './editions.js';
-import { tickHasOneOutcome, ticksAccounted, ticksAccountedAtLast, ticksKnown, ticksMakeExecutions } from './ticks.js';
+import { tickHasOneOutcome, ticksAccounted, ticksAccountedAtLast, ticksKnown, ticksMakeRuns } from './ticks.js';
 import {
   changed,
   violationOf,
@@ -162,11 +162,11 @@ const cases: readonly PropertyCase[] = [
   ],
   [
     'ticks-make-executions',
-    ticksMakeExecutions,
+    ticksMakeRuns,
     [['n1', 0, 'tick-recorded', tick], changed(PENDING)],
     [['n1', 0, 'tick-recorded', tick]],
   ],
-  ['ticks-make-executions', ticksMakeExecutions, [changed({ ...PENDING, nominalMs: 0 })], [changed(PENDING)]],
+  ['ticks-make-executions', ticksMakeRuns, [changed({ ...PENDING, nominalMs: 0 })], [changed(PENDING)]],
 ];
 
 test.each(cases)('%s', (_name, make, good, bad) => {

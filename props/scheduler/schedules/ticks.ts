@@ -1,11 +1,7 @@
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup, WorkItem } from '../../../sim/setup.js';
-import {
-  submittedExecutionId,
-  type ExecutionChanged,
-  type TaskDefinition,
-  type TickRecorded,
-} from '../../../scheduler/index.js';
+import type { ExecutionChanged, TaskDefinition, TickRecorded } from '../../../scheduler/index.js';
+import { submittedRunId } from '../../../scheduler/model/index.js';
 import { watching } from '../../watching.js';
 import { endOf, tasksOf } from '../workloads/workload.js';
 import { isStep } from '../workflows/workflows.js';
@@ -128,7 +124,7 @@ export function missedTicksRun(setup: Setup): Monitor {
 }
 
 /** Every stored tick with the outcome `ran` created a run, and every scheduled run has such a tick. */
-export function ticksMakeExecutions(): Monitor {
+export function ticksMakeRuns(): Monitor {
   const ran = new Map<string, TickRecorded>();
   const made = new Map<string, ExecutionChanged>();
   return {
@@ -139,12 +135,11 @@ export function ticksMakeExecutions(): Monitor {
       return undefined;
     }),
     end() {
-      for (const [executionId, tick] of ran) {
-        if (!made.has(executionId))
-          return `tick ${keyOf(tick)} is recorded as run, but run ${executionId} does not exist`;
+      for (const [runId, tick] of ran) {
+        if (!made.has(runId)) return `tick ${keyOf(tick)} is recorded as run, but run ${runId} does not exist`;
       }
-      for (const executionId of made.keys()) {
-        if (!ran.has(executionId)) return `run ${executionId} comes from a tick that is not recorded as run`;
+      for (const runId of made.keys()) {
+        if (!ran.has(runId)) return `run ${runId} comes from a tick that is not recorded as run`;
       }
       return undefined;
     },
@@ -186,5 +181,5 @@ export function endedSchedulesRest(setup: Setup): Monitor {
 /** If the message is a submission that ends a schedule, returns the id of the resulting run. */
 function endIn(message: WorkItem['message']): readonly string[] {
   const { submissionId, task } = message as { readonly submissionId?: string; readonly task?: TaskDefinition };
-  return task !== undefined && submissionId === endOf(task.id) ? [submittedExecutionId(task.id, submissionId)] : [];
+  return task !== undefined && submissionId === endOf(task.id) ? [submittedRunId(task.id, submissionId)] : [];
 }

@@ -1,7 +1,7 @@
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
 import type { AuditorState } from '../../../scheduler/schedules/index.js';
 import { taskIdOf, wasGivenBack } from '../../../scheduler/model/index.js';
-import { executionIn, KEYS, lastPartOf, openKey, revisionOfToken } from '../../../scheduler/store/index.js';
+import { runIn, KEYS, lastPartOf, openKey, revisionOfToken } from '../../../scheduler/store/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
 import { watching } from '../../watching.js';
 import { HANDED_OVER_TASK } from '../workloads/tasks/long-tasks.js';
@@ -87,10 +87,10 @@ function progressIsCleanedUp(): Monitor {
 function handOversCostNoAttempt(): Monitor {
   return atLast((copy) => {
     for (const entry of copy.values()) {
-      const isMeant = entry.key.startsWith(KEYS.doneExecutions) && taskIdOf(lastPartOf(entry.key)) === HANDED_OVER_TASK;
-      const execution = isMeant ? executionIn(entry)?.value : undefined;
-      if (execution === undefined) continue;
-      const { executionId, state, history, task } = execution;
+      const isMeant = entry.key.startsWith(KEYS.doneRuns) && taskIdOf(lastPartOf(entry.key)) === HANDED_OVER_TASK;
+      const run = isMeant ? runIn(entry)?.value : undefined;
+      if (run === undefined) continue;
+      const { executionId, state, history, task } = run;
       const allowed = task.retry.maxAttempts;
       const attempted = history.filter((attempt) => !wasGivenBack(attempt));
       // A task with a single attempt must never start twice, so for such a task a handed-over attempt does count.

@@ -54,7 +54,7 @@ function givingBackCostsNothing(): Monitor {
  * Measures how long each attempt waited in its worker's prefetch queue, and passes that time to `check`. If the worker
  * had to confirm the assignment with the store, the wait is counted from that confirmation.
  */
-function watchingWaits<Result>(check: (waitedMs: number, executionId: string) => Result) {
+function watchingWaits<Result>(check: (waitedMs: number, runId: string) => Result) {
   const claimedUs = new Map<number, number>();
   return watching(
     ['attempt-claimed', 'attempt-confirmed', 'attempt-started'],
@@ -69,8 +69,8 @@ function watchingWaits<Result>(check: (waitedMs: number, executionId: string) =>
 const WAIT_MAX_MS = 1.2 * PREFETCH_WAIT_MS;
 
 function prefetchedWaitBriefly(): Monitor {
-  return watchingWaits((waitedMs, executionId) =>
-    waitedMs <= WAIT_MAX_MS ? undefined : `${executionId} waited ${Math.round(waitedMs)} ms at its worker`,
+  return watchingWaits((waitedMs, runId) =>
+    waitedMs <= WAIT_MAX_MS ? undefined : `${runId} waited ${Math.round(waitedMs)} ms at its worker`,
   );
 }
 

@@ -3,7 +3,7 @@ import {
   isUndoId,
   OVERDUE_GRACE_MS,
   PERMANENT_FAILURE,
-  runIdOf,
+  rootRunIdOf,
   withExpandedInput,
   type AttemptResult,
 } from '../../../scheduler/model/index.js';
@@ -68,8 +68,8 @@ function definitionOf(tasks: Evidence['tasks'], { input }: Work): Definition | u
 }
 
 /** A step must end by the deadline of its workflow. A compensation need not. */
-function hasDeadline(executionId: string): boolean {
-  return isStep(executionId) && !isUndoId(executionId);
+function hasDeadline(runId: string): boolean {
+  return isStep(runId) && !isUndoId(runId);
 }
 
 /**
@@ -97,7 +97,7 @@ function workStartsWhenDue(setup: Setup, shared: Shared): Monitor {
   }
   return ofEachWork(({ input, startedMs }, { executionId }, { log }) => {
     const tickMs = input.nominalMs - log.clockOffsetMs.min;
-    const earlyMs = Math.max(tickMs, dueMs.get(runIdOf(executionId)) ?? 0) - startedMs;
+    const earlyMs = Math.max(tickMs, dueMs.get(rootRunIdOf(executionId)) ?? 0) - startedMs;
     return earlyMs > clockErrorMs(log) ? `started ${Math.round(earlyMs)} ms before it was due` : undefined;
   })(setup, shared);
 }
@@ -253,7 +253,7 @@ const endedRunsStopTheirWork = ofEachWork(({ node, endedMs }, { states }, { end,
  */
 function limitsBoundRealWork(setup: Setup, shared: Shared): Monitor {
   const [log, tasks] = [shared.the(RunLog), tasksOf(setup)];
-  const limitOf = ({ input }: Work): TaskDefinition['limit'] => tasks.get(runIdOf(input.taskId))?.limit;
+  const limitOf = ({ input }: Work): TaskDefinition['limit'] => tasks.get(rootRunIdOf(input.taskId))?.limit;
   return withExemptions((excuses) => ({
     end() {
       const finished = log

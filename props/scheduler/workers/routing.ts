@@ -71,9 +71,9 @@ class Histories {
 /** At every store revision, all running attempts of a shard are assigned to the same worker. */
 function shardsHaveOneOwner(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
-  const shardOf = (executionId: string): string | undefined => {
-    const shard = tasks.get(taskIdOf(executionId))?.route?.shard;
-    return shard === undefined ? undefined : `${namespaceOf(executionId)}/${shard}`;
+  const shardOf = (runId: string): string | undefined => {
+    const shard = tasks.get(taskIdOf(runId))?.route?.shard;
+    return shard === undefined ? undefined : `${namespaceOf(runId)}/${shard}`;
   };
   const histories = new Histories();
   const workers = new Map<string, string>();

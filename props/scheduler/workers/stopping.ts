@@ -1,4 +1,4 @@
-import { isUndoId, runIdOf, taskIdOf } from '../../../scheduler/model/index.js';
+import { isUndoId, rootRunIdOf, taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties } from '../../../sim/properties/property.js';
 import { watching } from '../../watching.js';
 import { QUERY_TASK, SAGA_TASK, STUBBORN_MS } from '../workloads/tasks/stubborn-tasks.js';
@@ -30,7 +30,7 @@ function stoppingWorkIsAwaited(): Monitor {
       const isSaga = executionId.startsWith(SAGA_TASK);
       if (!isSaga && taskIdOf(executionId) !== QUERY_TASK) return undefined;
       if (fact.type === 'attempt-started')
-        starts.set(token, { executionId, atUs, group: isSaga ? runIdOf(executionId) : QUERY_TASK });
+        starts.set(token, { executionId, atUs, group: isSaga ? rootRunIdOf(executionId) : QUERY_TASK });
       else if (fact.type === 'attempt-preempted') {
         if (fact.isLeaseLost === true) lost.add(token);
       } else if (fact.type === 'hold-released' ? !lost.has(token) : fact.outcome !== 'lost') kept.add(token);

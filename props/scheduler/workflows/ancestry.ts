@@ -1,4 +1,4 @@
-import { runIdOf, stepsIn, type Step, type TaskDefinition } from '../../../scheduler/model/index.js';
+import { rootRunIdOf, stepsIn, type Step, type TaskDefinition } from '../../../scheduler/model/index.js';
 
 /** One step on the path from a workflow run down to a nested step. */
 export interface Ancestor {
@@ -24,7 +24,7 @@ export function ancestryOf(
   tasks: ReadonlyMap<string, TaskDefinition>,
   { executionId, taskId }: { readonly executionId: string; readonly taskId: string },
 ): readonly Ancestor[] {
-  const task = tasks.get(runIdOf(taskId));
+  const task = tasks.get(rootRunIdOf(taskId));
   const names = executionId.split('+').slice(1);
   const ancestry: Ancestor[] = [];
   let siblings = task === undefined ? [] : stepsIn(task);
@@ -32,7 +32,7 @@ export function ancestryOf(
     const step = siblings.find(({ id }) => id === name);
     if (step === undefined) break;
     const parent = ancestry.at(-1);
-    const workflowId = parent?.branchId ?? runIdOf(executionId);
+    const workflowId = parent?.branchId ?? rootRunIdOf(executionId);
     const stepId = `${workflowId}+${name}`;
     const index = fanOutOf(step) === undefined ? undefined : Number(names.shift()) - 1;
     ancestry.push({

@@ -1,5 +1,5 @@
 import { isTerminal, type ExecutionChanged } from '../../../scheduler/index.js';
-import { isUndoId, OVERDUE_GRACE_MS, runIdOf, taskIdOf } from '../../../scheduler/model/index.js';
+import { isUndoId, OVERDUE_GRACE_MS, rootRunIdOf, taskIdOf } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
@@ -148,7 +148,7 @@ function allShardsRun(setup: Setup): Monitor {
     }),
     end() {
       for (const [stepId, { count, done }] of steps) {
-        if (succeeded.has(runIdOf(stepId)) && done.size < count)
+        if (succeeded.has(rootRunIdOf(stepId)) && done.size < count)
           return `${stepId} ran for ${done.size} of ${count} shards`;
       }
       return undefined;

@@ -1,6 +1,6 @@
 import { plainEqual } from '../../../protocols/store/index.js';
 import { isTerminal } from '../../../scheduler/index.js';
-import { whyNotKept, runIdOf, taskIdOf } from '../../../scheduler/model/index.js';
+import { whyNotKept, rootRunIdOf, taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { ignoring } from '../ignoring.js';
 import { ofEachWork } from '../workers/real-work.js';
@@ -21,7 +21,7 @@ function findUnexpected({ executionId: runId, states }: LoggedRun, steps: readon
   if (expected === undefined || state === undefined || !isTerminal(state)) return undefined;
   if (expected === 'refused') return `${runId} exists, although the retry should have been refused`;
   if (state !== expected.state) return `${runId} is ${state} instead of ${expected.state}`;
-  const works = steps.filter(({ executionId }) => runIdOf(executionId) === runId).flatMap((one) => one.works);
+  const works = steps.filter(({ executionId }) => rootRunIdOf(executionId) === runId).flatMap((one) => one.works);
   const ran = new Map(works.map(({ input }) => [input.executionId.slice(runId.length + 1), input.element ?? null]));
   const missing = Object.keys(expected.ran).find((path) => !ran.has(path));
   if (missing !== undefined) return `${runId} never ran ${missing}`;

@@ -1,4 +1,4 @@
-import { hasUndo, isUndoId, runIdOf, stepExecutionId, stepsIn, undoId } from '../../../scheduler/model/index.js';
+import { hasUndo, isUndoId, rootRunIdOf, stepRunId, stepsIn, undoId } from '../../../scheduler/model/index.js';
 import { isTerminal, type ExecutionChanged, type TaskDefinition } from '../../../scheduler/index.js';
 import type { Lookout, Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
@@ -25,10 +25,10 @@ export function sagasEndWhole(setup: Setup): Monitor {
         return undefined;
       }
       const { executionId, taskId, revision } = fact;
-      const task = tasks.get(runIdOf(taskId));
+      const task = tasks.get(rootRunIdOf(taskId));
       if (task === undefined || !stepsIn(task).some(hasUndo)) return undefined;
-      const seen: Seen = runs.get(runIdOf(executionId)) ?? new Map();
-      runs.set(runIdOf(executionId), seen);
+      const seen: Seen = runs.get(rootRunIdOf(executionId)) ?? new Map();
+      runs.set(rootRunIdOf(executionId), seen);
       const known = seen.get(executionId);
       const newest = known !== undefined && known.newest.revision > revision ? known.newest : fact;
       seen.set(executionId, { first: Math.min(known?.first ?? Infinity, revision), newest });
@@ -68,7 +68,7 @@ function findIncomplete(
   );
   const succeeded = [...seen.keys()].filter((id) => seen.get(id)?.newest.state === 'SUCCEEDED');
   const done = [...succeeded, ...effects].filter(
-    (id) => runIdOf(id) === runId && !isUndoId(id) && !isWithin(id, blocked),
+    (id) => rootRunIdOf(id) === runId && !isUndoId(id) && !isWithin(id, blocked),
   );
   const left = done.find(
     (executionId) =>
@@ -82,12 +82,12 @@ function dependenciesOf(fact: ExecutionChanged, tasks: ReadonlyMap<string, TaskD
   return ancestryOf(tasks, fact).flatMap(({ step, siblings, workflowId }) => {
     const names = new Set(step.after);
     for (const name of names) for (const other of siblings.find(({ id }) => id === name)?.after ?? []) names.add(other);
-    return [...names].map((name) => stepExecutionId(workflowId, name));
+    return [...names].map((name) => stepRunId(workflowId, name));
   });
 }
 
-function isWithin(executionId: string, stepIds: readonly string[]): boolean {
-  return stepIds.some((stepId) => `${executionId}+`.startsWith(`${stepId}+`));
+function isWithin(runId: string, stepIds: readonly string[]): boolean {
+  return stepIds.some((stepId) => `${runId}+`.startsWith(`${stepId}+`));
 }
 
 /** A `sometimes` property that is reached when a compensation succeeds. */

@@ -1,5 +1,5 @@
 import { isTerminal, type ExecutionChanged } from '../../../scheduler/index.js';
-import { isUndoId, runIdOf, stepExecutionId } from '../../../scheduler/model/index.js';
+import { isUndoId, rootRunIdOf, stepRunId } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
@@ -20,8 +20,8 @@ interface Seen {
 }
 
 /** True if the id belongs to a workflow step. */
-export function isStep(executionId: string): boolean {
-  return runIdOf(executionId) !== executionId;
+export function isStep(runId: string): boolean {
+  return rootRunIdOf(runId) !== runId;
 }
 
 /** Keeps the latest state of each run, regardless of which node reports it. */
@@ -54,10 +54,10 @@ export function stepsComeInOrder(setup: Setup): Monitor {
           below.set(stepId, [...(below.get(stepId) ?? []), { fact, isRequired }]);
         }
       }
-      for (const [executionId, { fact, sinceRevision }] of seen) {
+      for (const [runId, { fact, sinceRevision }] of seen) {
         const [early] = ancestryOf(tasks, fact).flatMap((ancestor) => unmetBy(ancestor, sinceRevision, below));
         if (early !== undefined)
-          return `${executionId} started at revision ${sinceRevision}, before ${early} had ended in the required state`;
+          return `${runId} started at revision ${sinceRevision}, before ${early} had ended in the required state`;
       }
       return undefined;
     },
@@ -81,7 +81,7 @@ function unmetBy(
 ): readonly string[] {
   const needsSuccess = step.when === 'succeeded' || step.when === 'not-failed';
   return step.after.filter((id) => {
-    const before = below.get(stepExecutionId(workflowId, id));
+    const before = below.get(stepRunId(workflowId, id));
     // The dependency created no run. That is an error only if this step has `when: 'succeeded'` and the dependency is a
     // plain step. A `forEach` step or a sub-workflow can succeed without running anything.
     if (before === undefined) {
@@ -149,13 +149,12 @@ export function stepsEndWithTheirRun(): Monitor {
       return undefined;
     }),
     end({ simulatedMs }) {
-      for (const [executionId, { fact }] of seen) {
-        if (!isStep(executionId) || isTerminal(fact.state)) continue;
-        const run = seen.get(runIdOf(executionId));
+      for (const [runId, { fact }] of seen) {
+        if (!isStep(runId) || isTerminal(fact.state)) continue;
+        const run = seen.get(rootRunIdOf(runId));
         if (run === undefined || !isTerminal(run.fact.state)) continue;
         const sinceMs = simulatedMs - run.atMs;
-        if (sinceMs > DUE_BEFORE_END_MS)
-          return `${executionId} is ${fact.state}, ${sinceMs} ms after the end of its run`;
+        if (sinceMs > DUE_BEFORE_END_MS) return `${runId} is ${fact.state}, ${sinceMs} ms after the end of its run`;
       }
       return undefined;
     },
@@ -178,7 +177,7 @@ export const stepCancelled = (): Lookout =>
 export const workflowSucceeded = (): Lookout => {
   const runs = new Set<string>();
   return watching(['execution-changed'], ({ executionId, state }) => {
-    if (isStep(executionId)) runs.add(runIdOf(executionId));
+    if (isStep(executionId)) runs.add(rootRunIdOf(executionId));
     return state === 'SUCCEEDED' && runs.has(executionId);
   });
 };

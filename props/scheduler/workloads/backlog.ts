@@ -6,7 +6,7 @@ import {
   type SchedulerOptions,
   type TaskDefinition,
 } from '../../../scheduler/index.js';
-import { submittedExecutionId } from '../../../scheduler/model/index.js';
+import { submittedRunId } from '../../../scheduler/model/index.js';
 import type { Setup, WorkItem } from '../../../sim/setup.js';
 import type { DrawnOptions } from '../drawn-options.js';
 import { task } from './tasks/default-tasks.js';
@@ -103,7 +103,7 @@ function drawWaves(
     const submissionId = `${BACKLOG}${index}`;
     const submission = { atMs, to, message: { type: 'submit-task', submissionId, task } };
     if (random.between(1, 100) > cancelledPercent) return [submission];
-    const message = { type: 'cancel-execution', executionId: submittedExecutionId(task.id, submissionId) };
+    const message = { type: 'cancel-execution', executionId: submittedRunId(task.id, submissionId) };
     return [submission, { atMs: atMs + random.between(1, 3_000), to, message }];
   });
 }

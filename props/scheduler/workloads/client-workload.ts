@@ -1,12 +1,6 @@
 import type { Random } from '../../../runtime/ports.js';
-import {
-  LIMITS,
-  submittedExecutionId,
-  type SchedulerAnswer,
-  type SchedulerRequest,
-  type TaskDefinition,
-} from '../../../scheduler/index.js';
-import { declaredId, EXECUTION_STATES, inNamespace } from '../../../scheduler/model/index.js';
+import { LIMITS, type SchedulerAnswer, type SchedulerRequest, type TaskDefinition } from '../../../scheduler/index.js';
+import { declaredId, EXECUTION_STATES, inNamespace, submittedRunId } from '../../../scheduler/model/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
 import type { WorkItem } from '../../../sim/index.js';
 import { task } from './tasks/default-tasks.js';
@@ -69,7 +63,7 @@ function drawSubmissions(random: Random, cluster: Cluster): readonly WorkItem[] 
     return Array.from({ length: random.between(1, 4) }, (_, copy) => {
       const atMs = firstMs + pickOne(random, [0, 0, 30, 1_500]) * copy;
       const submission = { submissionId: `s${oneIn(random, 4) ? 0 : copy}`, task: definition };
-      const executionId = submittedExecutionId(definition.id, submission.submissionId);
+      const executionId = submittedRunId(definition.id, submission.submissionId);
       const request = {
         type: 'submit',
         ...submission,
@@ -96,7 +90,7 @@ function drawEndlessRuns(random: Random, cluster: Cluster): readonly WorkItem[] 
     leaseMs: pickOne(random, [1_500, 3_000, 7_000]),
   });
   const atMs = random.between(FIRST_MS, cluster.faultMs / 2);
-  const cancel = { type: 'cancel', executionId: submittedExecutionId(endless.id, 's0') } as const;
+  const cancel = { type: 'cancel', executionId: submittedRunId(endless.id, 's0') } as const;
   const repeats = [3_000, 7_000, 11_000].flatMap((afterMs) =>
     Array.from({ length: cluster.members }, (_, n) => localOperation(cluster.faultMs + afterMs, n + 1, cancel)),
   );
@@ -237,8 +231,7 @@ export function drawQueries(random: Random, cluster: Cluster, commands: readonly
   const taskIds = [...new Set(submissions.map((submission) => submission.task.id))];
   const scheduleIds = submissions.flatMap(({ task: { id, schedule } }) => (schedule.kind === 'cron' ? [id] : []));
   const queries = pickSome(random, submissions, 40).map(({ atMs, submissionId, task: { id, dedupeKey } }) => {
-    const executionId =
-      dedupeKey !== '' && oneIn(random, 2) ? `${id}~${dedupeKey}` : submittedExecutionId(id, submissionId);
+    const executionId = dedupeKey !== '' && oneIn(random, 2) ? `${id}~${dedupeKey}` : submittedRunId(id, submissionId);
     const afterMs = random.between(0, pickOne(random, [100, 3_000, 20_000]));
     return ask(Math.min(atMs + afterMs, cluster.endMs - 1_000), { type: 'show', executionId });
   });

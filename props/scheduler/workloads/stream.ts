@@ -16,8 +16,8 @@ const BRIEF: readonly TaskDefinition[] = Object.freeze([
 const SLOW = lasting('blocking', 900, 5);
 
 /** Returns the task of a run, if `drawStream` submitted it. Each of those tasks has a fixed duration. */
-export function streamedTaskOf(executionId: string): TaskDefinition | undefined {
-  return [...BRIEF, SLOW].find(({ id }) => executionId.startsWith(`${id}=stream-`));
+export function streamedTaskOf(runId: string): TaskDefinition | undefined {
+  return [...BRIEF, SLOW].find(({ id }) => runId.startsWith(`${id}=stream-`));
 }
 
 /** By this time a cluster has usually upgraded and has a dispatcher. */

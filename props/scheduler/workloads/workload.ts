@@ -1,6 +1,7 @@
 import type { Random } from '../../../runtime/ports.js';
 import type { Setup, WorkItem } from '../../../sim/setup.js';
-import { submittedExecutionId, type CronSchedule, type TaskDefinition } from '../../../scheduler/index.js';
+import type { CronSchedule, TaskDefinition } from '../../../scheduler/index.js';
+import { submittedRunId } from '../../../scheduler/model/index.js';
 
 export interface WorkloadShape {
   readonly tasks: readonly TaskDefinition[];
@@ -93,7 +94,7 @@ export function drawWorkload(random: Random, shape: WorkloadShape): WorkItem[] {
       const submissionId = `s${copy}`;
       items.push(...submissions(random, shape, task, submissionId, atMs));
       const isCancelled = random.between(0, 3) === 0 && task.dedupeKey === '' && shape.operations.cancels;
-      if (isCancelled) items.push(cancellation(random, shape, submittedExecutionId(task.id, submissionId), atMs));
+      if (isCancelled) items.push(cancellation(random, shape, submittedRunId(task.id, submissionId), atMs));
     }
   }
   return items.sort((a, b) => a.atMs - b.atMs || (a.to < b.to ? -1 : 1));

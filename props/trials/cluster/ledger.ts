@@ -1,6 +1,6 @@
 import { judgeEffect, newFencedSink, type Effect } from '../../../scheduler/index.js';
 import { observed, type SchedulerObservation } from '../../../scheduler/observations.js';
-import { submittedExecutionId } from '../../../scheduler/model/index.js';
+import { submittedRunId } from '../../../scheduler/model/index.js';
 import type { TrialTask } from './tasks.js';
 import { nowMs } from './waiting.js';
 
@@ -48,7 +48,7 @@ export class Ledger {
     const submission = {
       task,
       submissionId,
-      executionId: submittedExecutionId(task.definition.id, submissionId),
+      executionId: submittedRunId(task.definition.id, submissionId),
       dueMs,
     };
     this.#submissions.set(submission.executionId, submission);

@@ -5,9 +5,9 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { stepRetryId } from '../../model/durable/child-ids.js';
 import { runIdOfScope, scopeOf } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
-import { newExecution } from '../../model/execution/execution.js';
-import { dedupedExecutionId, runIdOf } from '../../model/execution/ids.js';
-import type { Execution } from '../../model/execution/records.js';
+import { newRun } from '../../model/run/run.js';
+import { dedupedRunId, rootRunIdOf } from '../../model/run/ids.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond } from '../../requests/responses.js';
@@ -61,7 +61,7 @@ export function retryFromFailedStep(
   context: ApiContext,
   state: ApiState,
   { query, submissionId, replyTo }: RetryContinuation,
-  run: Execution,
+  run: RunRecord,
 ): void {
   const caller = { submissionId, replyTo };
   const { executionId: failedId, task, generation, nominalMs, trace, failure } = run;
@@ -70,8 +70,8 @@ export function retryFromFailedStep(
   const retryId = stepRetryId(run);
   if (query.hasJournal !== true) return respond(context, caller, { type: 'journal-needed', run, retryId });
   const createdMs = clusterMs(context, state);
-  const execution: Execution = {
-    ...newExecution({ executionId: retryId, task, generation, nominalMs, createdMs, notBeforeMs: createdMs }),
+  const execution: RunRecord = {
+    ...newRun({ executionId: retryId, task, generation, nominalMs, createdMs, notBeforeMs: createdMs }),
     retryOf: run.retryOf ?? runIdOfScope(scopeOf(run)),
     ...(trace && { trace }),
     ...(failure && { failure }),
@@ -79,8 +79,8 @@ export function retryFromFailedStep(
   readKey(context, state, { kind: 'retry-key', execution, failedId, ...caller });
 }
 
-function whyNotRetried(run: Execution, { task, input }: RequestOf<'retry-run'>): string | undefined {
-  const owner = run.stepsBefore === undefined ? run.parent?.executionId : runIdOf(run.executionId);
+function whyNotRetried(run: RunRecord, { task, input }: RequestOf<'retry-run'>): string | undefined {
+  const owner = run.stepsBefore === undefined ? run.parent?.executionId : rootRunIdOf(run.executionId);
   if (owner !== undefined) return `it is a step of ${owner}; retry that run instead`;
   if (run.task.durable !== true) return 'only a durable function or a workflow has steps; use a plain retry';
   if (run.state !== 'FAILED') return `it is ${run.state}, so it has no failed step; a plain retry starts it afresh`;
@@ -90,22 +90,22 @@ function whyNotRetried(run: Execution, { task, input }: RequestOf<'retry-run'>):
   return 'its recorded results belong to its input and definition, so these cannot change; use a plain retry';
 }
 
-function keyIdOf({ task }: Execution): string {
-  return dedupedExecutionId(task.id, task.dedupeKey);
+function keyIdOf({ task }: RunRecord): string {
+  return dedupedRunId(task.id, task.dedupeKey);
 }
 
 function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyContinuation): void {
-  const { execution, holderId = execution.retryOf! } = request;
-  const keys = [openKey(holderId), openKey(execution.executionId), doneKey(execution.executionId)];
+  const { execution: run, holderId = run.retryOf! } = request;
+  const keys = [openKey(holderId), openKey(run.executionId), doneKey(run.executionId)];
   const runs = keys.map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
-  readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(execution)) }, ...runs], { ...request, holderId });
+  readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(run)) }, ...runs], { ...request, holderId });
 }
 
 /** Creates the retry. It takes the place of the failed run, so signals for that run's id or key reach it. */
 export function retryKeyRead(context: ApiContext, state: ApiState, settled: Completed<RetryKeyContinuation>): void {
   const { continuation: request, results } = settled;
-  const { execution, failedId } = request;
-  const { executionId, task, createdMs, retryOf } = execution;
+  const { execution: run, failedId } = request;
+  const { executionId, task, createdMs, retryOf } = run;
   const [entry, openHolder, open, done] = results.map(foundIn);
   const holderId = expiringKeyIn(entry)?.executionId;
   const takesKey = task.dedupeWhileOpen === true && (open ?? done) === undefined;
@@ -116,12 +116,12 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
     const reason = `its key now belongs to ${request.holderId}; retry when that run has ended`;
     return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
   }
-  const keyId = keyIdOf(execution);
+  const keyId = keyIdOf(run);
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
   // A plain retry has the task's key in its definition, but the key still belongs to the first run.
   const ids = new Set([failedId, retryOf!, ...(hasReusableKey(task) ? [keyId] : [])]);
   const keys = [...[...ids].map(successorKey), ...(takesKey ? [expiringKey(keyId)] : [])];
-  createManualRun(context, state, request, execution, {
+  createManualRun(context, state, request, run, {
     compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(retryOf!))],
     then: keys.map((key) => put(key, record)),
   });

@@ -4,8 +4,8 @@ import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
-import { taskIdOf } from '../../model/execution/ids.js';
-import type { Execution } from '../../model/execution/records.js';
+import { taskIdOf } from '../../model/run/ids.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
 import { hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
@@ -60,10 +60,10 @@ export function isLongSignal({ value, types = null }: Signal): boolean {
   return Math.max(jsonLength(value), jsonLength(types)) > LIMITS.shortValueLength;
 }
 
-export function countInbox(executionId: string): readonly Operation[] {
+export function countInbox(runId: string): readonly Operation[] {
   return ['', LONG].map((start) => ({
     kind: 'range',
-    prefix: inboxKey(executionId, start),
+    prefix: inboxKey(runId, start),
     limit: 0,
     countOnly: true,
   }));
@@ -76,7 +76,7 @@ export function countsIn(results: readonly OperationResult[]): Pick<SignalLine, 
 }
 
 /** The writes that add a signal to a run that is being created. */
-export function signalWrites({ executionId, task }: Execution, signal: Signal, atMs: number): readonly Operation[] {
+export function signalWrites({ executionId, task }: RunRecord, signal: Signal, atMs: number): readonly Operation[] {
   const writes = messageWrites({ executionId, addressedTo: executionId, signal }, atMs);
   return task.durable === true ? writes : [...writes, putSignalRecord(executionId, false, atMs)];
 }

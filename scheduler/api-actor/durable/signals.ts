@@ -10,7 +10,7 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { ancestryOf, ownerOf } from '../../capacity/runs.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
-import { dedupedExecutionId, taskIdOf } from '../../model/execution/ids.js';
+import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
 import { validateUserKey } from '../../model/user-key.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
@@ -28,7 +28,7 @@ import {
   type Submitter,
 } from '../../requests/responses.js';
 import { expiringKeyIn } from '../../store/expiring-key.js';
-import { findExecution, LOOKUPS_MAX, lookupOperations } from '../../store/find-execution.js';
+import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 import { expiringKey, KEYS, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
@@ -137,21 +137,21 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   const [receipt] = receipts.flatMap((result) => expiringKeyIn(foundIn(result)) ?? []);
   const [holder, successor] = results.slice(0, 2).map((result) => expiringKeyIn(foundIn(result)));
   if (receipt !== undefined) return confirm(context, request, receipt.executionId, true);
-  const { open, done, execution, movedTo } = findExecution(results.slice(4));
+  const { open, done, execution: run, movedTo } = findRun(results.slice(4));
   if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
-  if (done === undefined && execution !== undefined) {
-    const isDurable = execution.task.durable === true;
-    const ancestors = [ownerOf(execution) ?? executionId, ancestryOf(execution).root];
+  if (done === undefined && run !== undefined) {
+    const isDurable = run.task.durable === true;
+    const ancestors = [ownerOf(run) ?? executionId, ancestryOf(run).root];
     return storeSignal(context, state, request, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
   }
   const own = submission?.execution;
   if (open === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)
     return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
-  const isKey = executionId.startsWith(dedupedExecutionId(taskIdOf(executionId), ''));
+  const isKey = executionId.startsWith(dedupedRunId(taskIdOf(executionId), ''));
   const next = (isKey ? holder : undefined) ?? successor;
   if (open === undefined && next !== undefined)
     return lookUp(context, state, { ...request, executionId: next.executionId });
-  const reason = `the run has already ended${execution === undefined ? '' : `: ${execution.state}`}`;
+  const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(done && { code: 'ended', reason }) });
 }
 

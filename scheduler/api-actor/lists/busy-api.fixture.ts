@@ -1,14 +1,14 @@
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/schema/data.js';
-import { execution, SingleNode } from '../../single-node.fixture.js';
+import { exampleRun, SingleNode } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { DelayedReads } from '../../delayed-reads.fixture.js';
-import { claimed } from '../../model/execution/execution.js';
+import { claimed } from '../../model/run/run.js';
 import { doneKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { putInPlace } from '../../store/places.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { api } from '../api.js';
 import type { ListQuery, SchedulerAnswer, SchedulerRequest } from '../../requests/messages.js';
 
@@ -21,9 +21,9 @@ const MOVES_IN_TRANSACTION = 30;
 export const ids = (length: number, task = 'a'): readonly string[] =>
   Array.from({ length }, (_, n) => `${task}=${1000 + n}`);
 
-function recordsOf(waiting: Execution, where: Where): readonly Operation[] {
+function recordsOf(waiting: RunRecord, where: Where): readonly Operation[] {
   const { executionId, createdMs: atMs } = waiting;
-  if (where === 'done') return [put(doneKey(executionId), execution(executionId, 'SUCCEEDED', 1, atMs))];
+  if (where === 'done') return [put(doneKey(executionId), exampleRun(executionId, 'SUCCEEDED', 1, atMs))];
   const placed = {
     due: waiting,
     queued: { ...waiting, task: { ...waiting.task, priority: 1 } },
@@ -49,19 +49,19 @@ export class BusyApi extends SingleNode {
   }
 
   /** Moves runs to another state. Finished runs are not moved. */
-  move(executionIds: readonly string[], where: Where, atMs = 100): void {
-    const moves = executionIds.map((executionId) => this.#moveOf(executionId, where, atMs));
+  move(runIds: readonly string[], where: Where, atMs = 100): void {
+    const moves = runIds.map((runId) => this.#moveOf(runId, where, atMs));
     while (moves.length > 0) this.write(moves.splice(0, MOVES_IN_TRANSACTION).flat());
   }
 
-  #moveOf(executionId: string, where: Where, atMs: number): readonly Operation[] {
-    const before = this.#keysById.get(executionId) ?? [];
-    if (before.includes(doneKey(executionId))) return [];
-    const light = execution(executionId, 'PENDING', atMs);
+  #moveOf(runId: string, where: Where, atMs: number): readonly Operation[] {
+    const before = this.#keysById.get(runId) ?? [];
+    if (before.includes(doneKey(runId))) return [];
+    const light = exampleRun(runId, 'PENDING', atMs);
     const executor = { kind: 'function', name: 'noop', input: 'x'.repeat(this.inputLength) } as const;
     const records = recordsOf({ ...light, task: { ...light.task, executor } }, where);
     const keys = records.flatMap((record) => (record.kind === 'put' ? record.key : []));
-    this.#keysById.set(executionId, keys);
+    this.#keysById.set(runId, keys);
     const left = before.filter((key) => !keys.includes(key));
     return [...left.map((key) => ({ kind: 'delete', key }) as const), ...records];
   }

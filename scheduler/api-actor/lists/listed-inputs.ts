@@ -1,5 +1,5 @@
 import { readStore, type Completed } from '../../../protocols/recipes/client/client.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { expandedRun } from '../../model/values/opaque.js';
 import { respond, type Caller } from '../../requests/responses.js';
 import { attachInput, detachedBytesOf, inputIn, readInput } from '../../store/inputs.js';
@@ -31,7 +31,7 @@ export function inputsSettled(
 ): void {
   const { list, ids } = settled.continuation;
   const inputs = new Map(ids.map((id, index) => [id, inputIn(foundIn(settled.results[index]!))]));
-  const attached = (run: Execution): Execution =>
+  const attached = (run: RunRecord): RunRecord =>
     inputs.has(run.executionId) ? attachInput(run, inputs.get(run.executionId)) : run;
   // Retention has removed a finished run whose input is gone.
   const done = list.done.filter(({ executionId }) => !inputs.has(executionId) || inputs.get(executionId) !== undefined);

@@ -3,13 +3,13 @@ import type { Coordinator } from '../../../protocols/coordinator/index.js';
 import { gossipCoordinator } from '../../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/schema/data.js';
-import { execution, SingleNode, taskOf } from '../../single-node.fixture.js';
+import { exampleRun, SingleNode, taskOf } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { DelayedReads } from '../../delayed-reads.fixture.js';
 import { doneKey, dueRunKey, KEYS, openKey, quotaKey, scheduleKey, workerKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { putInPlace } from '../../store/places.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { newSchedule } from '../../store/schedule.js';
 import { api } from '../api.js';
 import type { ListQuery, SchedulerAnswer } from '../../requests/messages.js';
@@ -29,24 +29,24 @@ class ApiNode extends SingleNode {
 
 /** Finished runs whose end times are not in key order. Every tenth run has failed. */
 const ENDED = Array.from({ length: 150 }, (_, n) =>
-  execution(`${n % 2 === 0 ? 'a' : 'a1'}=${n}`, n % 10 === 0 ? 'FAILED' : 'SUCCEEDED', 1, 1000 + ((n * 7) % 50)),
+  exampleRun(`${n % 2 === 0 ? 'a' : 'a1'}=${n}`, n % 10 === 0 ? 'FAILED' : 'SUCCEEDED', 1, 1000 + ((n * 7) % 50)),
 );
 const OPEN = [
-  execution('z=old', 'PENDING', 10),
-  execution('a@500.1', 'PENDING', 500),
-  execution('a1~key', 'PENDING', 700),
+  exampleRun('z=old', 'PENDING', 10),
+  exampleRun('a@500.1', 'PENDING', 500),
+  exampleRun('a1~key', 'PENDING', 700),
 ];
 const cron = { kind: 'cron', expression: '* * * * *', timeZone: 'UTC' } as const;
 const SCHEDULES = ['a', 'a1', 'b'].map((id) =>
   newSchedule(taskOf(id, { ...cron, overlap: 'skip', misfire: 'skip', misfireGraceMs: 0 } as never), 1, 's'),
 );
 
-const idsOf = (executions: readonly Execution[]): readonly string[] => executions.map(({ executionId }) => executionId);
+const idsOf = (runs: readonly RunRecord[]): readonly string[] => runs.map(({ executionId }) => executionId);
 
 /** Sorts run ids by the documented list order, independently of the implementation. */
-function newestFirst(executions: readonly Execution[]): readonly string[] {
+function newestFirst(runs: readonly RunRecord[]): readonly string[] {
   const digits = (ms: number): string => String(ms).padStart(9, '0');
-  const places = executions.map((one) => `${digits(one.finishedMs)}/${one.executionId}`);
+  const places = runs.map((one) => `${digits(one.finishedMs)}/${one.executionId}`);
   return places
     .sort()
     .reverse()
@@ -98,7 +98,7 @@ describe.each([
 
   it('reads only as many waiting runs as it needs', () => {
     const many = new ApiNode(coordinator);
-    const waiting = Array.from({ length: 3_000 }, (_, n) => execution(`w=${n}`, 'PENDING', 10_000 + n));
+    const waiting = Array.from({ length: 3_000 }, (_, n) => exampleRun(`w=${n}`, 'PENDING', 10_000 + n));
     many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0)]));
     const before = many.node.node.step;
     const { open, next } = many.list({ limit: 20, state: 'PENDING' });
@@ -111,9 +111,9 @@ describe.each([
 
   it('returns queued runs in due order, and reads only as many as it needs', () => {
     const many = new ApiNode(coordinator);
-    const withPriority = (one: Execution, priority: number): Execution => ({ ...one, task: { ...one.task, priority } });
+    const withPriority = (one: RunRecord, priority: number): RunRecord => ({ ...one, task: { ...one.task, priority } });
     const waiting = Array.from({ length: 2_000 }, (_, n) =>
-      withPriority(execution(`w=${n}`, 'PENDING', 10_000 + n), 1 + (n % 2)),
+      withPriority(exampleRun(`w=${n}`, 'PENDING', 10_000 + n), 1 + (n % 2)),
     );
     many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0)]));
     const before = many.node.node.step;
@@ -141,9 +141,9 @@ describe('when store responses are lost and the page size is reduced', () => {
   };
 
   it.each([[[2]], [[3]], [[2, 3, 4]]])('lists all finished runs (lost responses: %j)', (which) => {
-    const node = losing(KEYS.doneExecutions, which);
+    const node = losing(KEYS.doneRuns, which);
     for (const batch of numbers(5)) {
-      const ended = numbers(60).map((n) => execution(`a=${batch}-${n}`, 'SUCCEEDED', 1, 1000 + batch));
+      const ended = numbers(60).map((n) => exampleRun(`a=${batch}-${n}`, 'SUCCEEDED', 1, 1000 + batch));
       node.write(ended.map((one) => put(doneKey(one.executionId), { ...one, result: 'x'.repeat(3_000) })));
     }
     expect(node.list({ limit: 1_000 }).done).toHaveLength(300);
@@ -164,8 +164,8 @@ describe('when store responses are lost and the page size is reduced', () => {
 
 it('lists all workflow runs and task runs that are due in the same millisecond', () => {
   const node = new ApiNode(raftCoordinator);
-  const waiting = (task: string): readonly Execution[] =>
-    Array.from({ length: 150 }, (_, n) => execution(`${task}=${100 + n}`, 'PENDING', 5_000));
+  const waiting = (task: string): readonly RunRecord[] =>
+    Array.from({ length: 150 }, (_, n) => exampleRun(`${task}=${100 + n}`, 'PENDING', 5_000));
   node.write(
     waiting('a').map((run) => put(dueRunKey(5_000, run.executionId), { execution: run, writes: 1, position: 0 })),
   );
@@ -177,13 +177,13 @@ it('lists all workflow runs and task runs that are due in the same millisecond',
 it('finds the few runs of one task without scanning all waiting runs', () => {
   const readings = new DelayedReads();
   const node = new ApiNode(readings.of(raftCoordinator));
-  const urgent = (one: Execution): Execution => ({ ...one, task: { ...one.task, priority: 1 } });
+  const urgent = (one: RunRecord): RunRecord => ({ ...one, task: { ...one.task, priority: 1 } });
   const few = [
-    execution('a=1', 'PENDING', 5),
-    urgent(execution('a=12', 'PENDING', 15_000)),
-    execution('a=2', 'PENDING', 90_000),
+    exampleRun('a=1', 'PENDING', 5),
+    urgent(exampleRun('a=12', 'PENDING', 15_000)),
+    exampleRun('a=2', 'PENDING', 90_000),
   ];
-  const others = Array.from({ length: 10_000 }, (_, n) => execution(`w=${n}`, 'PENDING', 10_000 + n));
+  const others = Array.from({ length: 10_000 }, (_, n) => exampleRun(`w=${n}`, 'PENDING', 10_000 + n));
   node.write([...few, ...others].flatMap((one) => putInPlace(one, 1, 0)));
   let read = 0;
   readings.isKeptBack = (found) => (read += found.length) < 0;

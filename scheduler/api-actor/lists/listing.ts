@@ -7,7 +7,7 @@ import { startScan, isTooShort, nextPage, consumePage, withoutPages, type Readin
 import { LIST_LIMIT, type ListQuery } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { idPrefixesOf, nextPrefix, prefixesOf, readingAfter } from './scan-plan.js';
-import { responseOf, isTruncated, isSinceFirstPage, withExecutions, withPage } from './partial-list.js';
+import { responseOf, isTruncated, isSinceFirstPage, withRuns, withPage } from './partial-list.js';
 import { movedAmong, movedResults, readMoved } from './moved.js';
 import {
   areAllNewerThanScan,
@@ -28,7 +28,7 @@ export function list(context: ApiContext, state: ApiState, asked: ListQuery): vo
   proceed(context, state, {
     kind: 'list',
     partial: { query, firstRevision: null, open: [], done: [], schedules: [] },
-    reading: startScan(prefixesOf(query), KEYS.doneExecutions),
+    reading: startScan(prefixesOf(query), KEYS.doneRuns),
     placesRevision: null,
     moved: [],
     skipsNewerKeys: false,
@@ -62,13 +62,13 @@ function proceed(context: ApiContext, state: ApiState, scan: ListingContinuation
 }
 
 function isIdPrefix({ prefixes: [prefix = ''] }: Reading): boolean {
-  return prefix.startsWith(KEYS.openExecutions);
+  return prefix.startsWith(KEYS.openRuns);
 }
 
 function afterMovedRead(scan: ListingContinuation, settled: Settled): ListingContinuation | undefined {
   if (settled.kind === 'failed') return undefined;
   const { found, left } = movedResults(scan.moved, settled.results);
-  const partial = withExecutions(scan.partial, 'open', found);
+  const partial = withRuns(scan.partial, 'open', found);
   const moved = isTruncated(partial) ? [] : left;
   return moved.some(({ triesLeft }) => triesLeft === 0) ? undefined : { ...scan, partial, moved };
 }

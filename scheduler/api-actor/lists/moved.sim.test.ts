@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { qualified } from '../../model/namespaces/names.js';
 import { doneKey } from '../../store/keys.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import type { ListQuery, SchedulerRequest } from '../../requests/messages.js';
 import { BusyApi, ids, type Where } from './busy-api.fixture.js';
 
-const idsOf = (executions: readonly Execution[]): string[] => executions.map(({ executionId }) => executionId);
+const idsOf = (runs: readonly RunRecord[]): string[] => runs.map(({ executionId }) => executionId);
 const EACH_READING = [0, 1, 2, 3, 4, 5, 6];
 
 it.each<[string, Omit<ListQuery, 'limit'>, readonly Where[]]>([

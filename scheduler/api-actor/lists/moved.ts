@@ -2,11 +2,11 @@ import type { KeyValue, Operation, OperationResult } from '../../../protocols/co
 import { nextPageSize } from '../../../protocols/recipes/client/page-size.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { isIn } from '../../model/namespaces/names.js';
-import { findExecution, LOOKUPS_PER_BATCH, LOOKUPS_MAX, lookupOperations } from '../../store/find-execution.js';
+import { findRun, LOOKUPS_PER_BATCH, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { lastPartOf } from '../../store/keys.js';
-import { runIdOf } from '../../model/execution/ids.js';
+import { rootRunIdOf } from '../../model/run/ids.js';
 import { placeIn } from '../../store/places.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { idsOf, isSinceFirstPage, type PartialList } from './partial-list.js';
 import { isWaitingPlace } from './shortcuts.js';
 
@@ -36,7 +36,7 @@ export function movedAmong(partial: PartialList, indexEntries: readonly KeyValue
       return [];
     const [executionId, place] = [lastPartOf(indexEntry.key), placeIn(indexEntry)];
     if (place === undefined || met.has(executionId) || !isIn(namespace, executionId)) return [];
-    const isOfOtherTask = task !== undefined && runIdOf(executionId) !== executionId;
+    const isOfOtherTask = task !== undefined && rootRunIdOf(executionId) !== executionId;
     const isInOtherState = state === 'PENDING' && !isWaitingPlace(place);
     return isOfOtherTask || isInOtherState ? [] : [{ executionId, place, triesLeft: LOOKUPS_MAX }];
   });
@@ -44,7 +44,7 @@ export function movedAmong(partial: PartialList, indexEntries: readonly KeyValue
 
 /** Builds the store reads for the next batch of `moved`. The batch is smaller if the records so far were large. */
 export function readMoved({ open }: PartialList, moved: readonly Moved[]): readonly Operation[] {
-  const weightsBytes = open.map((execution) => plainSizeBytes(execution));
+  const weightsBytes = open.map((run) => plainSizeBytes(run));
   const fitting = open.length === 0 ? 0 : nextPageSize(SMALL_RUNS_PER_READ, 1, Math.max(...weightsBytes));
   const count = Math.max(LOOKUPS_PER_BATCH, Math.min(fitting, SMALL_RUNS_PER_READ));
   return moved.slice(0, count).flatMap(({ executionId, place }) => lookupOperations(executionId, place));
@@ -57,13 +57,13 @@ export function readMoved({ open }: PartialList, moved: readonly Moved[]): reado
 export function movedResults(
   moved: readonly Moved[],
   results: readonly OperationResult[],
-): { readonly found: readonly Execution[]; readonly left: readonly Moved[] } {
+): { readonly found: readonly RunRecord[]; readonly left: readonly Moved[] } {
   const asked = moved.slice(0, results.length / OPERATIONS_PER_RUN);
-  const found: Execution[] = [];
+  const found: RunRecord[] = [];
   const again: Moved[] = [];
   for (const [n, { executionId, triesLeft }] of asked.entries()) {
     const reads = results.slice(n * OPERATIONS_PER_RUN, (n + 1) * OPERATIONS_PER_RUN);
-    const { execution, done, movedTo } = findExecution(reads);
+    const { execution, done, movedTo } = findRun(reads);
     if (movedTo !== undefined) again.push({ executionId, place: movedTo, triesLeft: triesLeft - 1 });
     else if (execution !== undefined && done === undefined) found.push(execution);
   }

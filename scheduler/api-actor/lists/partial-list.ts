@@ -1,12 +1,12 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { isIn } from '../../model/namespaces/names.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
-import { isTerminal } from '../../model/execution/execution.js';
+import { isTerminal } from '../../model/run/run.js';
 import { isPlace, KEYS, lastPartOf } from '../../store/keys.js';
 import { decodePlaced } from '../../store/places.js';
-import { cursorType, decode, type Cursor, type Execution } from '../../model/execution/records.js';
+import { cursorType, decode, type Cursor, type RunRecord } from '../../model/run/records.js';
 import { isEnded } from '../../store/schedule.js';
-import { opaqueExecutionIn } from '../../store/stored-execution.js';
+import { opaqueRunIn } from '../../store/stored-run.js';
 import type { ListQuery, SchedulerAnswer } from '../../requests/messages.js';
 import { comparePlaces, inOrder, placeInList } from '../../requests/list-order.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
@@ -24,8 +24,8 @@ export type PartialList = {
   /** The store revision of the first page, or null until that page has been read. */
   readonly firstRevision: number | null;
   /** `open` and `done` are kept in list order. */
-  readonly open: readonly Execution[];
-  readonly done: readonly Execution[];
+  readonly open: readonly RunRecord[];
+  readonly done: readonly RunRecord[];
   readonly schedules: readonly Cursor[];
 };
 
@@ -37,22 +37,22 @@ export function isSinceFirstPage({ firstRevision }: PartialList, revision: numbe
   return firstRevision !== null && revision > firstRevision;
 }
 
-export function idsOf(executions: readonly Execution[]): ReadonlySet<string> {
-  return new Set(executions.map(({ executionId }) => executionId));
+export function idsOf(runs: readonly RunRecord[]): ReadonlySet<string> {
+  return new Set(runs.map(({ executionId }) => executionId));
 }
 
 export function withPage(partial: PartialList, prefix: string, entries: readonly KeyValue[]): PartialList {
   if (prefix.startsWith(KEYS.schedules)) return withSchedules(partial, entries);
-  if (prefix.startsWith(KEYS.doneExecutions)) return withEnded(partial, entries);
+  if (prefix.startsWith(KEYS.doneRuns)) return withEnded(partial, entries);
   const found = isPlace(prefix)
     ? entries.flatMap((entry) => decodePlaced(entry)?.value.execution ?? [])
-    : executionsIn(entries);
-  return withExecutions(partial, 'open', found);
+    : runsIn(entries);
+  return withRuns(partial, 'open', found);
 }
 
 /** Decodes the entries that are stored under run ids. Index entries are skipped. */
-export function executionsIn(entries: readonly KeyValue[]): readonly Execution[] {
-  return entries.flatMap((entry) => opaqueExecutionIn(entry)?.value ?? []);
+export function runsIn(entries: readonly KeyValue[]): readonly RunRecord[] {
+  return entries.flatMap((entry) => opaqueRunIn(entry)?.value ?? []);
 }
 
 function withSchedules(partial: PartialList, entries: readonly KeyValue[]): PartialList {
@@ -71,34 +71,34 @@ function withEnded(partial: PartialList, entries: readonly KeyValue[]): PartialL
   const shown = idsOf(isTruncated(partial) ? partial.open.slice(0, -1) : []);
   const staysOpen = ({ key, createRevision }: KeyValue): boolean =>
     isSinceFirstPage(partial, createRevision) && shown.has(lastPartOf(key));
-  return withExecutions(partial, 'done', executionsIn(entries.filter((entry) => !staysOpen(entry))));
+  return withRuns(partial, 'done', runsIn(entries.filter((entry) => !staysOpen(entry))));
 }
 
 /**
  * Adds runs to the list. The scan can find a run twice if the run changes meanwhile. Only the copy that sorts first is
  * kept. The later copy could become the pagination cursor, and the client's next request would then skip runs.
  */
-export function withExecutions(partial: PartialList, kind: 'open' | 'done', found: readonly Execution[]): PartialList {
+export function withRuns(partial: PartialList, kind: 'open' | 'done', found: readonly RunRecord[]): PartialList {
   const { query } = partial;
-  const wanted = found.filter((execution) => isWanted(query, execution));
+  const wanted = found.filter((run) => isWanted(query, run));
   if (wanted.length === 0) return partial;
-  const byId = new Map<string, Execution>();
-  for (const execution of [...wanted, ...partial[kind]].sort(inOrder)) {
-    if (!byId.has(execution.executionId)) byId.set(execution.executionId, execution);
+  const byId = new Map<string, RunRecord>();
+  for (const run of [...wanted, ...partial[kind]].sort(inOrder)) {
+    if (!byId.has(run.executionId)) byId.set(run.executionId, run);
   }
   return { ...partial, [kind]: [...byId.values()].slice(0, query.limit + 1) };
 }
 
-function isWanted({ state, task, before, workflows, namespace }: ListQuery, execution: Execution): boolean {
-  if (isRememberedKey(execution) || !isIn(namespace, execution.executionId)) return false;
-  if (workflows === true && execution.task.executor.kind !== 'workflow') return false;
-  if (state !== undefined && execution.state !== state) return false;
-  if (task !== undefined && execution.task.id !== task) return false;
+function isWanted({ state, task, before, workflows, namespace }: ListQuery, run: RunRecord): boolean {
+  if (isRememberedKey(run) || !isIn(namespace, run.executionId)) return false;
+  if (workflows === true && run.task.executor.kind !== 'workflow') return false;
+  if (state !== undefined && run.state !== state) return false;
+  if (task !== undefined && run.task.id !== task) return false;
   if (before === undefined) return true;
-  return comparePlaces(execution.state, before, placeInList(execution)) < 0;
+  return comparePlaces(run.state, before, placeInList(run)) < 0;
 }
 
-function countFitting(runs: readonly Execution[], limit: number): number {
+function countFitting(runs: readonly RunRecord[], limit: number): number {
   let bytes = 0;
   const last = runs.findIndex((run) => (bytes += plainSizeBytes(run) + detachedBytesOf(run)) > PAGE_BYTES);
   return last < 0 ? limit : Math.min(limit, last + 1);

@@ -2,7 +2,7 @@ import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import { isIn, qualified } from '../../model/namespaces/names.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
-import { dedupedExecutionId, submittedExecutionId, tickExecutionId } from '../../model/execution/ids.js';
+import { dedupedRunId, submittedRunId, tickRunId } from '../../model/run/ids.js';
 import {
   doneKey,
   dueKey,
@@ -18,7 +18,7 @@ import {
 } from '../../store/keys.js';
 import { skipPrefix, type Reading } from '../../store/pages.js';
 import type { ListQuery, PlaceInList } from '../../requests/messages.js';
-import { executionsIn, type PartialList } from './partial-list.js';
+import { runsIn, type PartialList } from './partial-list.js';
 import { comparePlaces, placeInList } from '../../requests/list-order.js';
 
 /* Chooses the key ranges to scan for a list request. */
@@ -50,8 +50,8 @@ export function prefixesOf(query: ListQuery): readonly string[] {
 /** Returns the prefixes shared by all run ids of the requested task or namespace, and by no other ids. */
 export function idPrefixesOf({ task, namespace = '' }: ListQuery): readonly string[] {
   if (task === undefined) return [qualified(namespace, '')];
-  const ofTicks = tickExecutionId(task, 0, 0).slice(0, -'0.0'.length);
-  return [submittedExecutionId(task, ''), ofTicks, dedupedExecutionId(task, '')];
+  const ofTicks = tickRunId(task, 0, 0).slice(0, -'0.0'.length);
+  return [submittedRunId(task, ''), ofTicks, dedupedRunId(task, '')];
 }
 
 /** Returns where the scan continues after a page: at `next` or later. Returns undefined if the scan is finished. */
@@ -90,8 +90,8 @@ function isEnough(partial: PartialList, reading: Reading, entries: readonly KeyV
     return comparePlaces('PENDING', reached, placeInList(tooLate)) >= 0;
   }
   if (prefix.startsWith(KEYS.schedules)) return schedules.length === query.limit;
-  if (!prefix.startsWith(KEYS.doneExecutions) || reading.isWhole || last === undefined) return false;
-  const ended = executionsIn(entries);
+  if (!prefix.startsWith(KEYS.doneRuns) || reading.isWhole || last === undefined) return false;
+  const ended = runsIn(entries);
   // The remaining records belong to deleted runs, and exist only for deduplication.
   if (ended.every(isRememberedKey)) return true;
   const first = done[query.limit];

@@ -1,6 +1,6 @@
 import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import type { Cursor } from '../../model/execution/records.js';
+import type { Cursor } from '../../model/run/records.js';
 import { backfilledSchedule, cronOf, validateTimetables, isEnded, isPaused } from '../../store/schedule.js';
 import { BACKFILL_TICKS_MAX, countBackfillTicks } from '../../store/tick-timing.js';
 import type { ApiContext, ApiState } from '../state.js';

@@ -4,7 +4,7 @@ import { qualified, withinNamespace } from '../../model/namespaces/names.js';
 import { jitteredMs } from '../../store/tick-timing.js';
 import { scheduleKey, ticksPrefix } from '../../store/keys.js';
 import { startScan, entriesIn, nextPage, consumePage, withoutPages } from '../../store/pages.js';
-import { decode, decodeCursor, tickType, type Cursor } from '../../model/execution/records.js';
+import { decode, decodeCursor, tickType, type Cursor } from '../../model/run/records.js';
 import { cronOf, validateTimetables, isEnded, isFromFile, isPaused, nextTickOf } from '../../store/schedule.js';
 import { LAST_TICKS_MAX, LIST_LIMIT, type KnownSchedule, type RequestOf } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';

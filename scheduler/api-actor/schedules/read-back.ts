@@ -1,6 +1,6 @@
 import { readStore, type Settled } from '../../../protocols/recipes/client/client.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { Cursor } from '../../model/execution/records.js';
+import type { Cursor } from '../../model/run/records.js';
 import { isEnded, isKnown, isPaused } from '../../store/schedule.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { ApiContinuation, ReadBackContinuation, ScheduleWrite } from '../continuations.js';

@@ -5,18 +5,18 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import { clock } from '../../clock/clock.js';
 import { CLOCK_ACTOR } from '../../clock/cluster-time-user.js';
-import { declaredId } from '../../model/execution/ids.js';
+import { declaredId } from '../../model/run/ids.js';
 import type { CronSchedule, TaskDefinition } from '../../model/task.js';
 import { SingleNode, taskOf } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { planner } from '../../schedules/planner/planner.js';
 import { KEYS, lastPartOf, scheduleKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
-import type { Cursor, Tick } from '../../model/execution/records.js';
+import type { Cursor, Tick } from '../../model/run/records.js';
 import { backfilledSchedule, isEnded, newSchedule, nextGeneration, pausedInBackup } from '../../store/schedule.js';
 import { api } from '../api.js';
 import type { ScheduleChange, SchedulerAnswer, SchedulerRequest } from '../../requests/messages.js';
-import { executionIn } from '../../store/stored-execution.js';
+import { runIn } from '../../store/stored-run.js';
 
 class Cluster extends SingleNode {
   constructor({ plans = true, assigns = true } = {}) {
@@ -119,7 +119,7 @@ test.each([false, true])(
     const cluster = new Cluster({ assigns });
     cluster.passMs(1_000, 20);
     const of = (id: string, prefix: string): readonly string[] =>
-      cluster.read(prefix + id).map((entry) => executionIn(entry)?.value.state ?? 'indexed');
+      cluster.read(prefix + id).map((entry) => runIn(entry)?.value.state ?? 'indexed');
     const register = (id: string, overlap: CronSchedule['overlap']): void => {
       const task = taskOf(id, { ...everyHour(id, 0).schedule, expression: '* * * * * *', overlap } as never);
       cluster.write([put(scheduleKey(id), newSchedule(task, cluster.node.nowUs / 1000, 's'))]);
@@ -129,16 +129,16 @@ test.each([false, true])(
     cluster.passMs(6_000, 20);
     // There is no worker. So "newest" keeps each run pending until the next tick, and "queued" keeps its first run
     // forever.
-    expect(of('newest', KEYS.openExecutions)).toHaveLength(1);
-    expect(of('newest', KEYS.doneExecutions).length).toBeGreaterThan(3);
-    expect(new Set(of('newest', KEYS.doneExecutions))).toEqual(new Set(['CANCELLED']));
-    expect(of('queued', KEYS.openExecutions)).toHaveLength(1);
-    expect(of('queued', KEYS.doneExecutions)).toEqual([]);
-    const [waiting] = cluster.read(`${KEYS.openExecutions}queued`);
+    expect(of('newest', KEYS.openRuns)).toHaveLength(1);
+    expect(of('newest', KEYS.doneRuns).length).toBeGreaterThan(3);
+    expect(new Set(of('newest', KEYS.doneRuns))).toEqual(new Set(['CANCELLED']));
+    expect(of('queued', KEYS.openRuns)).toHaveLength(1);
+    expect(of('queued', KEYS.doneRuns)).toEqual([]);
+    const [waiting] = cluster.read(`${KEYS.openRuns}queued`);
     cluster.manage({ type: 'cancel', executionId: lastPartOf(waiting!.key) });
     cluster.passMs(2_500, 20);
-    expect(of('queued', KEYS.openExecutions)).toHaveLength(1);
-    expect(of('queued', KEYS.doneExecutions)).toEqual(['CANCELLED']);
+    expect(of('queued', KEYS.openRuns)).toHaveLength(1);
+    expect(of('queued', KEYS.doneRuns)).toEqual(['CANCELLED']);
   },
 );
 
@@ -160,7 +160,7 @@ test('backfills a past range alongside future ticks', () => {
   expect(backfill(5)).toEqual({ type: 'backfill-begun', taskId: 'hourly', generation: 2, ticks: 5 });
   cluster.passMs(3_000, 20);
   expect(cluster.ticks().map(({ outcome, generation }) => `${outcome} ${generation}`)).toEqual(Array(5).fill('ran 2'));
-  expect(cluster.read(KEYS.openExecutions)).toHaveLength(5);
+  expect(cluster.read(KEYS.openRuns)).toHaveLength(5);
   expect(cluster.schedule('hourly')).not.toHaveProperty('backfill');
 });
 

@@ -1,11 +1,11 @@
 import type { Operation, OperationResult } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Completed, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { newExecution } from '../../model/execution/execution.js';
+import { newRun } from '../../model/run/run.js';
 import { scheduleKey } from '../../store/keys.js';
-import { submittedExecutionId } from '../../model/execution/ids.js';
+import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, isUnchanged, put } from '../../store/operations.js';
-import { decodeCursor, type Cursor, type Stored } from '../../model/execution/records.js';
+import { decodeCursor, type Cursor, type Stored } from '../../model/run/records.js';
 import {
   endedSchedule,
   isEnded,
@@ -87,7 +87,7 @@ export function runNowSettled(context: ApiContext, state: ApiState, settled: Com
   if (cursor === undefined || isEnded(cursor)) return respond(context, continuation, { type: 'no-schedule', taskId });
   const { task } = cursor;
   const createdMs = clusterMs(context, state);
-  const executionId = submittedExecutionId(task.id, submissionId);
+  const executionId = submittedRunId(task.id, submissionId);
   const times = { nominalMs: 0, createdMs, notBeforeMs: createdMs };
-  createManualRun(context, state, continuation, newExecution({ executionId, task, generation: 0, ...times }));
+  createManualRun(context, state, continuation, newRun({ executionId, task, generation: 0, ...times }));
 }

@@ -1,12 +1,12 @@
 import { readStore, transact, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
-import { hasStarted } from '../../model/execution/attempt-effect.js';
-import { findExecution, LOOKUPS_MAX, lookupOperations } from '../../store/find-execution.js';
+import { hasStarted } from '../../model/run/attempt-effect.js';
+import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { lastPartOf, openTickRunsPrefix, WAITING_PLACES } from '../../store/keys.js';
-import { tickGenerationOf } from '../../model/execution/ids.js';
+import { tickGenerationOf } from '../../model/run/ids.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../../store/pages.js';
 import { placeIn } from '../../store/places.js';
 import type { StoppedGenerations } from '../../store/schedule.js';
-import { cancellation } from '../executions.js';
+import { cancellation } from '../runs.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { fail, respond } from '../../requests/responses.js';
 import type { WaitingRun, Reply, SweepContinuation } from '../continuations.js';
@@ -45,7 +45,7 @@ export function sweepSettled(context: ApiContext, state: ApiState, settled: Sett
   const next = { ...sweep, runs: runs.slice(1), checkedCount: sweep.checkedCount + 1, triesLeft: LOOKUPS_MAX };
   const retry = triesLeft === 0 ? next : { ...sweep, triesLeft: triesLeft - 1 };
   if (step === 'cancel') return proceed(context, state, settled.kind === 'done' ? next : retry);
-  const found = findExecution(settled.results);
+  const found = findRun(settled.results);
   if (found.movedTo !== undefined && triesLeft > 0) {
     return proceed(context, state, { ...retry, runs: runs.with(0, { ...runs[0]!, at: found.movedTo }) });
   }

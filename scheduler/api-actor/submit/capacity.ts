@@ -2,10 +2,10 @@ import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Settled } from '../../../protocols/recipes/client/client.js';
 import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { askToRetry, rejectSubmission, type Submitter } from '../../requests/responses.js';
 import { KEYS } from '../../store/keys.js';
-import { foundIn, put, readExecution } from '../../store/operations.js';
+import { foundIn, put, readRun } from '../../store/operations.js';
 import type { CreateContinuation, FurtherWrites, RefusalContinuation, SpaceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { accept } from './create.js';
@@ -46,7 +46,7 @@ export function createManualRun(
   context: ApiContext,
   state: ApiState,
   caller: Submitter,
-  run: Execution,
+  run: RunRecord,
   further: FurtherWrites = { compare: [], then: [] },
 ): void {
   const execution = state.options.assigns ? { ...run, task: withOpaqueInput(run.task) } : run;
@@ -132,7 +132,7 @@ function refuseUnlessStored(context: ApiContext, { store, options }: ApiState, s
   // An outbox row needs its marker before it counts as accepted. The relay submits it again later.
   if (submission.row) return rejectSubmission(context, submission, STORE_IS_FULL);
   // Gossip does not support `keysOnly`.
-  const reads = readExecution(submission.execution.executionId).map((get) =>
+  const reads = readRun(submission.execution.executionId).map((get) =>
     options.assigns ? { ...get, keysOnly: true } : get,
   );
   readStore(context, store, reads, { kind: 'refusal', submission });

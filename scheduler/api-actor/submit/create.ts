@@ -5,10 +5,10 @@ import { namespaceOf } from '../../model/namespaces/names.js';
 import { isToBeRemembered } from '../../retention/remembered-key.js';
 import { expiringKeyIn, readSuccessor } from '../../store/expiring-key.js';
 import { idKeys, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
-import { createExecution, foundIn, isAbsent, isUnchanged, put, readExecution } from '../../store/operations.js';
+import { createRun, foundIn, isAbsent, isUnchanged, put, readRun } from '../../store/operations.js';
 import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey } from '../../store/order-keys.js';
 import { placeNew } from '../../store/places.js';
-import { decodeCursor, type Cursor, type Execution } from '../../model/execution/records.js';
+import { decodeCursor, type Cursor, type RunRecord } from '../../model/run/records.js';
 import { endedSchedule, isEnded, stoppedGenerations } from '../../store/schedule.js';
 import { signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
@@ -63,20 +63,20 @@ function createWithoutSlot(context: ApiContext, state: ApiState, submission: Cre
 
 /** Creates a run and assigns it directly to the worker that owns `slot`. */
 function createAssigned(context: ApiContext, state: ApiState, submission: CreateContinuation, slot: Slot): void {
-  const { execution } = submission;
-  const keys = idKeys(execution.executionId);
-  const { compare, then } = claimSlot(context, state, holdingOrderKey(execution, execution.notBeforeMs), slot, keys);
-  const transaction = unlessRetried(execution, {
+  const { execution: run } = submission;
+  const keys = idKeys(run.executionId);
+  const { compare, then } = claimSlot(context, state, holdingOrderKey(run, run.notBeforeMs), slot, keys);
+  const transaction = unlessRetried(run, {
     compare: [...compare, ...scheduleGuards(submission)],
     then,
-    else: keyOnlyReads(keys, scheduleKey(execution.task.id)),
+    else: keyOnlyReads(keys, scheduleKey(run.task.id)),
   });
   const slotFrom = { node: slot.node, token: slot.slots.token };
   transactTogether(
     context,
     state.store,
     'submissions',
-    takingOrderKey(execution, transaction, true),
+    takingOrderKey(run, transaction, true),
     { ...submission, slotFrom },
     mergingOf(submission),
   );
@@ -91,7 +91,7 @@ function mergingOf({ execution, inOrder }: CreateContinuation): Merging | undefi
 }
 
 /** A retry from a failed step holds the key of the first run, also after retention has forgotten that run. */
-function unlessRetried({ executionId }: Execution, creation: Transaction): Transaction {
+function unlessRetried({ executionId }: RunRecord, creation: Transaction): Transaction {
   if (!isToBeRemembered(executionId)) return creation;
   return {
     compare: [...creation.compare, isAbsent(successorKey(executionId))],
@@ -101,7 +101,7 @@ function unlessRetried({ executionId }: Execution, creation: Transaction): Trans
 }
 
 /** The id of the retry that made a creation fail, if there is one. */
-export function retryAmong({ executionId }: Execution, results: readonly OperationResult[]): string | undefined {
+export function retryAmong({ executionId }: RunRecord, results: readonly OperationResult[]): string | undefined {
   return expiringKeyIn(results.map(foundIn).find((entry) => entry?.key === successorKey(executionId)))?.executionId;
 }
 
@@ -126,18 +126,18 @@ export function createQueued(
   if (queue !== undefined && inOrder === undefined)
     return createInOrder(context, state, joinLine(context, state, submission, schedule));
   const continuation = withStopped(submission, schedule.then);
-  const { execution, signal } = submission;
+  const { execution: run, signal } = submission;
   const isPlaced = options.assigns;
-  const { compare, then } = isPlaced ? placeNew(execution) : createExecution(execution);
+  const { compare, then } = isPlaced ? placeNew(run) : createRun(run);
   const creation: Transaction = {
     compare: [...compare, ...schedule.compare, ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : [])],
-    then: [...then, ...schedule.then, ...(signal ? signalWrites(execution, signal, execution.createdMs) : [])],
-    else: [...conflictReads(execution, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
+    then: [...then, ...schedule.then, ...(signal ? signalWrites(run, signal, run.createdMs) : [])],
+    else: [...conflictReads(run, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
   };
-  const transaction = isPlaced ? unlessRetried(execution, creation) : creation;
-  const followsPrevious = inOrder !== undefined && execution.notBeforeMs > inOrder.fromMs;
+  const transaction = isPlaced ? unlessRetried(run, creation) : creation;
+  const followsPrevious = inOrder !== undefined && run.notBeforeMs > inOrder.fromMs;
   const part = { transaction, continuation, followsPrevious };
-  if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, part);
+  if (namespaceOf(run.task.id) !== '') queueForAdmission(context, state, part);
   else if (isPlaced && followsPrevious) addToLane(context, store, 'submissions', part);
   else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation, mergingOf(submission));
   else transact(context, store, transaction, continuation);
@@ -160,11 +160,11 @@ function withStopped(submission: CreateContinuation, writes: readonly Operation[
  * Returns the store reads that explain a failed create. They fetch any open or finished run with the same id, and the
  * task's schedule.
  */
-export function conflictReads(execution: Execution, isPlaced = true): readonly Operation[] {
-  const { executionId, task } = execution;
+export function conflictReads(run: RunRecord, isPlaced = true): readonly Operation[] {
+  const { executionId, task } = run;
   const schedule = scheduleKey(task.id);
   if (isPlaced) return keyOnlyReads(idKeys(executionId), schedule);
-  return [...readExecution(executionId), { kind: 'get', key: schedule }];
+  return [...readRun(executionId), { kind: 'get', key: schedule }];
 }
 
 /** Like `conflictReads`, but omits the run's record and returns only its key. This keeps batch responses small. */

@@ -2,10 +2,10 @@ import type { KeyValue, Operation } from '../../../protocols/coordinator/index.j
 import { batchLimit, readStore, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { askToRetry, fail } from '../../requests/responses.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
-import { findExecution, LOOKUPS_MAX, lookupOperations } from '../../store/find-execution.js';
+import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { doneKey, openKey, scheduleKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import { decodePlaced, rewriteWaiting, type StoredPlaced } from '../../store/places.js';
@@ -55,10 +55,10 @@ function nextGroup(context: ApiContext, state: ApiState, key: string, conflicted
 function read(context: ApiContext, { store }: ApiState, request: DebounceContinuation, place?: string): void {
   const { key, group, holderId } = request;
   const reads: Operation[] = [
-    ...group.flatMap(({ execution }): Operation[] => [
-      { kind: 'get', key: keysOf(execution)[1] },
-      { kind: 'get', key: openKey(execution.executionId), keysOnly: true },
-      { kind: 'get', key: doneKey(execution.executionId), keysOnly: true },
+    ...group.flatMap(({ execution: run }): Operation[] => [
+      { kind: 'get', key: keysOf(run)[1] },
+      { kind: 'get', key: openKey(run.executionId), keysOnly: true },
+      { kind: 'get', key: doneKey(run.executionId), keysOnly: true },
     ]),
     { kind: 'get', key },
     { kind: 'get', key: scheduleKey(group[0]!.execution.task.id) },
@@ -84,7 +84,7 @@ function groupRead(context: ApiContext, state: ApiState, settled: Completed<Debo
   const ofKey = results.slice(READS_EACH * group.length);
   const [record, schedule] = ofKey.map(foundIn);
   const holderId = expiringKeyIn(record)?.executionId;
-  const { placed, movedTo } = findExecution(ofKey.slice(2));
+  const { placed, movedTo } = findRun(ofKey.slice(2));
   if (holderId !== undefined && (holderId !== request.holderId || movedTo !== undefined)) {
     if (lookupsLeft === 0) return nextGroup(context, state, key, group);
     const place = holderId === request.holderId ? movedTo : undefined;
@@ -106,7 +106,7 @@ function groupRead(context: ApiContext, state: ApiState, settled: Completed<Debo
 }
 
 /** The waiting run with the definition of `latest`. Undefined if the run has started or reached its maximum wait. */
-function postponed({ value }: StoredPlaced, { task, trace }: Execution, nowMs: number): Execution | undefined {
+function postponed({ value }: StoredPlaced, { task, trace }: RunRecord, nowMs: number): RunRecord | undefined {
   const { trace: _replaced, ...run } = value.execution;
   // Replacing stops at the maximum wait. Otherwise a stream of submissions could fail every assignment of the run.
   const latestMs = run.createdMs + (task.debounceMaxWaitMs ?? Infinity);
@@ -120,7 +120,7 @@ function replace(
   request: DebounceContinuation,
   record: KeyValue,
   holder: StoredPlaced,
-  after: Execution,
+  after: RunRecord,
 ): void {
   const note: ExpiringKey = { executionId: after.executionId, untilMs: clusterMs(context, state) + RETRY_WINDOW_MS };
   const noteKeys = request.group.map(({ execution }) => keysOf(execution)[1]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { execution, taskOf } from '../../single-node.fixture.js';
+import { exampleRun, taskOf } from '../../single-node.fixture.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { putInPlace } from '../../store/places.js';
 import { WholeNode } from '../../whole-node.fixture.js';
@@ -15,7 +15,7 @@ class Node extends WholeNode {
     const answer = this.request({ type: 'submit', submissionId, task: { ...taskOf('a'), executor, ...fields } });
     return answer?.type === 'accepted' ? answer.executionId : answer?.type === 'rejected' ? answer.reason : answer;
   }
-  show(executionId: string): { execution: Execution; waitsFor?: string } {
+  show(executionId: string): { execution: RunRecord; waitsFor?: string } {
     return this.request({ type: 'show', executionId }) as never;
   }
 }
@@ -46,7 +46,7 @@ test('a debounced submission does not join a run that has started', () => {
 
 test('an ordered run goes behind one that a faster clock has written', () => {
   const node = new Node();
-  const ahead = execution('a=ahead', 'PENDING', 9e12);
+  const ahead = exampleRun('a=ahead', 'PENDING', 9e12);
   node.write(putInPlace({ ...ahead, task: { ...ahead.task, ...UNCLAIMED, orderKey: 'k' } }, 1, 0));
   for (const id of ['2', '1']) node.submit(id, { orderKey: 'k' });
   node.passMs(200, 20);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/schema/data.js';
-import { execution, intercepted, taskOf } from '../../single-node.fixture.js';
+import { exampleRun, intercepted, taskOf } from '../../single-node.fixture.js';
 import { lastPartOf } from '../../store/keys.js';
 import { orderQueueOf } from '../../store/order-keys.js';
 import { putInPlace } from '../../store/places.js';
@@ -26,7 +26,7 @@ test.each([
   }
   member.passMs(100);
   // Another member's run conflicts with the group's first half, and is gone before a delayed second half arrives.
-  member.write(putInPlace({ ...execution(`${id}=other`, 'PENDING', 9e12), task: taskWith(splitKey) }, 1, 0));
+  member.write(putInPlace({ ...exampleRun(`${id}=other`, 'PENDING', 9e12), task: taskWith(splitKey) }, 1, 0));
   delayed = `${splitKey}-48`;
   member.passMs(3_000, 20);
   member.ask('n1/scheduler', { type: 'cancel', executionId: `${id}=other` } as Message);

@@ -4,11 +4,11 @@ import { findDefinitionFault } from '../../definitions/validate/validate-definit
 import type { TaskDefinition } from '../../model/task.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
 import { scopeOf } from '../../model/durable/durable-run.js';
-import { newExecution } from '../../model/execution/execution.js';
-import { runIdOf, submittedExecutionId } from '../../model/execution/ids.js';
-import { foundIn, readExecution } from '../../store/operations.js';
-import type { Execution } from '../../model/execution/records.js';
-import { executionIn } from '../../store/stored-execution.js';
+import { newRun } from '../../model/run/run.js';
+import { rootRunIdOf, submittedRunId } from '../../model/run/ids.js';
+import { foundIn, readRun } from '../../store/operations.js';
+import type { RunRecord } from '../../model/run/records.js';
+import { runIn } from '../../store/stored-run.js';
 import { stepsToRetry } from '../../workflows/retry.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { retryFromFailedStep } from '../durable/retry-from-step.js';
@@ -35,7 +35,7 @@ export function retryRun(context: ApiContext, state: ApiState, request: RequestO
   if (reason !== undefined) return respond(context, submitter, { type: 'rejected', submissionId, reason });
   const unsupported = task && validateDispatcherFields(state, task);
   if (unsupported !== undefined) return rejectSubmission(context, submitter, unsupported);
-  readStore(context, state.store, [...readExecution(executionId), readInput(executionId)], {
+  readStore(context, state.store, [...readRun(executionId), readInput(executionId)], {
     kind: 'retry-read',
     query: request,
     ...submitter,
@@ -48,7 +48,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const { executionId, submissionId } = query;
   const refuse = (reason: string): void => respond(context, request, { type: 'not-retried', executionId, reason });
   const done = settled.results.map(foundIn)[1];
-  const record = done && executionIn(done)?.value;
+  const record = done && runIn(done)?.value;
   const stored = record && attachInput(record, inputAmong(settled.results));
   const run = stored === undefined || isRememberedKey(stored) ? query.archived : stored;
   if (run === undefined) return refuse(NO_FINISHED_RUN);
@@ -62,20 +62,20 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const { nominalMs, generation } = run;
   const createdMs = clusterMs(context, state);
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
-  const nextId = resumedCompensationId(run) ?? submittedExecutionId(task.id, submissionId);
+  const nextId = resumedCompensationId(run) ?? submittedRunId(task.id, submissionId);
   if (resumesJournal && query.hasJournal !== true)
     return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
-  const next = newExecution({ executionId: nextId, task, generation, ...times });
-  let execution = resumesJournal ? resumedJournal(next, run) : next;
-  if (task.executor.kind === 'workflow') execution = resumedWorkflow(next, run);
+  const next = newRun({ executionId: nextId, task, generation, ...times });
+  let retry = resumesJournal ? resumedJournal(next, run) : next;
+  if (task.executor.kind === 'workflow') retry = resumedWorkflow(next, run);
   const { trace, failure } = run;
-  createManualRun(context, state, request, { ...execution, ...(trace && { trace }), ...(failure && { failure }) });
+  createManualRun(context, state, request, { ...retry, ...(trace && { trace }), ...(failure && { failure }) });
 }
 
 export const NO_FINISHED_RUN =
   'no finished run has this id, or its history has been deleted; pass a run id, not a task id';
 
-function correctedTask(run: Execution, request: RequestOf<'retry-run'>): TaskDefinition {
+function correctedTask(run: RunRecord, request: RequestOf<'retry-run'>): TaskDefinition {
   const { task: corrected = run.task, input, inputTypes } = request;
   const { executor } = corrected;
   const task = { ...corrected, schedule: run.task.schedule };
@@ -83,14 +83,14 @@ function correctedTask(run: Execution, request: RequestOf<'retry-run'>): TaskDef
   return { ...task, executor: functionCall(executor.name, storedValue(input, inputTypes)) };
 }
 
-function resumedWorkflow(next: Execution, { task, undo, steps = [] }: Execution): Execution {
+function resumedWorkflow(next: RunRecord, { task, undo, steps = [] }: RunRecord): RunRecord {
   return undo?.state === 'UNDO_FAILED'
     ? { ...next, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } }
     : { ...next, steps: stepsToRetry(next.task, steps, task) };
 }
 
 /** The replay that finds the compensations needs the same function and input as the failed run. */
-function resumedJournal(next: Execution, run: Execution): Execution {
+function resumedJournal(next: RunRecord, run: RunRecord): RunRecord {
   const { executionId, createdMs, undo, resumes, task } = run;
   return {
     ...next,
@@ -100,10 +100,10 @@ function resumedJournal(next: Execution, run: Execution): Execution {
   };
 }
 
-function validateRequest(run: Execution, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
+function validateRequest(run: RunRecord, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
   const isWorkflow = run.task.executor.kind === 'workflow';
   if (run.stepsBefore !== undefined)
-    return `it is a workflow step; retry its workflow run, ${runIdOf(run.executionId)}`;
+    return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
   if (isWorkflow && run.state === 'SUCCEEDED') return 'it has succeeded, so there is nothing to retry';
   if (task.id !== run.task.id || isWorkflow !== (task.executor.kind === 'workflow'))
     return `the definition of ${task.id} must have the same id and kind (task or workflow) as the run's task, ${run.task.id}`;

@@ -3,10 +3,10 @@ import { readStore, type Completed, type Transaction } from '../../../protocols/
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
-import { dedupedExecutionId } from '../../model/execution/ids.js';
+import { dedupedRunId } from '../../model/run/ids.js';
 import { expiringKey, openKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { accept, createQueued, scheduleRemoval, conflictReads } from './create.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation, KeyContinuation } from '../continuations.js';
@@ -31,8 +31,8 @@ export function createUnlessKeyIsHeld(
   readStore(context, store, reads, { ...lookup, holderId });
 }
 
-export function keysOf({ executionId, task }: Execution): readonly [ofKey: string, ofSubmission: string] {
-  return [expiringKey(dedupedExecutionId(task.id, task.dedupeKey)), expiringKey(executionId)];
+export function keysOf({ executionId, task }: RunRecord): readonly [ofKey: string, ofSubmission: string] {
+  return [expiringKey(dedupedRunId(task.id, task.dedupeKey)), expiringKey(executionId)];
 }
 
 export function keySettled(context: ApiContext, state: ApiState, settled: Completed<KeyContinuation>): void {

@@ -1,9 +1,9 @@
 import type { Settled } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { executionIdOf, hasReusableKey, type TaskDefinition } from '../../model/task.js';
-import { newExecution } from '../../model/execution/execution.js';
+import { runIdOfSubmission, hasReusableKey, type TaskDefinition } from '../../model/task.js';
+import { newRun } from '../../model/run/run.js';
 import { foundIn } from '../../store/operations.js';
-import { traceIn, type TraceHeaders } from '../../model/execution/trace.js';
+import { traceIn, type TraceHeaders } from '../../model/run/trace.js';
 import { accept, createInOrder, createQueued, retryAmong, scheduleRemoval, validateSubmissionId } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
@@ -91,11 +91,11 @@ function submitRun(
   task: TaskDefinition,
   trace: TraceHeaders | undefined,
 ): void {
-  const executionId = executionIdOf(task, submitter.submissionId);
+  const executionId = runIdOfSubmission(task, submitter.submissionId);
   const createdMs = clusterMs(context, state);
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : (task.debounceMs ?? 0);
   const notBeforeMs = createdMs + delayMs;
-  const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
+  const created = newRun({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
   const execution = trace === undefined ? created : { ...created, trace };
   const submission: CreateContinuation = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...submitter };
   createIfRoom(context, state, submission);
@@ -130,13 +130,13 @@ function finishSubmission(
   if (submission.refusal !== undefined)
     return rejectSubmission(context, submission, submission.refusal, { isOverQuota: true });
   const isDone = settled.kind === 'done';
-  const { execution, triesLeft } = submission;
+  const { execution: run, triesLeft } = submission;
   const [open, done, schedule] = settled.results.map(foundIn);
-  const retryId = isDone || (open ?? done) ? undefined : retryAmong(execution, settled.results);
+  const retryId = isDone || (open ?? done) ? undefined : retryAmong(run, settled.results);
   const hasRun = (open ?? done ?? retryId) !== undefined;
   if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
-  if (isDone || hasRun) return accept(context, state, submission, retryId ?? execution.executionId, !isDone);
-  if (hasReusableKey(execution.task)) return createUnlessKeyIsHeld(context, state, submission);
+  if (isDone || hasRun) return accept(context, state, submission, retryId ?? run.executionId, !isDone);
+  if (hasReusableKey(run.task)) return createUnlessKeyIsHeld(context, state, submission);
   const ending = scheduleRemoval(context, state, submission, schedule);
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (triesLeft === 0 || ending === undefined) return askToRetry(context, submission);

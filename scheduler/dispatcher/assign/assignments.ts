@@ -50,13 +50,13 @@ export function newAssignments(): Assignments {
   return { inFlight: new Map(), arrived: new Map(), shownRevision: 0, isBehind: false, assignedInBatch: 0 };
 }
 
-export function assignmentOf({ inFlight, arrived }: Assignments, executionId: string): Assignment | undefined {
-  return inFlight.get(executionId) ?? arrived.get(executionId);
+export function assignmentOf({ inFlight, arrived }: Assignments, runId: string): Assignment | undefined {
+  return inFlight.get(runId) ?? arrived.get(runId);
 }
 
-export function noteAssignment({ inFlight, arrived }: Assignments, executionId: string, assignment: Assignment): void {
-  arrived.delete(executionId);
-  inFlight.set(executionId, assignment);
+export function noteAssignment({ inFlight, arrived }: Assignments, runId: string, assignment: Assignment): void {
+  arrived.delete(runId);
+  inFlight.set(runId, assignment);
 }
 
 /**
@@ -70,18 +70,18 @@ export function forgetAssignments(
 ): void {
   const { inFlight, arrived } = assignments;
   const shown = Math.min(revisions.due, revisions.work);
-  for (const [executionId, assignment] of inFlight) {
+  for (const [runId, assignment] of inFlight) {
     const { revision, untilMs, queue, worker } = assignment;
     if (revision === 0) continue;
-    if (revision <= shown || untilMs <= nowMs) inFlight.delete(executionId);
+    if (revision <= shown || untilMs <= nowMs) inFlight.delete(runId);
     else if (revision <= revisions.work && queue !== '' && worker !== '') {
-      inFlight.delete(executionId);
-      arrived.set(executionId, assignment);
+      inFlight.delete(runId);
+      arrived.set(runId, assignment);
     }
   }
   if (shown === assignments.shownRevision) return;
   assignments.shownRevision = shown;
-  for (const [executionId, { revision }] of arrived) if (revision <= shown) arrived.delete(executionId);
+  for (const [runId, { revision }] of arrived) if (revision <= shown) arrived.delete(runId);
 }
 
 /**

@@ -2,7 +2,7 @@ import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { MERGE, type Part, type Settled } from '../../../protocols/recipes/client/client.js';
 import { isLaneFree, transactAll, TRANSACTIONS_MAX } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { claimed } from '../../model/execution/execution.js';
+import { claimed } from '../../model/run/run.js';
 import { workTypeOf } from '../../model/routing/offer.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { observed } from '../../observations.js';
@@ -160,8 +160,8 @@ function assignmentPart(
 ): Part<Continuation> {
   const { guard, token, roster, ledger } = state.leadership;
   const { name, entry: workerEntry, announcement } = worker;
-  const execution = withRoom(before.value.execution, loan && { loan, hasBorrowed: true });
-  const { executionId, task } = execution;
+  const run = withRoom(before.value.execution, loan && { loan, hasBorrowed: true });
+  const { executionId, task } = run;
   if (loan !== undefined) ledger.granted = { executionId, revision: Infinity };
   const timeMs = clusterMs(context, state);
   const claim = claimOf({ worker: name, session: announcement.session, token }, timeMs);
@@ -170,27 +170,23 @@ function assignmentPart(
   // Assignments in one batch share a revision, so consecutive positions keep their fencing tokens distinct.
   state.position = (state.position + 1) % POSITIONS;
   const part: Part<Continuation> = {
-    transaction: withVersion(
-      state.rollbacks,
-      claimed(holdingOrderKey(execution, timeMs), claim),
-      announcement,
-      (after) =>
-        withRateRecords(
-          state,
-          task,
-          timeMs,
-          takingOrderKey(execution, withLoan(after, moveOn(before, after, state.position, guards))),
-        ),
+    transaction: withVersion(state.rollbacks, claimed(holdingOrderKey(run, timeMs), claim), announcement, (after) =>
+      withRateRecords(
+        state,
+        task,
+        timeMs,
+        takingOrderKey(run, withLoan(after, moveOn(before, after, state.position, guards))),
+      ),
     ),
     continuation,
     // A failed merge delays its runs, which would let later runs of the same limit overtake them.
     merging: task.limit === undefined ? MERGE : undefined,
   };
-  const isPaced = countStart(state, execution, name, part, context.nowMs());
-  if (isPaced) context.observe(observed.pacedStartSent(executionId, execution.attempt + 1, context.nowMs()));
+  const isPaced = countStart(state, run, name, part, context.nowMs());
+  if (isPaced) context.observe(observed.pacedStartSent(executionId, run.attempt + 1, context.nowMs()));
   if (task.route === undefined && !acceptsUnrouted(worker, workTypeOf(task.executor))) {
     const among = roster.workers.filter((one) => one.announcement.offer !== undefined).map((one) => one.name);
-    context.observe(observed.workUnoffered(executionId, execution.attempt + 1, among));
+    context.observe(observed.workUnoffered(executionId, run.attempt + 1, among));
   }
   const shard = task.route?.shard;
   if (shard !== undefined) context.observe(observed.shardRouted(shard, name, matchingWorkers(roster, task)));
@@ -255,9 +251,9 @@ export function forgetShown(context: DispatcherContext, { store, leadership }: L
 /** Ends the retry delay of each rejected assignment whose worker's new registration has reached the watch cache. */
 export function retryOutdated(context: DispatcherContext, state: LeaderState): void {
   const { inFlight } = state.leadership.assignments;
-  for (const [executionId, assignment] of inFlight) {
+  for (const [runId, assignment] of inFlight) {
     if (assignment.isStillWaiting !== true || !isOutdated(state, assignment)) continue;
-    inFlight.delete(executionId);
+    inFlight.delete(runId);
     if (assignment.queueEntry !== undefined) addEntry(context, state, assignment.queue, assignment.queueEntry);
   }
 }

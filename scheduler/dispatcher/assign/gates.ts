@@ -1,5 +1,5 @@
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import type { StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
@@ -28,22 +28,22 @@ export function findGate(
   prefix: string,
   workers: readonly FreeWorker[],
 ): string | undefined {
-  const execution = firstRun(state.leadership.queues, prefix);
-  if (execution === undefined) return undefined;
-  const { task } = execution;
+  const run = firstRun(state.leadership.queues, prefix);
+  if (run === undefined) return undefined;
+  const { task } = run;
   const orderGate = findOrderGate(context, state, prefix);
   if (orderGate !== undefined || task.executor.kind === 'workflow') return orderGate;
   const pauses = knownPausesOf(state.store, task);
   // A paused run must leave a shared queue promptly, so do not make it wait for its limits first.
-  if (pauses.length > 0) return findPauseGate(pauses, execution, prefix);
+  if (pauses.length > 0) return findPauseGate(pauses, run, prefix);
   const limitGate =
     task.limit && (findBudgetGate(context, state, prefix, task.limit) ?? findLimitGate(context, state, task.limit));
   if (limitGate !== undefined || !isQueueOfClass(prefix)) return limitGate;
   const gate =
     findQuotaGate(context, state, namespaceOf(task.id)) ?? findWorkerGate(state, task, workers, context.nowMs());
   // In any other queue, a run without room would block runs of other kinds. It is moved when it is taken.
-  const waitsHere = execution.room?.awaits !== undefined || isOrderQueue(prefix);
-  return gate ?? (waitsHere ? findRoomGate(state, prefix, execution) : undefined);
+  const waitsHere = run.room?.awaits !== undefined || isOrderQueue(prefix);
+  return gate ?? (waitsHere ? findRoomGate(state, prefix, run) : undefined);
 }
 
 /** Returns `gate` and sets a timer to unblock its queues after `waitMs`. Returns undefined if `waitMs` is 0. */
@@ -109,9 +109,9 @@ function findWorkerGate(
  * Call when a queue's first run is paused. Returns a gate (blocking condition) if the whole queue is paused. Otherwise
  * returns undefined. All runs in a routed queue have the same namespace and handler function.
  */
-function findPauseGate(pauses: readonly string[], execution: Execution, queue: string): string | undefined {
+function findPauseGate(pauses: readonly string[], run: RunRecord, queue: string): string | undefined {
   if (!isQueueOfClass(queue)) return undefined;
-  const shared = execution.hasOwnQueue === true || isOrderQueue(queue) ? pauses : functionNamesOf(execution.task);
+  const shared = run.hasOwnQueue === true || isOrderQueue(queue) ? pauses : functionNamesOf(run.task);
   const name = pauses.find((paused) => shared.includes(paused));
   return name === undefined ? undefined : pausedTaskKey(name);
 }

@@ -3,8 +3,8 @@ import type { Outcome, Transaction } from '../../../protocols/recipes/client/cli
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { closeMirror, entriesOf, isFilled, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { workerLost } from '../../model/execution/execution.js';
-import { announcementType, decode, shortLeaseType, type Claim } from '../../model/execution/records.js';
+import { workerLost } from '../../model/run/run.js';
+import { announcementType, decode, shortLeaseType, type Claim } from '../../model/run/records.js';
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker } from '../../model/worker-messages.js';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
-import { execution, withCoordinatorHandlers } from '../../single-node.fixture.js';
+import { exampleRun, withCoordinatorHandlers } from '../../single-node.fixture.js';
 import { KEYS, workerKey } from '../../store/keys.js';
 import { isAbsent, put } from '../../store/operations.js';
 import { putInPlace } from '../../store/places.js';
@@ -21,7 +21,7 @@ function assignmentOrder(types: readonly string[], fields: object, submitMs: num
   const task = { ...MAIL, ...fields };
   const write = (requestId: string, then: readonly object[]) =>
     member.node.tell('n1/coordinator', { type: 'txn', requestId, compare: [], then, else: [] } as Message);
-  write('old', putInPlace({ ...execution('mail=old', 'PENDING', 1), task }, 1, 0));
+  write('old', putInPlace({ ...exampleRun('mail=old', 'PENDING', 1), task }, 1, 0));
   for (let ms = 0; ms < 10; ms++) {
     member.node.advance(1_000);
     if (ms === 0) write('handler', [registration([NOOP, OTHER])]);
@@ -61,7 +61,7 @@ test('a queued run starts after a failed assignment, however the end of its retr
   const member = new Member(1, {}, coordinator);
   member.passMs(1_000, 20);
   member.node.advance(failureUs - member.node.nowUs);
-  const run = { ...execution('mail=1', 'PENDING', 1), task: { ...MAIL, priority: 7 } };
+  const run = { ...exampleRun('mail=1', 'PENDING', 1), task: { ...MAIL, priority: 7 } };
   const then = putInPlace(run, 1, 0);
   member.node.tell('n1/coordinator', { type: 'txn', requestId: 'r', compare: [], then, else: [] } as Message);
   member.skipMs(2_000);

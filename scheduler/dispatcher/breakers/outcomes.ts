@@ -1,14 +1,14 @@
 import { readStore, type Outcome } from '../../../protocols/recipes/client/client.js';
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { assert } from '../../../runtime/assert.js';
-import { attemptsSpent } from '../../model/execution/hand-over.js';
-import type { Execution } from '../../model/execution/records.js';
+import { attemptsSpent } from '../../model/run/hand-over.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { backoffMs } from '../../model/retry/backoff.js';
 import type { StartLimit } from '../../model/start-limit.js';
 import type { BreakerChanged } from '../../observations.js';
-import { findExecution, lookupOperations } from '../../store/find-execution.js';
+import { findRun, lookupOperations } from '../../store/find-run.js';
 import { retriesOfLimit } from '../../store/keys.js';
-import { mayHaveBreakerOrBudget } from '../../store/packed-execution.js';
+import { mayHaveBreakerOrBudget } from '../../store/packed-run.js';
 import { decodePlaced } from '../../store/places.js';
 import { addTo } from '../base-state.js';
 import { limitOf } from '../limits/limits.js';
@@ -69,7 +69,7 @@ export function outcomeRead(
 ): void {
   const { circuits, unread } = state.leadership.breakers;
   const { executionId, limitKey, triesLeft } = continuation;
-  const { execution, movedTo } = findExecution(settled.kind === 'failed' ? [] : settled.results);
+  const { execution, movedTo } = findRun(settled.kind === 'failed' ? [] : settled.results);
   if (movedTo !== undefined && triesLeft > 0) {
     return readStore(context, state.store, lookupOperations(executionId, movedTo), {
       ...continuation,
@@ -88,11 +88,11 @@ export function outcomeRead(
  */
 export function countOutcome(
   circuits: Circuits,
-  execution: Execution,
+  run: RunRecord,
   { attempt, snoozes = 0, limitKey }: Pick<OutcomeContinuation, 'attempt' | 'snoozes' | 'limitKey'>,
   nowMs: number,
 ): readonly BreakerChanged[] {
-  const { task, history, state, snooze, lastStep, deadlineMs = Infinity } = execution;
+  const { task, history, state, snooze, lastStep, deadlineMs = Infinity } = run;
   const hasSnoozed = snooze?.attempt === attempt && snooze.count > snoozes;
   const { outcome, startedMs = 0, endedMs = 0 } = history[attempt - 1] ?? {};
   const rule = task.limit?.breaker;
@@ -105,7 +105,7 @@ export function countOutcome(
   if (hasSnoozed) return [];
   if (outcome === 'succeeded') return countSuccess(circuits, limitKey);
   const couldRetry =
-    attemptsSpent(execution) < task.retry.maxAttempts && endedMs + backoffMs(task.retry, attempt) < deadlineMs;
+    attemptsSpent(run) < task.retry.maxAttempts && endedMs + backoffMs(task.retry, attempt) < deadlineMs;
   const isPermanent = state === 'FAILED' && attempt === history.length && couldRetry;
   const hadFullTimeout = startedMs + task.timeoutMs < deadlineMs;
   const counts =

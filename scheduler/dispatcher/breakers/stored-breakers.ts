@@ -1,7 +1,7 @@
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { assert } from '../../../runtime/assert.js';
-import { decode, openBreakersType } from '../../model/execution/records.js';
+import { decode, openBreakersType } from '../../model/run/records.js';
 import { observed, type BreakerChanged } from '../../observations.js';
 import { KEYS } from '../../store/keys.js';
 import { foundIn, isUnchanged, put } from '../../store/operations.js';

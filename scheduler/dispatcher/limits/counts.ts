@@ -44,21 +44,21 @@ export function runningUnder({ running }: Counts, key: string): number {
   return running.get(key)?.size ?? 0;
 }
 
-export function countRunning({ running }: Counts, keys: readonly string[], executionId: string): void {
+export function countRunning({ running }: Counts, keys: readonly string[], runId: string): void {
   for (const key of keys) {
     const ofKey = running.get(key) ?? new Map<string, number>();
-    addTo(ofKey, executionId, 1);
+    addTo(ofKey, runId, 1);
     running.set(key, ofKey);
   }
 }
 
 /** Drops one reference to a run. Returns the limit keys whose count has dropped as a result. */
-export function forgetRunning({ running }: Counts, keys: readonly string[], executionId: string): readonly string[] {
+export function forgetRunning({ running }: Counts, keys: readonly string[], runId: string): readonly string[] {
   const freed: string[] = [];
   for (const key of keys) {
     const ofKey = running.get(key);
     if (ofKey === undefined) continue;
-    if (addTo(ofKey, executionId, -1) === 0) freed.push(key);
+    if (addTo(ofKey, runId, -1) === 0) freed.push(key);
     if (ofKey.size === 0) running.delete(key);
   }
   return freed;

@@ -1,15 +1,15 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { Outcome, Part, Settled } from '../../../protocols/recipes/client/client.js';
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
-import { awaitsRetry } from '../../model/execution/hand-over.js';
-import type { Execution } from '../../model/execution/records.js';
+import { awaitsRetry } from '../../model/run/hand-over.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { isRouted } from '../../model/routing/route-class.js';
 import type { StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
-import { headOf, mayHaveLimit, namesOnlyLimit } from '../../store/packed-execution.js';
+import { headOf, mayHaveLimit, namesOnlyLimit } from '../../store/packed-run.js';
 import { decodePlaced, placeIn, type Placed } from '../../store/places.js';
 import { assignmentOf, isOutdated } from '../assign/assignments.js';
 import { mirrorRevision, MIRRORS } from '../base-state.js';
@@ -75,27 +75,26 @@ const NO_KEYS: readonly string[] = Object.freeze([]);
  * Like `keysOf`, for the store entry of an assigned run. Avoids decoding the entry in the two common cases: the run has
  * no limit, or its only limit is already known from its slot reservation.
  */
-function keysIn({ limited }: Reservations, executionId: string, entry: KeyValue): readonly string[] {
+function keysIn({ limited }: Reservations, runId: string, entry: KeyValue): readonly string[] {
   const { value } = entry;
-  if (typeof value === 'string' && namespaceOf(executionId) === '' && !headOf(value).includes('"shard":')) {
-    const named = limited.get(executionId)?.key;
+  if (typeof value === 'string' && namespaceOf(runId) === '' && !headOf(value).includes('"shard":')) {
+    const named = limited.get(runId)?.key;
     if (named !== undefined && namesOnlyLimit(value, named)) return [named];
     if (!mayHaveLimit(value)) return NO_KEYS;
   }
-  const execution = (typeof value === 'string' ? decodePlaced(entry)?.value : (value as Partial<Placed> | null))
-    ?.execution;
-  return execution === undefined ? NO_KEYS : keysOf(execution.task, execution.claim?.worker ?? '');
+  const run = (typeof value === 'string' ? decodePlaced(entry)?.value : (value as Partial<Placed> | null))?.execution;
+  return run === undefined ? NO_KEYS : keysOf(run.task, run.claim?.worker ?? '');
 }
 
 /** Call before sending an assignment. Returns whether the run is subject to a rate limit, breaker or retry budget. */
 export function countStart(
   state: LeaderState,
-  execution: Execution,
+  run: RunRecord,
   worker: string,
   part: Part<Continuation>,
   nowMs: number,
 ): boolean {
-  const { executionId, task } = execution;
+  const { executionId, task } = run;
   const { limit } = task;
   if (limit === undefined && !isRouted(task)) return false;
   const { counts, rates, breakers, budgets } = state.leadership;
@@ -112,7 +111,7 @@ export function countStart(
   forgetRunning(counts, counts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
   counts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, isInDoubt: false, part });
   if (limit?.breaker !== undefined) countProbe(breakers.circuits, limit.key, nowMs);
-  if (limit?.retryBudget !== undefined && awaitsRetry(execution)) {
+  if (limit?.retryBudget !== undefined && awaitsRetry(run)) {
     countRetry(budgets, limit.key, limit.retryBudget, nowMs);
   }
   return pacedKeys.length > 0 || (limit?.breaker ?? limit?.retryBudget) !== undefined;
@@ -122,9 +121,9 @@ export function countStart(
  * If an assignment's outcome is unknown, returns its transaction so that the caller can resend it. At most one copy can
  * succeed, so the run starts only once.
  */
-export function unsettledStart(counts: Counts, executionId: string, settled: Outcome): Part<Continuation> | undefined {
+export function unsettledStart(counts: Counts, runId: string, settled: Outcome): Part<Continuation> | undefined {
   if (settled.kind !== 'failed') return undefined;
-  const start = counts.starting.get(executionId);
+  const start = counts.starting.get(runId);
   if (start === undefined) return undefined;
   start.isInDoubt ||= settled.mayHaveHappened;
   // A resend that did not reach the store says nothing about the earlier copies.
@@ -149,13 +148,8 @@ export function mayStartLater(state: LeaderState, settled: Settled<Continuation>
 }
 
 /** Call when an assignment has definitely succeeded or failed. Returns the limit keys whose queues can be unblocked. */
-export function startSettled(
-  state: LeaderState,
-  executionId: string,
-  settled: Outcome,
-  nowMs: number,
-): readonly string[] {
-  const start = state.leadership.counts.starting.get(executionId);
+export function startSettled(state: LeaderState, runId: string, settled: Outcome, nowMs: number): readonly string[] {
+  const start = state.leadership.counts.starting.get(runId);
   if (start === undefined) return [];
   start.shownFrom =
     settled.kind === 'failed' ? 1 : settled.kind === 'done' ? settled.revision : assignedRevision(settled);
@@ -181,13 +175,13 @@ export function countShown(state: LeaderState, changes: readonly Change[]): read
   const { counts, reservations } = state.leadership;
   const freed: string[] = [];
   for (const { key, after } of changes) {
-    const executionId = lastPartOf(key);
-    const keys = after === undefined ? NO_KEYS : keysIn(reservations, executionId, after);
+    const runId = lastPartOf(key);
+    const keys = after === undefined ? NO_KEYS : keysIn(reservations, runId, after);
     const before = counts.shown.get(key) ?? NO_KEYS;
     if (keys.length > 0) counts.shown.set(key, keys);
     else if (!counts.shown.delete(key)) continue;
-    countRunning(counts, keys, executionId);
-    freed.push(...forgetRunning(counts, before, executionId));
+    countRunning(counts, keys, runId);
+    freed.push(...forgetRunning(counts, before, runId));
   }
   return [...freed, ...startsShown(state)];
 }
@@ -196,10 +190,10 @@ function startsShown({ store, leadership: { counts } }: LeaderState): readonly s
   if (counts.starting.size === 0) return [];
   const shown = mirrorRevision(store, MIRRORS.work);
   const freed: string[] = [];
-  for (const [executionId, { keys, shownFrom }] of counts.starting) {
+  for (const [runId, { keys, shownFrom }] of counts.starting) {
     if (shownFrom === 0 || shownFrom > shown) continue;
-    counts.starting.delete(executionId);
-    freed.push(...forgetRunning(counts, keys, executionId));
+    counts.starting.delete(runId);
+    freed.push(...forgetRunning(counts, keys, runId));
   }
   return freed;
 }

@@ -3,7 +3,7 @@ import { type Transaction } from '../../../protocols/recipes/client/client.js';
 import { isLaneFree, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf, isFilled, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
-import { decode } from '../../model/execution/records.js';
+import { decode } from '../../model/run/records.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { KEYS, rateKey } from '../../store/keys.js';
 import { isUnchanged, put } from '../../store/operations.js';

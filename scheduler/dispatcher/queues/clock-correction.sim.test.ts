@@ -3,21 +3,21 @@ import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { execution } from '../../single-node.fixture.js';
+import { exampleRun } from '../../single-node.fixture.js';
 import { dueMsOf, KEYS, lastPartOf } from '../../store/keys.js';
 import { putInPlace } from '../../store/places.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 
 const HOUR_MS = 3_600_000;
 
 /** A run that was created while the clocks were an hour ahead of the member's clock. */
-function createdAhead(id: string, task: Partial<TaskDefinition> = {}, waitMs = 0): Execution {
-  const made = execution(`mail=${id}`, 'PENDING', HOUR_MS);
+function createdAhead(id: string, task: Partial<TaskDefinition> = {}, waitMs = 0): RunRecord {
+  const made = exampleRun(`mail=${id}`, 'PENDING', HOUR_MS);
   return { ...made, task: { ...MAIL, timeoutMs: HOUR_MS, ...task }, notBeforeMs: HOUR_MS + waitMs };
 }
 
-function file(member: Member, executions: readonly Execution[]): void {
-  member.write(executions.flatMap((one) => putInPlace(one, 1, 0)));
+function file(member: Member, runs: readonly RunRecord[]): void {
+  member.write(runs.flatMap((one) => putInPlace(one, 1, 0)));
 }
 
 /** Sends the dispatcher the wrong time and then the correct one. */
@@ -27,10 +27,10 @@ function correctClock(member: Member): void {
   }
 }
 
-function afterCorrection(executions: readonly Execution[], slots = 2): Member {
+function afterCorrection(runs: readonly RunRecord[], slots = 2): Member {
   const member = new Member(slots);
   correctClock(member);
-  file(member, executions);
+  file(member, runs);
   member.passMs(4_000, 5);
   return member;
 }
@@ -103,15 +103,15 @@ describe('after clocks that were ahead are set back', () => {
     });
     fc.assert(
       fc.property(fc.array(group, { minLength: 2, maxLength: 5 }), (groups) => {
-        const executions = groups.flatMap(({ priority, delayMs, count }, of) => {
+        const runs = groups.flatMap(({ priority, delayMs, count }, of) => {
           const schedule = delayMs === 0 ? MAIL.schedule : ({ kind: 'delay', delayMs: HOUR_MS + delayMs } as const);
           return Array.from({ length: count }, (_, n) => ({
             ...createdAhead(`${of}-${n}`, { priority, schedule }, delayMs),
             createdMs: delayMs === 0 ? HOUR_MS : 0,
           }));
         });
-        const dueMs = waiting(afterCorrection(executions, 1));
-        for (const { executionId, task, notBeforeMs } of executions) {
+        const dueMs = waiting(afterCorrection(runs, 1));
+        for (const { executionId, task, notBeforeMs } of runs) {
           const foundMs = dueMs.get(executionId) ?? 0;
           if (task.schedule.kind === 'now') expect(foundMs).toBeLessThan(60_000);
           else expect(foundMs).toBe(notBeforeMs);

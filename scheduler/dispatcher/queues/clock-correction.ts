@@ -5,8 +5,8 @@ import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
 import { shorterPage } from '../../../protocols/recipes/client/page-size.js';
 import { clusterMs, isSurelyAfter } from '../../clock/cluster-time-user.js';
 import type { Leadership } from '../../election/leadership.js';
-import type { Execution } from '../../model/execution/records.js';
-import { isSnoozing } from '../../model/execution/snooze.js';
+import type { RunRecord } from '../../model/run/records.js';
+import { isSnoozing } from '../../model/run/snooze.js';
 import { dueMsOf, endOfQueue, inKey, isOrderQueue, KEYS, queueOf } from '../../store/keys.js';
 import { startScan, nextPage, consumePage, type Reading } from '../../store/pages.js';
 import { decodePlaced, refile } from '../../store/places.js';
@@ -87,9 +87,9 @@ export function checkForClockCorrection(context: DispatcherContext, state: State
     ({ entries }) => entries.find((one) => isAhead(one, nowMs)) ?? [],
   );
   for (const entry of [...entriesOf(state.store, MIRRORS.due).values(), ...inQueues]) {
-    const execution = isAhead(entry, nowMs) ? decodePlaced(entry)?.value.execution : undefined;
-    if (execution === undefined || !isSurelyAfter(storedMsOf(execution), nowMs + waitMsOf(execution, nowMs))) continue;
-    noteStoredAt(context, state, execution.notBeforeMs);
+    const run = isAhead(entry, nowMs) ? decodePlaced(entry)?.value.execution : undefined;
+    if (run === undefined || !isSurelyAfter(storedMsOf(run), nowMs + waitMsOf(run, nowMs))) continue;
+    noteStoredAt(context, state, run.notBeforeMs);
   }
 }
 
@@ -146,15 +146,15 @@ function withinSpan(reading: Reading, fromMs: number, untilMs: number): Reading 
 }
 
 /** How long the run was meant to wait after it was stored. A future tick keeps its scheduled time. */
-function waitMsOf(execution: Execution, nowMs: number): number {
-  const { task, attempt, nominalMs, notBeforeMs } = execution;
+function waitMsOf(run: RunRecord, nowMs: number): number {
+  const { task, attempt, nominalMs, notBeforeMs } = run;
   const isEarlyTick = attempt === 0 && task.schedule.kind !== 'now' && nominalMs > nowMs;
-  return isEarlyTick ? Infinity : Math.max(0, notBeforeMs - storedMsOf(execution));
+  return isEarlyTick ? Infinity : Math.max(0, notBeforeMs - storedMsOf(run));
 }
 
-function storedMsOf(execution: Execution): number {
-  const { snooze, history, createdMs } = execution;
-  return (isSnoozing(execution) ? snooze?.atMs : history.at(-1)?.endedMs) ?? createdMs;
+function storedMsOf(run: RunRecord): number {
+  const { snooze, history, createdMs } = run;
+  return (isSnoozing(run) ? snooze?.atMs : history.at(-1)?.endedMs) ?? createdMs;
 }
 
 function isAhead({ key }: KeyValue, nowMs: number): boolean {

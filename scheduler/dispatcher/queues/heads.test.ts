@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { execution } from '../../single-node.fixture.js';
+import { exampleRun } from '../../single-node.fixture.js';
 import { limitKeyOfQueue, queueOf } from '../../store/keys.js';
 import { putInPlace } from '../../store/places.js';
 import {
@@ -25,7 +25,7 @@ class Backlog {
 
   add(taskId: string, fields: Partial<TaskDefinition>, count: number): void {
     for (let left = count; left > 0; left--) {
-      const run = execution(`${taskId}=${++this.#dueMs}`, 'PENDING', this.#dueMs);
+      const run = exampleRun(`${taskId}=${++this.#dueMs}`, 'PENDING', this.#dueMs);
       const entry = putInPlace({ ...run, task: { ...run.task, ...fields } }, 1, 0)[0] as unknown as KeyValue;
       const prefix = queueOf(entry.key);
       const empty = { endKey: '', readsInFlight: 0, pageSize: 0, firstKey: '', known: null, head: '', flow: null };

@@ -5,7 +5,7 @@ import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { LIMITS } from '../../model/limits.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { fairnessOfQueue, inKey, isOrderQueue, isQueueOfClass, lastPartOf, TIME_DIGITS } from '../../store/keys.js';
-import { mayHavePriorityOrFairness } from '../../store/packed-execution.js';
+import { mayHavePriorityOrFairness } from '../../store/packed-run.js';
 import { decodePlaced, type StoredPlaced } from '../../store/places.js';
 import {
   applyOffset,

@@ -6,10 +6,10 @@ import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator
 import { clock } from '../../clock/clock.js';
 import { CLOCK_ACTOR } from '../../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { execution, withCoordinatorHandlers } from '../../single-node.fixture.js';
+import { exampleRun, withCoordinatorHandlers } from '../../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { DelayedReads } from '../../delayed-reads.fixture.js';
-import { cancelled, succeeded } from '../../model/execution/execution.js';
+import { cancelled, succeeded } from '../../model/run/run.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { decodePlaced, moveOn, putInPlace, tokenOf } from '../../store/places.js';
 import { dispatcher } from '../dispatcher.js';
@@ -22,16 +22,16 @@ class Cluster extends WithWorkers {
     super(coordinator, clockActor, { name: 'dispatcher', definition: dispatcher, params });
     this.passMs(2_000, 20);
   }
-  submit(executionId: string, dueMs: number, task: Partial<TaskDefinition> = {}): void {
-    const plain = execution(executionId, 'PENDING', dueMs);
+  submit(runId: string, dueMs: number, task: Partial<TaskDefinition> = {}): void {
+    const plain = exampleRun(runId, 'PENDING', dueMs);
     this.write(putInPlace({ ...plain, task: { ...plain.task, ...task } }, 1, 0));
   }
   openSlots(slots: number): void {
     this.announce('w', slots);
     this.passMs(1_000, 20);
   }
-  end(executionId: string): void {
-    const entry = this.read(KEYS.work).find(({ key }) => lastPartOf(key) === executionId)!;
+  end(runId: string): void {
+    const entry = this.read(KEYS.work).find(({ key }) => lastPartOf(key) === runId)!;
     const placed = decodePlaced(entry)!;
     this.write(moveOn(placed, succeeded(placed.value.execution, 5_000, null)).then);
     this.passMs(500, 20);
@@ -54,7 +54,7 @@ class Cluster extends WithWorkers {
   /** The ids of the assigned runs, in assignment order. */
   given(): readonly string[] {
     const tokens = this.read(KEYS.work).map((entry) => [tokenOf(decodePlaced(entry)!), lastPartOf(entry.key)] as const);
-    return tokens.sort(([left], [right]) => left - right).map(([, executionId]) => executionId);
+    return tokens.sort(([left], [right]) => left - right).map(([, runId]) => runId);
   }
 }
 

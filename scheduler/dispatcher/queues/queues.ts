@@ -6,7 +6,7 @@ import {
   type Outcome,
 } from '../../../protocols/recipes/client/client.js';
 import { FIRST_PAGE, nextPageSize, totalSizeBytes } from '../../../protocols/recipes/client/page-size.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { endOfQueue, KEYS, limitKeyOfQueue, queueOf } from '../../store/keys.js';
 import type { StoredPlaced } from '../../store/places.js';
 import { isLeaving } from '../assign/assignments.js';
@@ -231,7 +231,7 @@ function removeEntry(context: DispatcherContext, state: LeaderState, prefix: str
 }
 
 /** The run at the head of a queue, unless the queue is empty or the record cannot be decoded. */
-export function firstRun({ byPrefix }: Queues, prefix: string): Execution | undefined {
+export function firstRun({ byPrefix }: Queues, prefix: string): RunRecord | undefined {
   const queue = byPrefix.get(prefix);
   return queue && firstPlaced(queue)?.value.execution;
 }

@@ -175,7 +175,7 @@ describe('no slot is leaked', () => {
 it('writes a run and its index entry in the packed form', () => {
   const member = new Member();
   member.send('a');
-  const records = [KEYS.work, KEYS.openExecutions].flatMap((prefix) => member.read(prefix));
+  const records = [KEYS.work, KEYS.openRuns].flatMap((prefix) => member.read(prefix));
   expect(records.map(({ value }) => typeof value)).toEqual(['string', 'string']);
 });
 

@@ -6,7 +6,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import { hasRoom } from '../../capacity/gate.js';
 import { clusterMs, type KnowsTime } from '../../clock/cluster-time-user.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { workTypeOf } from '../../model/routing/offer.js';
 import { isRouted } from '../../model/routing/route-class.js';
@@ -67,7 +67,7 @@ export interface SlotLine<S extends Submission = Submission> {
   setAsideTypes: readonly string[];
 }
 
-type Submission = { readonly execution: Execution };
+type Submission = { readonly execution: RunRecord };
 type ApiContext = Pick<
   Context<{ readonly type: 'ask-for-slots' }>,
   'node' | 'incarnation' | 'nowMs' | 'wallMs' | 'send' | 'ask' | 'answerTag' | 'setTimer' | 'cancelTimer' | 'observe'
@@ -146,19 +146,19 @@ export function askForSlots(context: ApiContext, state: ApiState): void {
 function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): void {
   const { priority, wanted } = line;
   if (wanted[0] === undefined || line.askedNode !== null) return;
-  const executions = wanted.slice(0, line.askedMax).map(({ continuation }) => continuation.execution);
+  const runs = wanted.slice(0, line.askedMax).map(({ continuation }) => continuation.execution);
   const leftMs = wanted[0].untilMs - context.nowMs();
   const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, leftMs));
-  const types = [...new Set(executions.map(({ task }) => workTypeOf(task.executor)))];
-  const isLimited = executions.some(({ task }) => task.limit !== undefined);
+  const types = [...new Set(runs.map(({ task }) => workTypeOf(task.executor)))];
+  const isLimited = runs.some(({ task }) => task.limit !== undefined);
   const request: SlotRequest = {
     type: 'reserve-slots',
-    executionIds: executions.map(({ executionId }) => executionId),
+    executionIds: runs.map(({ executionId }) => executionId),
     waitMs: priority > DEFAULT_PRIORITY ? Math.min(waitMs, URGENT_WAIT_MS) : waitMs,
     waitedMs: Math.max(0, Math.round(IN_LINE_MS - leftMs)),
     types,
     ...(priority > DEFAULT_PRIORITY && { priority }),
-    ...(isLimited && { limits: executions.map(({ task }) => reservableLimit(task.limit)) }),
+    ...(isLimited && { limits: runs.map(({ task }) => reservableLimit(task.limit)) }),
   };
   line.askedNode = dispatcherNode(store) ?? context.node;
   context.ask(dispatcherOf(line.askedNode), request, { timeoutMs: waitMs + RESPONSE_TIMEOUT_MS, tag: priority });
@@ -228,19 +228,19 @@ function queueAll<S extends Submission>(line: SlotLine<S>, untilMs: number, crea
 export function claimSlot(
   context: ApiContext,
   state: ApiState,
-  execution: Execution,
+  run: RunRecord,
   { slots, limitGuard }: Slot,
   keys: IdKeys,
 ): Pick<Transaction, 'compare' | 'then'> {
-  const { limit } = execution.task;
-  const guards = [...slots.guards, ...isNotPaused(execution.task)];
+  const { limit } = run.task;
+  const guards = [...slots.guards, ...isNotPaused(run.task)];
   if (limit !== undefined) {
     assert(limitGuard !== undefined, 'a slot reserved under a limit must have a limit guard');
     guards.push(limitGuard);
   }
   // Runs in one batch share a revision, so consecutive positions keep their fencing tokens distinct.
   state.position = (state.position + 1) % POSITIONS;
-  const { compare, then } = placeClaimed(execution, claimOf(slots, clusterMs(context, state)), state.position, keys);
+  const { compare, then } = placeClaimed(run, claimOf(slots, clusterMs(context, state)), state.position, keys);
   return { compare: [...compare, ...guards], then };
 }
 

@@ -139,10 +139,10 @@ function refuseAsBusy(context: DispatcherContext, state: LeaderState, pending: P
  * Releases a reserved slot that was not used. A zero-delay timer lets several released slots be reassigned in one
  * batch.
  */
-export function returnSlot(context: DispatcherContext, state: LeaderState, executionId: string): void {
+export function returnSlot(context: DispatcherContext, state: LeaderState, runId: string): void {
   const { slots } = state.leadership.reservations;
-  revokeIfLimited(context, state, executionId);
-  if (slots.delete(executionId)) context.setTimer('slots-back', 0, { type: 'dispatch-now' });
+  revokeIfLimited(context, state, runId);
+  if (slots.delete(runId)) context.setTimer('slots-back', 0, { type: 'dispatch-now' });
 }
 
 export function requestWithdrawn(context: DispatcherContext, state: DispatcherState, request: Withdraw): void {
@@ -155,14 +155,14 @@ export function requestWithdrawn(context: DispatcherContext, state: DispatcherSt
     const at = requests.findIndex(({ replyTo }) => replyTo.to === sender && replyTo.questionId === questionId);
     if (at >= 0) requests.splice(at, 1);
   }
-  for (const executionId of executionIds) returnSlot(context, state, executionId);
+  for (const runId of executionIds) returnSlot(context, state, runId);
 }
 
 /** Releases reserved slots that were not used in time. */
 export function expireReservations(context: DispatcherContext, state: LeaderState): void {
   const { slots } = state.leadership.reservations;
   const nowMs = context.nowMs();
-  for (const [executionId, { untilMs }] of slots) if (untilMs <= nowMs) slots.delete(executionId);
+  for (const [runId, { untilMs }] of slots) if (untilMs <= nowMs) slots.delete(runId);
   revokeOverdueStarts(context, state);
 }
 

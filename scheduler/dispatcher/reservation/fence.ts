@@ -43,16 +43,16 @@ const QUIET_MS = 60;
 const RETRY_MS = 1_000;
 
 /** Counts a reservation against its limit. Returns false if the run must be queued instead. */
-export function reserveStart(state: LeaderState, executionId: string, limit: ReservableLimit, nowMs: number): boolean {
+export function reserveStart(state: LeaderState, runId: string, limit: ReservableLimit, nowMs: number): boolean {
   const { counts, queues, reservations } = state.leadership;
   const { fence, limited } = reservations;
   const { key, atOnce } = limit;
-  if (fence.revision === null || nowMs < fence.pausedUntilMs || limited.has(executionId)) return false;
+  if (fence.revision === null || nowMs < fence.pausedUntilMs || limited.has(runId)) return false;
   // Runs that are already queued for this limit go first.
   if (!queues.areKnown || isAwaited(queues, key) || runningUnder(counts, key) >= atOnce) return false;
-  limited.set(executionId, { key, fenceRevision: fence.revision, untilMs: nowMs + RESERVATION_TIMEOUT_MS });
+  limited.set(runId, { key, fenceRevision: fence.revision, untilMs: nowMs + RESERVATION_TIMEOUT_MS });
   fence.usedSinceMs = Math.min(fence.usedSinceMs, nowMs);
-  countRunning(counts, [key], executionId);
+  countRunning(counts, [key], runId);
   return true;
 }
 
@@ -60,17 +60,17 @@ export function reserveStart(state: LeaderState, executionId: string, limit: Res
  * Call when a reserved slot is returned unused or has expired. If its run has a concurrency limit, this revokes the
  * reservations of all runs with a limit.
  */
-export function revokeIfLimited(context: DispatcherContext, state: LeaderState, executionId: string): void {
+export function revokeIfLimited(context: DispatcherContext, state: LeaderState, runId: string): void {
   const { fence, limited } = state.leadership.reservations;
-  if (limited.get(executionId)?.fenceRevision !== fence.revision) return;
+  if (limited.get(runId)?.fenceRevision !== fence.revision) return;
   fence.pausedUntilMs = context.nowMs() + PAUSE_MS;
   moveFence(context, state);
 }
 
 export function revokeOverdueStarts(context: DispatcherContext, state: LeaderState): void {
   const nowMs = context.nowMs();
-  for (const [executionId, { untilMs }] of state.leadership.reservations.limited) {
-    if (untilMs <= nowMs) revokeIfLimited(context, state, executionId);
+  for (const [runId, { untilMs }] of state.leadership.reservations.limited) {
+    if (untilMs <= nowMs) revokeIfLimited(context, state, runId);
   }
   if (nowMs >= nextRevocationMs(state)) moveFence(context, state);
 }
@@ -132,17 +132,17 @@ export function forgetShownStarts({ store, leadership }: LeaderState, changes: r
   const shown = changes.map(({ key }) => lastPartOf(key));
   if (fence.revision !== null && mirrorRevision(store, MIRRORS.work) >= fence.revision) {
     // The reservations are ordered oldest first.
-    for (const [executionId, { fenceRevision }] of limited) {
+    for (const [runId, { fenceRevision }] of limited) {
       if (fenceRevision >= fence.revision) break;
-      shown.push(executionId);
+      shown.push(runId);
     }
   }
   const freed: string[] = [];
-  for (const executionId of shown) {
-    const start = limited.get(executionId);
+  for (const runId of shown) {
+    const start = limited.get(runId);
     if (start === undefined) continue;
-    limited.delete(executionId);
-    freed.push(...forgetRunning(leadership.counts, [start.key], executionId));
+    limited.delete(runId);
+    freed.push(...forgetRunning(leadership.counts, [start.key], runId));
   }
   return freed;
 }

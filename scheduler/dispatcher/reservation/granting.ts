@@ -65,7 +65,7 @@ export function grantSlots(
   // The reservation expires when the API actor's transaction would have timed out.
   const untilMs = context.nowMs() + state.options.store.giveUpMs;
   for (const [{ name }, count] of counts) {
-    for (const executionId of granted.splice(0, count)) slots.set(executionId, { worker: name, untilMs });
+    for (const runId of granted.splice(0, count)) slots.set(runId, { worker: name, untilMs });
   }
   const reserved = [...counts].map(([{ name, entry, announcement }, count]): Slots => {
     const guards = [leadership.guard, isUnchanged(entry.key, entry.modRevision)];
@@ -97,18 +97,18 @@ function takeSlots(
   const heldBack: number[] = [];
   const nowMs = context.nowMs();
   for (let place = 0; place < executionIds.length && workers.some(hasSlot); place++) {
-    const executionId = executionIds[place]!;
+    const runId = executionIds[place]!;
     const limit = limits[place] ?? null;
     // Reservations are keyed by run id. A duplicate would overwrite the original, whose slot would then look free.
-    const isRepeated = named.has(executionId) || state.leadership.reservations.slots.has(executionId);
-    named.add(executionId);
-    const mayStart = !isRepeated && (limit === null || reserveStart(state, executionId, limit, nowMs));
+    const isRepeated = named.has(runId) || state.leadership.reservations.slots.has(runId);
+    named.add(runId);
+    const mayStart = !isRepeated && (limit === null || reserveStart(state, runId, limit, nowMs));
     const worker = mayStart ? take(workers) : undefined;
     if (worker === undefined) {
       heldBack.push(place);
       continue;
     }
-    granted.push(executionId);
+    granted.push(runId);
     counts.set(worker, (counts.get(worker) ?? 0) + 1);
   }
   return { counts, granted, heldBack };

@@ -3,7 +3,7 @@ import type { StoreClient, StoreContext } from '../../../protocols/recipes/clien
 import { entriesOf, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { addressOf, type Address, type NodeId } from '../../../runtime/actor/address.js';
 import { messages, t, type Infer, type MessageOf } from '../../../runtime/schema/schema.js';
-import { decode } from '../../model/execution/records.js';
+import { decode } from '../../model/run/records.js';
 import type { StartLimit } from '../../model/start-limit.js';
 import { KEYS } from '../../store/keys.js';
 

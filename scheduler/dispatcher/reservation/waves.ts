@@ -28,10 +28,10 @@ const GATHER_MS = 20;
 const OUTSTANDING_MAX_MS = 100;
 
 /** Records that these runs were granted slots, which ends the wait for more free slots. */
-export function noteGranted(wave: Wave, executionIds: readonly string[], nowMs: number): void {
+export function noteGranted(wave: Wave, runIds: readonly string[], nowMs: number): void {
   wave.untilMs = 0;
   forgetGrantedBefore(wave.outstanding, nowMs - OUTSTANDING_MAX_MS);
-  for (const executionId of executionIds) wave.outstanding.set(executionId, nowMs);
+  for (const runId of runIds) wave.outstanding.set(runId, nowMs);
 }
 
 /** Records that the slots of these attempts are free again. The longest attempt took `workMs`. */
@@ -59,9 +59,9 @@ export function noteReturned(
 }
 
 function forgetGrantedBefore(outstanding: Map<string, number>, sinceMs: number): void {
-  for (const [executionId, grantedMs] of outstanding) {
+  for (const [runId, grantedMs] of outstanding) {
     if (grantedMs >= sinceMs) return;
-    outstanding.delete(executionId);
+    outstanding.delete(runId);
   }
 }
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import { putLoan } from '../../capacity/loans.js';
-import type { Execution } from '../../model/execution/records.js';
-import { execution } from '../../single-node.fixture.js';
+import type { RunRecord } from '../../model/run/records.js';
+import { exampleRun } from '../../single-node.fixture.js';
 import { childrenPrefix, orderLockOf } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { orderQueueOf } from '../../store/order-keys.js';
@@ -12,10 +12,10 @@ import { Dispatching } from '../dispatching.fixture.js';
 const CAPACITY_BYTES = 10_000;
 const RUNS = 201;
 
-const sleeping = (id: string): Execution => execution(id, 'PENDING', 9e12);
+const sleeping = (id: string): RunRecord => exampleRun(id, 'PENDING', 9e12);
 
-function ordered(id: string): Execution {
-  const run = execution(id, 'PENDING', 1);
+function ordered(id: string): RunRecord {
+  const run = exampleRun(id, 'PENDING', 1);
   return { ...run, task: { ...run.task, orderKey: 'key' } };
 }
 
@@ -28,10 +28,10 @@ test.each([
     memberActors: (id, cluster) => raftCoordinator.memberActors(id, cluster, { maxStateBytes: CAPACITY_BYTES }),
   });
   const borrower = sleeping('borrower=1');
-  const blocker: Execution = { ...ordered('blocker=1'), holdsOrderKey: true };
+  const blocker: RunRecord = { ...ordered('blocker=1'), holdsOrderKey: true };
   const ids = Array.from({ length: RUNS }, (_, at) => `${kind === 'step' ? 'borrower=1+' : 'child='}${1000 + at}`);
   const awaited = ids.map((id, at) => (at === index ? ordered(id) : sleeping(id)));
-  const runs = [borrower, blocker, execution('unrelated=1', 'PENDING', 0), ...awaited];
+  const runs = [borrower, blocker, exampleRun('unrelated=1', 'PENDING', 0), ...awaited];
   node.write([
     putLoan(borrower, 'task', CAPACITY_BYTES),
     put(orderLockOf(orderQueueOf(blocker.task)!), blocker.executionId),

@@ -2,7 +2,7 @@ import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { addKey, emptyKeys, keysFrom, removeKey, type SortedKeys } from '../../../protocols/store/index.js';
 import { loanIn, type Loan } from '../../capacity/loans.js';
-import type { Account } from '../../model/execution/room.js';
+import type { Account } from '../../model/run/room.js';
 import { inKey, TIME_DIGITS } from '../../store/keys.js';
 import { addTo } from '../base-state.js';
 

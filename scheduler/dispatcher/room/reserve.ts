@@ -4,8 +4,8 @@ import { isFilled } from '../../../protocols/recipes/client/mirror.js';
 import { capacityOf, hasRoom } from '../../capacity/gate.js';
 import { ADVANCE_BYTES, putLoan, type Loan } from '../../capacity/loans.js';
 import { accountOf, ancestryOf, levelOf, ownerOf, withRoom } from '../../capacity/runs.js';
-import type { Execution } from '../../model/execution/records.js';
-import { ACCOUNTS, type Account, type Room } from '../../model/execution/room.js';
+import type { RunRecord } from '../../model/run/records.js';
+import { ACCOUNTS, type Account, type Room } from '../../model/run/room.js';
 import { wakeIfUnread } from '../../store/inbox.js';
 import { loanKey } from '../../store/keys.js';
 import { rewriteWaiting, type StoredPlaced } from '../../store/places.js';
@@ -28,7 +28,7 @@ const LEDGER_GATE = 'room/ledger';
 export type Grant = NonNullable<Room['loan']>;
 
 /** Returns undefined if the store has room for the run. Otherwise returns its loan, or the gate at which it must wait. */
-export function admit({ store, leadership: { ledger } }: LeaderState, run: Execution): Grant | string | undefined {
+export function admit({ store, leadership: { ledger } }: LeaderState, run: RunRecord): Grant | string | undefined {
   if (hasRoom(store, 'start')) return undefined;
   const level = levelOf(run);
   if (level === undefined || hasRoom(store, level)) return undefined;
@@ -60,7 +60,7 @@ export function blockingLoans({ store, leadership: { ledger } }: LeaderState): L
 }
 
 /** Whether the run is the account's newest borrower, is deeper in the same tree of runs, or blocks that borrower. */
-function holds(ledger: Ledger, account: Account, run: Execution): boolean {
+function holds(ledger: Ledger, account: Account, run: RunRecord): boolean {
   const newest = newestLoan(ledger, account);
   const blocker = ledger.blockers.get(account);
   if (blocker?.executionId === run.executionId && blocker.borrower === newest?.borrower) return true;
@@ -70,7 +70,7 @@ function holds(ledger: Ledger, account: Account, run: Execution): boolean {
 }
 
 /** Returns the gate if the first run of this queue must wait for room. */
-export function findRoomGate(state: LeaderState, prefix: string, run: Execution): string | undefined {
+export function findRoomGate(state: LeaderState, prefix: string, run: RunRecord): string | undefined {
   const gate = admit(state, run);
   if (typeof gate !== 'string') return undefined;
   const { gates, queuesByRoot } = state.leadership.ledger;
@@ -88,7 +88,7 @@ export function awaitRoom(before: StoredPlaced, guard: Compare): Transaction {
 }
 
 /** Adds the loan of `run`, if it has one, to the transaction that assigns it. */
-export function withLoan(run: Execution, assignment: Transaction): Transaction {
+export function withLoan(run: RunRecord, assignment: Transaction): Transaction {
   const loan = run.room?.loan;
   if (loan === undefined) return assignment;
   return { ...assignment, then: [...assignment.then, putLoan(run, loan.account, loan.bytes + ADVANCE_BYTES)] };

@@ -3,7 +3,7 @@ import { readStore, transact, type Settled } from '../../../protocols/recipes/cl
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../../protocols/store/index.js';
 import { hasRoom } from '../../capacity/gate.js';
-import { ACCOUNTS } from '../../model/execution/room.js';
+import { ACCOUNTS } from '../../model/run/room.js';
 import { requestRoom } from '../../retention/requests.js';
 import { KEYS } from '../../store/keys.js';
 import { foundIn, put } from '../../store/operations.js';
@@ -33,9 +33,9 @@ export function loansChanged(context: DispatcherContext, state: LeaderState, cha
 }
 
 /** Call with the outcome of every assignment. */
-export function grantSettled(state: LeaderState, executionId: string, settled: Settled): void {
+export function grantSettled(state: LeaderState, runId: string, settled: Settled): void {
   const { granted } = state.leadership.ledger;
-  if (granted?.executionId !== executionId) return;
+  if (granted?.executionId !== runId) return;
   granted.revision = settled.kind === 'done' ? settled.revision : 0;
   releaseWaiting(state);
 }

@@ -1,6 +1,6 @@
 import { openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
-import { clockType, decode } from '../../model/execution/records.js';
+import { clockType, decode } from '../../model/run/records.js';
 import type { RunnerRequest } from '../../model/worker-messages.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import type { LeaderWith } from '../base-state.js';

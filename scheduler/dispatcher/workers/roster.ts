@@ -3,7 +3,7 @@ import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror
 import { plainEqual } from '../../../protocols/store/index.js';
 import { addressOf, type Address } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
-import { announcementType, decode, type Announcement } from '../../model/execution/records.js';
+import { announcementType, decode, type Announcement } from '../../model/run/records.js';
 import { fits, functionType, subscribesTo, type Demand } from '../../model/routing/offer.js';
 import { ownerOf, ringOf, type Ring } from '../../model/routing/ring.js';
 import { DEFAULT_QUEUE } from '../../model/routing/route.js';

@@ -15,9 +15,9 @@ export function findFreeWorkers({ store, leadership }: LeaderState): FreeWorker[
   const work = entriesOf(store, MIRRORS.work);
   for (const { worker } of reservations.slots.values()) addTo(promised, worker, 1);
   const shown = mirrorRevision(store, MIRRORS.work);
-  for (const [executionId, { worker, revision }] of assignments.inFlight) {
+  for (const [runId, { worker, revision }] of assignments.inFlight) {
     // Once an assignment has reached the watch cache, the run is counted in `held` or has ended.
-    const isShown = (revision > 0 && revision <= shown) || work.has(workPrefix(worker) + executionId);
+    const isShown = (revision > 0 && revision <= shown) || work.has(workPrefix(worker) + runId);
     if (worker !== '' && !isShown) addTo(promised, worker, 1);
   }
   const ended = countEnded(reservations, store);

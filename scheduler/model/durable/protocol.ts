@@ -79,7 +79,7 @@ export const journalCallType = t.variants({
     records: t.array(t.plain),
     /** The ids of the messages to remove from the inbox. */
     consume: t.optional(t.array(t.string)),
-    /** The runs to create. `step` must be unique within the journal. See `childRunId` and `Execution.retryOf`. */
+    /** The runs to create. `step` must be unique within the journal. See `childRunId` and `RunRecord.retryOf`. */
     children: t.optional(
       t.array(t.object({ step: t.string, task: taskDefinitionType, retryOf: t.optional(t.string) })),
     ),

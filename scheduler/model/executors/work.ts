@@ -5,7 +5,7 @@ import { t, type Infer } from '../../../runtime/schema/schema.js';
 import { fieldValues } from '../field-spec.js';
 import { FIELDS } from '../fields.js';
 import { DEFAULT_RETRY, executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
-import { contextFields, type Execution } from '../execution/records.js';
+import { contextFields, type RunRecord } from '../run/records.js';
 import { withFieldsInBody } from './body-template.js';
 import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
@@ -71,10 +71,10 @@ export const runDetailsType = t.object({
 });
 export type RunDetails = Infer<typeof runDetailsType>;
 
-export function runDetailsOf(execution: Execution): RunDetails {
-  const options = customOptionsOf(execution.task);
-  if (execution.task.durable !== true) return { options };
-  return { options, isUnstarted: isUnstarted(execution), clusterVersion: OLDEST_VERSION };
+export function runDetailsOf(run: RunRecord): RunDetails {
+  const options = customOptionsOf(run.task);
+  if (run.task.durable !== true) return { options };
+  return { options, isUnstarted: isUnstarted(run), clusterVersion: OLDEST_VERSION };
 }
 
 const OPTIONAL = Object.freeze([
@@ -129,31 +129,31 @@ export const workInputType = t.object({
 export type WorkInput = Infer<typeof workInputType>;
 
 /** `startedMs` is in cluster time. Only a durable run needs it. */
-export function workInput(execution: Execution, fencingToken: number, startedMs = 0, details?: RunDetails): WorkInput {
-  const { executionId, attempt, nominalMs, task } = execution;
+export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, details?: RunDetails): WorkInput {
+  const { executionId, attempt, nominalMs, task } = run;
   const { id: taskId, executor, simulate } = task;
-  const timeoutMs = attemptTimeoutMs(execution);
+  const timeoutMs = attemptTimeoutMs(run);
   // Lists the fields twice, because V8 is much slower at spreading an object and then adding a field.
   let input: WorkInput =
     details === undefined
       ? { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate }
       : { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate, details };
-  if (execution.retryOf !== undefined) input = { ...input, idempotencyKey: execution.retryOf };
-  if (task.durable === true) input = { ...input, durable: durableWorkOf(execution, startedMs) };
+  if (run.retryOf !== undefined) input = { ...input, idempotencyKey: run.retryOf };
+  if (task.durable === true) input = { ...input, durable: durableWorkOf(run, startedMs) };
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
-  if (execution.progress !== undefined) input = { ...input, checkpoint: execution.progress.value };
-  if (execution.progress?.types !== undefined) input = { ...input, checkpointTypes: execution.progress.types };
-  const { failure } = execution;
+  if (run.progress !== undefined) input = { ...input, checkpoint: run.progress.value };
+  if (run.progress?.types !== undefined) input = { ...input, checkpointTypes: run.progress.types };
+  const { failure } = run;
   if (failure !== undefined) input = { ...input, executor: reporting(executor, failure), failure };
-  const { stepsBefore, element, idempotencyKey, trace } = execution;
+  const { stepsBefore, element, idempotencyKey, trace } = run;
   if (stepsBefore === undefined && trace === undefined) return input;
   return {
     ...input,
     ...(trace === undefined ? {} : { trace }),
     ...(stepsBefore === undefined ? {} : { stepsBefore }),
     ...(element === undefined ? {} : { element }),
-    ...(execution.elementTypes === undefined ? {} : { elementTypes: execution.elementTypes }),
-    ...(execution.shard === undefined ? {} : { shard: execution.shard }),
+    ...(run.elementTypes === undefined ? {} : { elementTypes: run.elementTypes }),
+    ...(run.shard === undefined ? {} : { shard: run.shard }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
   };
 }

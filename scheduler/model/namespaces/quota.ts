@@ -2,7 +2,7 @@ import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
 import { LIMITS } from '../limits.js';
 import { validateRange } from '../field-spec.js';
-import { decode } from '../execution/records.js';
+import { decode } from '../run/records.js';
 
 /** Cluster-wide limits on all tasks of a namespace together. An absent field means no limit. */
 export const quotaType = t.object({

@@ -1,6 +1,6 @@
 import { isPlain, type Plain } from '../../../runtime/schema/data.js';
 import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
-import type { Execution } from '../execution/records.js';
+import type { RunRecord } from '../run/records.js';
 import { LIMITS } from '../limits.js';
 import type { TaskDefinition } from '../task.js';
 import { functionCall } from './function-call.js';
@@ -114,7 +114,7 @@ export function expandedResult({ result, resultTypes }: TypedResult): TypedResul
 }
 
 /** Expands a run's input and result. A detached input stays detached. */
-export function expandedRun(run: Execution): Execution {
+export function expandedRun(run: RunRecord): RunRecord {
   const task = withExpandedInput(run.task);
   if (formOf(run.resultTypes) === undefined) return task === run.task ? run : { ...run, task };
   const { resultTypes: _form, ...rest } = run;

@@ -1,6 +1,6 @@
 import { t, type Infer, type InferFields } from '../../../runtime/schema/schema.js';
 import { nestedType } from '../limits.js';
-import { stepExecutionId } from '../execution/ids.js';
+import { stepRunId } from '../run/ids.js';
 
 /**
  * - `PENDING`: a step that this one depends on has not ended.
@@ -132,7 +132,7 @@ export function shortened(reason: string, length = REASON_LENGTH): string {
  * Returns the run ids of a workflow's unfinished steps, at any depth. It can be limited to branches that are being
  * cancelled.
  */
-export function openExecutionsOf(
+export function openRunsOf(
   runId: string,
   steps: readonly StepRun[],
   which: 'all' | 'stopping' = 'all',
@@ -140,19 +140,19 @@ export function openExecutionsOf(
   const openIn = ({ state, stopping, steps: below }: Branch, id: string): readonly string[] => {
     if (state !== 'RUNNING') return [];
     const wanted = stopping === undefined ? which : 'all';
-    if (below !== undefined) return openExecutionsOf(id, below, wanted);
+    if (below !== undefined) return openRunsOf(id, below, wanted);
     return wanted === 'all' ? [id] : [];
   };
   return steps.flatMap(
     (step) =>
-      step.elements?.flatMap((element, index) => openIn(element, elementExecutionId(runId, step.id, index))) ??
-      openIn(step, stepExecutionId(runId, step.id)),
+      step.elements?.flatMap((element, index) => openIn(element, elementRunId(runId, step.id, index))) ??
+      openIn(step, stepRunId(runId, step.id)),
   );
 }
 
 /** Element numbers in ids start at 1. */
-export function elementExecutionId(runId: string, stepId: string, index: number): string {
-  return stepExecutionId(runId, `${stepId}+${index + 1}`);
+export function elementRunId(runId: string, stepId: string, index: number): string {
+  return stepRunId(runId, `${stepId}+${index + 1}`);
 }
 
 export function succeededOrSkipped({ state }: StepRun): boolean {

@@ -1,7 +1,7 @@
 import { stepsIn } from './sub-workflows.js';
 import type { Step } from '../task.js';
-import { stepExecutionId } from '../execution/ids.js';
-import { elementExecutionId, type Branch, type ElementRun, type StepRun } from './steps.js';
+import { stepRunId } from '../run/ids.js';
+import { elementRunId, type Branch, type ElementRun, type StepRun } from './steps.js';
 
 /** Every step and element of a workflow run, at any depth. */
 export function branchesOf(steps: readonly StepRun[]): readonly (StepRun | ElementRun)[] {
@@ -22,10 +22,8 @@ export function mapBranches(
   const withBelow = <B extends Branch>(branch: B, id: string): B =>
     change(branch.steps === undefined ? branch : { ...branch, steps: mapBranches(id, branch.steps, change) }, id);
   return steps.map((step) => {
-    const elements = step.elements?.map((element, index) =>
-      withBelow(element, elementExecutionId(runId, step.id, index)),
-    );
-    return withBelow(elements === undefined ? step : { ...step, elements }, stepExecutionId(runId, step.id));
+    const elements = step.elements?.map((element, index) => withBelow(element, elementRunId(runId, step.id, index)));
+    return withBelow(elements === undefined ? step : { ...step, elements }, stepRunId(runId, step.id));
   });
 }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { TaskDefinition } from '../../model/task.js';
 import { taskOf } from '../../single-node.fixture.js';
-import type { Cursor } from '../../model/execution/records.js';
+import type { Cursor } from '../../model/run/records.js';
 import { newSchedule, nextGeneration } from '../../store/schedule.js';
 import { settledRanges } from './audit.js';
 

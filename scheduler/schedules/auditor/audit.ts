@@ -1,6 +1,6 @@
 import type { Calendar } from '../../../runtime/ports.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
-import type { Cursor } from '../../model/execution/records.js';
+import type { Cursor } from '../../model/run/records.js';
 import { cronOf, isEnded, nextTickOf, timetableOf, type Timetable } from '../../store/schedule.js';
 
 /**

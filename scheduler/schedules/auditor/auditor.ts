@@ -4,13 +4,13 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { combineMessages, messages, type MessageOf } from '../../../runtime/schema/schema.js';
 import { coordinatorAnswers, type KeyValue } from '../../../protocols/coordinator/index.js';
 import { observed } from '../../observations.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import { decodeRun } from '../../store/stored-run.js';
 import { settledRanges, ticksIn, type SettledRange } from './audit.js';
 import { continuesFromMs, validateTimetables, isInFuture } from '../../store/schedule.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../../protocols/recipes/client/client.js';
 import { isPlace, KEYS, scheduleKey, tickKey } from '../../store/keys.js';
 import { closeMirror, entriesOf, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
-import { withSnoozes } from '../../model/execution/snooze.js';
+import { withSnoozes } from '../../model/run/snooze.js';
 import { holdIn } from '../../store/cancellation-hold.js';
 import { decodePlaced, placeIn, tokenOf } from '../../store/places.js';
 import {
@@ -19,12 +19,12 @@ import {
   tickType,
   type AttemptOutcome,
   type Cursor,
-  type Execution,
-} from '../../model/execution/records.js';
+  type RunRecord,
+} from '../../model/run/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../../protocols/recipes/client/routing.js';
 import { askForTime, clusterMs, timeUpdates, type KnowsTime } from '../../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../../options.js';
-import { withHandOvers } from '../../model/execution/hand-over.js';
+import { withHandOvers } from '../../model/run/hand-over.js';
 
 export const auditorMessages = combineMessages(
   'auditor',
@@ -156,9 +156,9 @@ function reportChange(context: AuditorContext, state: AuditorState, { key, befor
   if (key.startsWith(KEYS.schedules)) reportSchedule(context, state, before, after);
   else if (key.startsWith(KEYS.ticks)) reportTick(context, state, after);
   else if (isPlace(key)) reportPlaced(context, after);
-  else if (key.startsWith(KEYS.doneExecutions)) reportExecution(context, after, decodeExecution(after)?.value, 0);
-  else if (key.startsWith(KEYS.openExecutions) && placeIn(after) === undefined) {
-    reportExecution(context, after, decodeExecution(after)?.value, after.modRevision);
+  else if (key.startsWith(KEYS.doneRuns)) reportRun(context, after, decodeRun(after)?.value, 0);
+  else if (key.startsWith(KEYS.openRuns) && placeIn(after) === undefined) {
+    reportRun(context, after, decodeRun(after)?.value, after.modRevision);
   }
 }
 
@@ -166,7 +166,7 @@ function reportPlaced(context: AuditorContext, after: KeyValue): void {
   if (holdIn(after) !== undefined) return;
   const placed = decodePlaced(after);
   const fencingToken = placed === undefined ? 0 : tokenOf(placed);
-  reportExecution(context, after, placed?.value.execution, fencingToken, placed?.value.writes);
+  reportRun(context, after, placed?.value.execution, fencingToken, placed?.value.writes);
 }
 
 function reportSchedule(
@@ -281,15 +281,15 @@ function reportTick(context: AuditorContext, state: AuditorState, after: KeyValu
 }
 
 /** `fencingToken` is the token of the running attempt, if any. `version` counts the writes to the run's record. */
-function reportExecution(
+function reportRun(
   context: AuditorContext,
   after: KeyValue,
-  execution: Execution | undefined,
+  run: RunRecord | undefined,
   fencingToken: number,
   version: number = after.version,
 ): void {
-  if (execution === undefined) return context.observe(observed.recordDamaged(after.key));
-  const { executionId, task, state, attempt, nominalMs, generation, notBeforeMs, history } = execution;
+  if (run === undefined) return context.observe(observed.recordDamaged(after.key));
+  const { executionId, task, state, attempt, nominalMs, generation, notBeforeMs, history } = run;
   const revision = after.modRevision;
   const token = state === 'RUNNING' ? fencingToken : 0;
   const outcome: AttemptOutcome | '' = history.at(-1)?.outcome ?? '';
@@ -306,19 +306,19 @@ function reportExecution(
     nominalMs,
     generation,
     notBeforeMs,
-    ...(state === 'RUNNING' && execution.claim !== null && { session: execution.claim.session }),
-    ...(execution.isSetAside === true && { isSetAside: true }),
-    ...(execution.snooze?.isUrgent === true && { isUrgent: true }),
-    ...(isDueBeforeMade(execution) && { createdMs: execution.createdMs }),
+    ...(state === 'RUNNING' && run.claim !== null && { session: run.claim.session }),
+    ...(run.isSetAside === true && { isSetAside: true }),
+    ...(run.snooze?.isUrgent === true && { isUrgent: true }),
+    ...(isDueBeforeMade(run) && { createdMs: run.createdMs }),
   };
-  context.observe(observed.executionChanged(withSnoozes(withHandOvers(fields, execution), execution)));
+  context.observe(observed.executionChanged(withSnoozes(withHandOvers(fields, run), run)));
 }
 
 /**
  * True if the run was due before it was created, which means that the clocks went back. Two kinds of record are
  * excluded. A scheduled run is normally created after its due time. A dedupe marker has no due time.
  */
-function isDueBeforeMade({ task, nominalMs, notBeforeMs, createdMs }: Execution): boolean {
+function isDueBeforeMade({ task, nominalMs, notBeforeMs, createdMs }: RunRecord): boolean {
   const isTick = nominalMs > 0 && task.schedule.kind !== 'now';
   return !isTick && notBeforeMs > 0 && notBeforeMs < createdMs;
 }

@@ -2,7 +2,7 @@ import { transact } from '../../../protocols/recipes/client/client.js';
 import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { cancelsItself } from '../../model/durable/durable-run.js';
-import type { Cursor, Stored } from '../../model/execution/records.js';
+import type { Cursor, Stored } from '../../model/run/records.js';
 import { requestCancellation } from '../../store/inbox.js';
 import { openKey, scheduleKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
@@ -18,12 +18,12 @@ import type { LeaderState, PlannerContext, PlannerState, Planning } from './stat
 const WATCHED_MAX = 64;
 
 /** Starts watching a run, and returns false if the planner must poll instead. */
-export function watchRun(context: PlannerContext, state: PlannerState, taskId: string, executionId: string): boolean {
+export function watchRun(context: PlannerContext, state: PlannerState, taskId: string, runId: string): boolean {
   const { store, awaited } = state;
-  const key = openKey(executionId);
+  const key = openKey(runId);
   if (store.mirrors.has(key)) return true;
   if (store.maySleep !== true || awaited.size >= WATCHED_MAX) return false;
-  awaited.set(executionId, taskId);
+  awaited.set(runId, taskId);
   openMirror(context, store, key, key);
   return true;
 }
@@ -34,14 +34,14 @@ export function endedRunOf(
   { store, awaited }: PlannerState,
   mirror: string,
 ): string | undefined {
-  const executionId = [...awaited.keys()].find((id) => openKey(id) === mirror);
-  if (executionId === undefined || entriesOf(store, mirror).has(mirror)) return undefined;
+  const runId = [...awaited.keys()].find((id) => openKey(id) === mirror);
+  if (runId === undefined || entriesOf(store, mirror).has(mirror)) return undefined;
   closeMirror(context, store, mirror);
-  return executionId;
+  return runId;
 }
 
 export function unwatchRuns(context: PlannerContext, { store, awaited }: PlannerState): void {
-  for (const executionId of awaited.keys()) closeMirror(context, store, openKey(executionId));
+  for (const runId of awaited.keys()) closeMirror(context, store, openKey(runId));
   awaited.clear();
 }
 

@@ -3,7 +3,7 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import { taskOf, withClockAhead } from '../../single-node.fixture.js';
 import { KEYS } from '../../store/keys.js';
-import type { Tick } from '../../model/execution/records.js';
+import type { Tick } from '../../model/run/records.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 
 class NodeWithCalendar extends WholeNode {

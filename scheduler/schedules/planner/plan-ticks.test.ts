@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, type CronSchedule, type TaskDefinition } from '../../model/task.js';
 import { OVERLAP_POLICIES } from '../../model/fields.js';
-import { claimed } from '../../model/execution/execution.js';
-import { tickExecutionId } from '../../model/execution/ids.js';
-import type { Cursor, Execution, Tick } from '../../model/execution/records.js';
+import { claimed } from '../../model/run/run.js';
+import { tickRunId } from '../../model/run/ids.js';
+import type { Cursor, RunRecord, Tick } from '../../model/run/records.js';
 import { settledRanges, ticksIn } from '../auditor/audit.js';
 import { nextDueMs, planTicks, type Plan } from './plan-ticks.js';
 import { backfilledSchedule, endedSchedule, newSchedule, nextGeneration } from '../../store/schedule.js';
@@ -41,13 +41,13 @@ interface Situation {
   readonly maxTicks?: number;
   readonly retentionMs?: number;
   readonly missedMs?: number;
-  readonly toReplace?: Execution;
+  readonly toReplace?: RunRecord;
 }
 
 function plan(cursor: Cursor, nowMs: number, situation: Situation = {}): Plan | undefined {
   const { isLastOpen = false, existing = new Map<string, boolean>(), maxTicks = 1_000 } = situation;
   const { retentionMs = Infinity, missedMs = 0, toReplace } = situation;
-  const limits = { maxTicks, maxExecutions: 1_000, retentionMs, missedMs };
+  const limits = { maxTicks, maxRuns: 1_000, retentionMs, missedMs };
   return planTicks({ cursor, nowMs, calendar, plannerToken: 1, isLastOpen, toReplace, existing, ...limits });
 }
 
@@ -78,13 +78,11 @@ describe('the misfire policy for late ticks', () => {
   test('run-all', () => {
     const late = plan(newSchedule(taskOf({ misfireGraceMs: 0 }), START_MS, 's'), lateMs);
     expect(outcomesOf(late)).toEqual(['ran', 'ran', 'ran', 'ran', 'ran']);
-    expect(late?.executions.map(({ executionId }) => executionId)).toEqual(
-      late?.ticks.map(({ executionId }) => executionId),
-    );
+    expect(late?.runs.map(({ executionId }) => executionId)).toEqual(late?.ticks.map(({ executionId }) => executionId));
   });
 });
 
-test('with overlap skip, only one of several due ticks runs, and none while the last execution is open', () => {
+test('with overlap skip, only one of several due ticks runs, and none while the last run is open', () => {
   const cursor = newSchedule(taskOf({ overlap: 'skip' }), START_MS, 's');
   expect(outcomesOf(plan(cursor, START_MS + 2_000))).toEqual(['ran', 'skipped-overlap']);
   expect(outcomesOf(plan(cursor, START_MS + 2_000, { isLastOpen: true }))).toEqual([
@@ -99,7 +97,7 @@ test('with overlap queue-one, one tick waits for the previous run and stands in 
   expect(outcomesOf(waiting)).toEqual(['coalesced', 'coalesced']);
   expect(plan(waiting.cursor, START_MS + 3_900, { isLastOpen: true })).toBeUndefined();
   const after = plan(waiting.cursor, START_MS + 3_900)!;
-  expect(after.executions.map(({ nominalMs }) => nominalMs)).toEqual([START_MS + 3_000]);
+  expect(after.runs.map(({ nominalMs }) => nominalMs)).toEqual([START_MS + 3_000]);
 });
 
 test.each([
@@ -109,17 +107,17 @@ test.each([
   const cursor = newSchedule(taskOf({ overlap, misfireGraceMs: 0 }), START_MS, 's');
   const nowMs = START_MS + 2_500;
   const claim = { worker: 'n1', session: 's', leaseId: 'l', claimedMs: START_MS };
-  const running = claimed(plan(cursor, START_MS + 1_000)!.executions[0]!, claim);
+  const running = claimed(plan(cursor, START_MS + 1_000)!.runs[0]!, claim);
   const replacing = plan(cursor, nowMs, { isLastOpen: true, toReplace: running })!;
   expect(outcomesOf(replacing)).toEqual(['coalesced', 'ran']);
   expect(replacing.replacesLast).toBe(true);
   // The task's lease is one second.
-  expect(replacing.executions[0]!.notBeforeMs).toBe(waitsMs === 0 ? START_MS + 2_000 : nowMs + waitsMs);
+  expect(replacing.runs[0]!.notBeforeMs).toBe(waitsMs === 0 ? START_MS + 2_000 : nowMs + waitsMs);
   expect(plan(cursor, nowMs)).not.toHaveProperty('replacesLast');
   // The next run inherits the start time of the waiting run, so that the work is not postponed repeatedly.
-  const [waiting] = replacing.executions;
+  const [waiting] = replacing.runs;
   const next = plan(replacing.cursor, nowMs + 1_000, { isLastOpen: true, toReplace: waiting! })!;
-  expect(next.executions[0]).toMatchObject({ nominalMs: START_MS + 3_000, notBeforeMs: waiting!.notBeforeMs });
+  expect(next.runs[0]).toMatchObject({ nominalMs: START_MS + 3_000, notBeforeMs: waiting!.notBeforeMs });
 });
 
 test('does not catch up ticks that are older than the misfire window', () => {
@@ -145,7 +143,7 @@ test('a backfill runs its ticks one after another and records each in the ledger
     const next = plan(cursor, nowMs, { isLastOpen });
     if (isLastOpen) expect(next).toBeUndefined();
     if (next === undefined) continue;
-    expect(next.executions).toHaveLength(next.ticks.length);
+    expect(next.runs).toHaveLength(next.ticks.length);
     ledger.push(...next.ticks);
     expected.push(...settledRanges(cursor, next.cursor, 0).flatMap((range) => ticksIn(calendar, range, 100)));
     cursor = next.cursor;
@@ -170,7 +168,7 @@ test.each(['skip', 'queue-one', 'replace', 'cancel-running'] as const)(
       const planned = plan(cursor, nowMs, { isLastOpen: nowMs < endsMs, missedMs: 0 });
       if (planned === undefined) continue;
       expect(planned.replacesLast).toBeUndefined();
-      if (planned.executions.length > 0) {
+      if (planned.runs.length > 0) {
         expect(nowMs).toBeGreaterThanOrEqual(endsMs);
         endsMs = nowMs + 1_900;
       }
@@ -198,7 +196,7 @@ test('all ticks missed during a backfill run if the misfire policy is run-all', 
 test('a run starts within the jitter, at an offset that varies by tick and is deterministic', () => {
   const cursor = newSchedule(taskOf({ jitterMs: 500 }), START_MS, 's');
   const offsets = (): number[] =>
-    plan(cursor, START_MS + 9_500)!.executions.map(({ notBeforeMs, nominalMs }) => notBeforeMs - nominalMs);
+    plan(cursor, START_MS + 9_500)!.runs.map(({ notBeforeMs, nominalMs }) => notBeforeMs - nominalMs);
   expect(offsets()).toEqual(offsets());
   expect(new Set(offsets()).size).toBeGreaterThan(5);
   for (const laterMs of offsets()) expect(laterMs >= 0 && laterMs <= 500).toBe(true);
@@ -213,7 +211,7 @@ test('with overlap skip, missed ticks run one after another, and ticks that fall
   for (let nowMs = missedMs; nowMs < missedMs + 60_000; nowMs += 100) {
     const planned = plan(cursor, nowMs, { isLastOpen: nowMs < endsMs, missedMs });
     for (const { nominalMs, outcome } of planned?.ticks ?? []) outcomes.set((nominalMs - START_MS) / 1_000, outcome);
-    if (planned !== undefined && planned.executions.length > 0) endsMs = nowMs + isDurationMs;
+    if (planned !== undefined && planned.runs.length > 0) endsMs = nowMs + isDurationMs;
     cursor = planned?.cursor ?? cursor;
   }
   const ran = [...outcomes].filter(([, outcome]) => outcome === 'ran').map(([second]) => second);
@@ -226,7 +224,7 @@ test('adopts an existing run instead of creating it again', () => {
   const id = `task@${START_MS + 1_000}.1`;
   const done = plan(cursor, START_MS + 2_000, { existing: new Map([[id, false]]) });
   expect(done?.ticks.map(({ outcome }) => outcome)).toEqual(['ran', 'ran']);
-  expect(done?.executions.map(({ executionId }) => executionId)).toEqual([`task@${START_MS + 2_000}.1`]);
+  expect(done?.runs.map(({ executionId }) => executionId)).toEqual([`task@${START_MS + 2_000}.1`]);
 });
 
 test('when the clocks in Berlin go forward, a tick in the gap fires once, at the end of the gap', () => {
@@ -301,7 +299,7 @@ test('every tick has exactly one outcome, whatever the planner does and however 
           ledger.set(key, tick);
         }
         const ran = planned.ticks.filter(({ outcome }) => outcome === 'ran');
-        expect(planned.executions).toHaveLength(ran.length);
+        expect(planned.runs).toHaveLength(ran.length);
         cursor = planned.cursor;
       }
       for (const { cursor: start, endMs } of starts) {
@@ -327,13 +325,13 @@ test('skips ticks older than the retention period unless they must run, and reco
       fc.pre(policy.overlap === 'skip' || policy.overlap === 'allow');
       const nowMs = START_MS + lateMs;
       const cursor = newSchedule(taskOf(policy), START_MS, 's');
-      const whole = plan(cursor, nowMs) ?? { ticks: [], executions: [], cursor };
-      const kept = plan(cursor, nowMs, situation) ?? { ticks: [], executions: [], cursor };
+      const whole = plan(cursor, nowMs) ?? { ticks: [], runs: [], cursor };
+      const kept = plan(cursor, nowMs, situation) ?? { ticks: [], runs: [], cursor };
       const isDue = ({ nominalMs, outcome }: Tick): boolean =>
         outcome === 'ran' || outcome === 'skipped-overlap' || nominalMs >= nowMs - situation.retentionMs;
       const first = whole.ticks.findIndex(isDue);
       expect(kept.ticks).toEqual(first < 0 ? [] : whole.ticks.slice(policy.misfire === 'run-all' ? 0 : first));
-      expect(kept.executions).toEqual(whole.executions);
+      expect(kept.runs).toEqual(whole.runs);
       expect(nextDueMs(kept.cursor, calendar)).toBe(nextDueMs(whole.cursor, calendar));
       const expected = settledRanges(cursor, kept.cursor, 0).flatMap((range) => ticksIn(calendar, range, 10_000));
       expect(kept.ticks.map(({ nominalMs }) => nominalMs)).toEqual(expected);
@@ -353,7 +351,7 @@ test('skips the old ticks that would only be coalesced, and creates the same run
       const kept = plan(cursor, nowMs, { isLastOpen, retentionMs });
       const isKept = ({ nominalMs, outcome }: Tick): boolean => outcome === 'ran' || nominalMs >= nowMs - retentionMs;
       expect(kept?.ticks ?? []).toEqual(whole?.ticks.filter(isKept) ?? []);
-      expect(kept?.executions ?? []).toEqual(whole?.executions ?? []);
+      expect(kept?.runs ?? []).toEqual(whole?.runs ?? []);
       expect(nextDueMs(kept?.cursor ?? cursor, calendar)).toBe(nextDueMs(whole?.cursor ?? cursor, calendar));
     }),
   );
@@ -363,7 +361,7 @@ test('old ticks that must all run wait for the run of a backfill, and are not sk
   const endMs = START_MS - 5_000;
   const backfill = { expression: '* * * * * *', timeZone: 'UTC', generation: 7, throughMs: endMs, endMs };
   const schedule = newSchedule(taskOf({ misfire: 'run-all', overlap: 'skip' }), START_MS, 's');
-  const cursor = { ...schedule, backfill, lastExecutionId: tickExecutionId('task', endMs, 7) };
+  const cursor = { ...schedule, backfill, lastExecutionId: tickRunId('task', endMs, 7) };
   const nowMs = START_MS + 100_000;
   const waiting = plan(cursor, nowMs, { isLastOpen: true, retentionMs: 10_000, missedMs: nowMs });
   expect((waiting?.cursor ?? cursor).throughMs).toBe(START_MS);

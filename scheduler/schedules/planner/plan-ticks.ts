@@ -1,11 +1,11 @@
 import { assert } from '../../../runtime/assert.js';
 import type { Calendar } from '../../../runtime/ports.js';
-import { newExecution } from '../../model/execution/execution.js';
-import { hasStarted } from '../../model/execution/attempt-effect.js';
+import { newRun } from '../../model/run/run.js';
+import { hasStarted } from '../../model/run/attempt-effect.js';
 import { jitteredMs } from '../../store/tick-timing.js';
-import { tickExecutionId } from '../../model/execution/ids.js';
+import { tickRunId } from '../../model/run/ids.js';
 import type { CronSchedule } from '../../model/task.js';
-import type { Cursor, Execution, Tick, TickOutcome } from '../../model/execution/records.js';
+import type { Cursor, RunRecord, Tick, TickOutcome } from '../../model/run/records.js';
 import {
   restartedSchedule,
   cronOf,
@@ -25,7 +25,7 @@ export interface PlanInput {
   /** Whether the schedule's latest run is still open. */
   readonly isLastOpen: boolean;
   /** The latest run, if a tick may replace it. */
-  readonly toReplace?: Execution | undefined;
+  readonly toReplace?: RunRecord | undefined;
   /** The latest run has been asked to cancel itself, and the due tick waits or has waited for that. */
   readonly isLastStopping?: boolean;
   /**
@@ -35,7 +35,7 @@ export interface PlanInput {
   readonly existing: ReadonlyMap<string, boolean>;
   /** The maximum number of ticks and runs in one planner transaction. The rest go into the next one. */
   readonly maxTicks: number;
-  readonly maxExecutions: number;
+  readonly maxRuns: number;
   /**
    * When the last gap in planning ended. No planner checked this schedule during the gap, so ticks due before this time
    * count as missed.
@@ -48,7 +48,7 @@ export interface PlanInput {
 /** A batch of ticks with their outcomes and new runs, plus the updated schedule. One transaction writes all of it. */
 export interface Plan {
   readonly ticks: readonly Tick[];
-  readonly executions: readonly Execution[];
+  readonly runs: readonly RunRecord[];
   readonly cursor: Cursor;
   /** Set if this plan cancels the schedule's latest run and starts a new one in its place. */
   readonly replacesLast?: true;
@@ -62,7 +62,7 @@ export interface Plan {
 export function planTicks(input: PlanInput): Plan | undefined {
   const { cursor, nowMs } = input;
   if (cursor.replaced !== null) return planReplaced(input, cursor.replaced);
-  if (isAheadOfClock(cursor, nowMs)) return { ticks: [], executions: [], cursor: restartedSchedule(cursor, nowMs) };
+  if (isAheadOfClock(cursor, nowMs)) return { ticks: [], runs: [], cursor: restartedSchedule(cursor, nowMs) };
   // If runs must not overlap, backfill ticks and regular ticks take turns, so that a frequent schedule cannot starve
   // its backfill.
   const isTurnOfBackfill = cronOf(cursor).overlap !== 'allow' && !isLastOfBackfill(cursor);
@@ -85,17 +85,17 @@ export function nextChangeMs(cursor: Cursor, calendar: Calendar, nowMs: number):
 }
 
 function planDue(input: PlanInput): Plan | undefined {
-  const { nowMs, calendar, maxTicks, maxExecutions } = input;
+  const { nowMs, calendar, maxTicks, maxRuns } = input;
   const cursor = withoutForgotten(input);
   const schedule = policiesOf(cursor);
   const ticks: Tick[] = [];
-  const executions: Execution[] = [];
+  const runs: RunRecord[] = [];
   let { throughMs, lastExecutionId } = cursor;
   let { isLastOpen } = input;
   let replacesLast = false;
   let nominalMs = nextTickOf(calendar, schedule, throughMs);
   while (nominalMs !== undefined && nominalMs <= nowMs && ticks.length < maxTicks) {
-    if (executions.length === maxExecutions) break;
+    if (runs.length === maxRuns) break;
     assert(nominalMs > throughMs, `the calendar went back from ${throughMs} to ${nominalMs}`);
     // A tick's run is created only after its jitter delay. Until then the tick overlaps no other run, and changing or
     // pausing the schedule still affects it.
@@ -110,7 +110,7 @@ function planDue(input: PlanInput): Plan | undefined {
     if (outcome === 'ran') {
       const wasOpen = input.existing.get(tick.executionId);
       replacesLast ||= isLastOpen && isReplacing(schedule);
-      if (wasOpen === undefined) executions.push(executionOf(input, tick, dueMs, replacesLast));
+      if (wasOpen === undefined) runs.push(runOf(input, tick, dueMs, replacesLast));
       lastExecutionId = tick.executionId;
       isLastOpen = wasOpen ?? true;
     }
@@ -118,7 +118,7 @@ function planDue(input: PlanInput): Plan | undefined {
     nominalMs = nextMs;
   }
   if (ticks.length === 0 && cursor === input.cursor) return undefined;
-  const plan = { ticks, executions, cursor: { ...cursor, throughMs, lastExecutionId } };
+  const plan = { ticks, runs, cursor: { ...cursor, throughMs, lastExecutionId } };
   return replacesLast ? { ...plan, replacesLast } : plan;
 }
 
@@ -132,9 +132,7 @@ function policiesOf(cursor: Cursor): CronSchedule {
 }
 
 function isLastOfBackfill({ task, lastExecutionId, backfill }: Cursor): boolean {
-  return (
-    backfill !== undefined && lastExecutionId === tickExecutionId(task.id, backfill.throughMs, backfill.generation)
-  );
+  return backfill !== undefined && lastExecutionId === tickRunId(task.id, backfill.throughMs, backfill.generation);
 }
 
 /**
@@ -208,22 +206,22 @@ function outcomeOf(input: PlanInput, dueMs: number, isNextDue: boolean, isLastOp
 function recordTick(input: PlanInput, generation: number, nominalMs: number, outcome: TickOutcome): Tick {
   const { cursor, nowMs, plannerToken } = input;
   const taskId = cursor.task.id;
-  const executionId = outcome === 'ran' ? tickExecutionId(taskId, nominalMs, generation) : '';
+  const executionId = outcome === 'ran' ? tickRunId(taskId, nominalMs, generation) : '';
   return { taskId, nominalMs, generation, outcome, executionId, plannerToken, recordedMs: nowMs };
 }
 
-function executionOf(
+function runOf(
   { cursor, nowMs, toReplace }: PlanInput,
   { executionId, nominalMs, generation }: Tick,
   dueMs: number,
   replacesLast: boolean,
-): Execution {
+): RunRecord {
   const { task } = cursor;
   const { overlap } = cronOf(cursor);
   const notBeforeMs = replacesLast
     ? replacementStartMs(toReplace, dueMs, overlap === 'cancel-running' ? nowMs + task.leaseMs : 0)
     : dueMs;
-  return newExecution({ executionId, task, generation, nominalMs, createdMs: nowMs, notBeforeMs });
+  return newRun({ executionId, task, generation, nominalMs, createdMs: nowMs, notBeforeMs });
 }
 
 /**
@@ -232,7 +230,7 @@ function executionOf(
  * @param stoppedMs When the old attempt is certain to have stopped, through cancellation or lease expiry. 0 if the new
  * run need not wait.
  */
-function replacementStartMs(last: Execution | undefined, dueMs: number, stoppedMs: number): number {
+function replacementStartMs(last: RunRecord | undefined, dueMs: number, stoppedMs: number): number {
   if (last?.state === 'PENDING') return hasStarted(last) ? dueMs : last.notBeforeMs;
   return Math.max(dueMs, stoppedMs);
 }
@@ -242,28 +240,28 @@ function replacementStartMs(last: Execution | undefined, dueMs: number, stoppedM
  * has been removed, the remaining ticks are recorded as superseded.
  */
 function planBackfill(input: PlanInput): Plan | undefined {
-  const { cursor, calendar, nowMs, maxTicks, maxExecutions, existing } = input;
+  const { cursor, calendar, nowMs, maxTicks, maxRuns, existing } = input;
   const { task, backfill } = cursor;
   if (backfill === undefined || isPaused(cursor)) return undefined;
   const { generation, endMs } = backfill;
   const mayOverlap = cronOf(cursor).overlap === 'allow';
   const outcome = isEnded(cursor) ? 'superseded' : 'ran';
   const ticks: Tick[] = [];
-  const executions: Execution[] = [];
+  const runs: RunRecord[] = [];
   let { isLastOpen } = input;
   let { lastExecutionId } = cursor;
   let { throughMs } = backfill;
   let nominalMs = nextTickOf(calendar, backfill, throughMs);
   while (nominalMs !== undefined && nominalMs <= endMs) {
     const mustWait = isLastOpen && !mayOverlap && outcome === 'ran';
-    if (mustWait || ticks.length === maxTicks || executions.length === maxExecutions) break;
+    if (mustWait || ticks.length === maxTicks || runs.length === maxRuns) break;
     const tick = recordTick(input, generation, nominalMs, outcome);
     ticks.push(tick);
     if (outcome === 'ran') {
       const { executionId } = tick;
       const wasOpen = existing.get(executionId);
       const times = { nominalMs, createdMs: nowMs, notBeforeMs: nowMs };
-      if (wasOpen === undefined) executions.push(newExecution({ executionId, task, generation, ...times }));
+      if (wasOpen === undefined) runs.push(newRun({ executionId, task, generation, ...times }));
       isLastOpen = wasOpen ?? true;
       lastExecutionId = executionId;
     }
@@ -275,7 +273,7 @@ function planBackfill(input: PlanInput): Plan | undefined {
   const isDone = (nominalMs === undefined || nominalMs > endMs) && !isWaitedFor;
   if (ticks.length === 0 && !isDone) return undefined;
   const { backfill: _, ...rest } = after;
-  return { ticks, executions, cursor: isDone ? rest : after };
+  return { ticks, runs, cursor: isDone ? rest : after };
 }
 
 /** Records the unprocessed ticks of the schedule's previous definition as superseded. */
@@ -291,5 +289,5 @@ function planReplaced(input: PlanInput, replaced: NonNullable<Cursor['replaced']
     nominalMs = nextTickOf(calendar, replaced, nominalMs);
   }
   const isDone = nominalMs === undefined || nominalMs > endMs;
-  return { ticks, executions: [], cursor: { ...cursor, replaced: isDone ? null : { ...replaced, throughMs } } };
+  return { ticks, runs: [], cursor: { ...cursor, replaced: isDone ? null : { ...replaced, throughMs } } };
 }

@@ -25,7 +25,7 @@ import {
 } from './state.js';
 import {
   checkAll,
-  executionGone,
+  runGone,
   lastWaits,
   planAll,
   planDone,
@@ -105,7 +105,7 @@ function onElected(context: PlannerContext, state: PlannerState, leadership: Lea
     context.send(addressOf(context.node, RETENTION_ACTOR), { type: 'follow-index', guard: leadership.guard });
   } else {
     // Only the reaper needs all open runs. With a dispatcher there can be too many to cache.
-    openMirror(context, state.store, MIRRORS.open, KEYS.openExecutions);
+    openMirror(context, state.store, MIRRORS.open, KEYS.openRuns);
     openMirror(context, state.store, MIRRORS.claims, KEYS.claims);
   }
   // Starts the periodic check. Without it, the check of the first schedule would count as late.
@@ -126,11 +126,11 @@ function onStore(context: PlannerContext, state: PlannerState, event: StoreEvent
   if (!isLeader(state)) return;
   if (event.kind === 'settled') return onSettled(context, state, event.settled);
   if (event.mirror === MIRRORS.schedules) return schedulesChanged(context, state, event.changes);
-  const endedId = event.mirror.startsWith(KEYS.openExecutions) ? endedRunOf(context, state, event.mirror) : undefined;
-  if (endedId !== undefined) return executionGone(context, state, endedId);
+  const endedId = event.mirror.startsWith(KEYS.openRuns) ? endedRunOf(context, state, event.mirror) : undefined;
+  if (endedId !== undefined) return runGone(context, state, endedId);
   for (const change of event.changes) {
     if (event.mirror === MIRRORS.open && change.after === undefined) {
-      executionGone(context, state, lastPartOf(change.key));
+      runGone(context, state, lastPartOf(change.key));
     }
   }
 }
@@ -172,7 +172,7 @@ export function pruneOld(context: PlannerContext, state: PlannerState): void {
   if (state.store.maySleep === true && isReady(state)) return requestRemoval(context, state, { remindsPlanner: true });
   pruneLater(context, state);
   if (!isReady(state)) return;
-  const prefixes = [KEYS.doneExecutions, KEYS.ended, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts];
+  const prefixes = [KEYS.doneRuns, KEYS.ended, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts];
   const operations = prefixes.map((prefix): Operation => ({ kind: 'range', prefix, limit: 1 }));
   readStore(context, state.store, operations, { kind: 'prune-read' });
 }

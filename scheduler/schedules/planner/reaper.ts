@@ -1,12 +1,12 @@
 import { lostAttemptOf, observed } from '../../observations.js';
 import { transact, type Transaction } from '../../../protocols/recipes/client/client.js';
-import { workerLost } from '../../model/execution/execution.js';
+import { workerLost } from '../../model/run/run.js';
 import { claimKey, lastPartOf, openKey } from '../../store/keys.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
-import { reapExecution } from '../../store/operations.js';
-import { claimType, decode, type Execution, type Stored } from '../../model/execution/records.js';
+import { reapRun } from '../../store/operations.js';
+import { claimType, decode, type RunRecord, type Stored } from '../../model/run/records.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import { decodeRun } from '../../store/stored-run.js';
 import { withScheduleResult } from '../../store/schedule-results.js';
 import {
   isReady,
@@ -24,36 +24,36 @@ export function reapAll(context: PlannerContext, state: PlannerState): void {
   context.setTimer('reap', state.options.reapEveryMs, { type: 'reap-now' });
   if (!isReady(state)) return;
   const open = entriesOf(state.store, MIRRORS.open);
-  for (const executionId of state.orphans.keys()) {
-    if (!open.has(openKey(executionId))) state.orphans.delete(executionId);
+  for (const runId of state.orphans.keys()) {
+    if (!open.has(openKey(runId))) state.orphans.delete(runId);
   }
   for (const entry of open.values()) {
-    const executionId = lastPartOf(entry.key);
+    const runId = lastPartOf(entry.key);
     // Most open runs are pending, which can be seen without validating the whole record.
-    const mayRun = (entry.value as Partial<Execution> | null)?.state !== 'PENDING';
-    const execution = mayRun ? decodeExecution(entry) : undefined;
-    if (execution?.value.state !== 'RUNNING' || isClaimed(state, execution.value)) {
-      state.orphans.delete(executionId);
+    const mayRun = (entry.value as Partial<RunRecord> | null)?.state !== 'PENDING';
+    const run = mayRun ? decodeRun(entry) : undefined;
+    if (run?.value.state !== 'RUNNING' || isClaimed(state, run.value)) {
+      state.orphans.delete(runId);
       continue;
     }
-    const sinceMs = state.orphans.get(executionId) ?? context.nowMs();
-    state.orphans.set(executionId, sinceMs);
+    const sinceMs = state.orphans.get(runId) ?? context.nowMs();
+    state.orphans.set(runId, sinceMs);
     const isOverdue = context.nowMs() - sinceMs >= state.options.reapGraceMs;
-    if (isOverdue && !state.reaping.has(executionId)) reapOne(context, state, execution);
+    if (isOverdue && !state.reaping.has(runId)) reapOne(context, state, run);
   }
 }
 
 /** Whether the claim for this particular attempt still exists. */
-function isClaimed(state: PlannerState, { executionId, claim }: Execution): boolean {
+function isClaimed(state: PlannerState, { executionId, claim }: RunRecord): boolean {
   const entry = entriesOf(state.store, MIRRORS.claims).get(claimKey(executionId));
   return entry !== undefined && decode(claimType, entry)?.value.session === claim?.session;
 }
 
-function reapOne(context: PlannerContext, state: LeaderState, before: Stored<Execution>): void {
+function reapOne(context: PlannerContext, state: LeaderState, before: Stored<RunRecord>): void {
   const { executionId } = before.value;
   const after = workerLost(before.value, clusterMs(context, state), context.random('retry-jitter'));
   const otherClaim = entriesOf(state.store, MIRRORS.claims).get(claimKey(executionId))?.modRevision ?? 0;
-  const reap = reapExecution(before, after, otherClaim);
+  const reap = reapRun(before, after, otherClaim);
   const transaction = withScheduleResult(reap, after);
   const guarded: Transaction = { ...transaction, compare: [state.leadership.guard, ...transaction.compare] };
   const continuation: ReapContinuation = { kind: 'reap', lost: lostAttemptOf(after) };

@@ -4,7 +4,7 @@ import type { SchedulerRequest } from '../../requests/messages.js';
 import type { CronSchedule, TaskDefinition } from '../../model/task.js';
 import { taskOf, withHandlers } from '../../single-node.fixture.js';
 import { KEYS } from '../../store/keys.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import { decodeRun } from '../../store/stored-run.js';
 import { PlanningNode } from '../../../service/node/planning-node.fixture.js';
 
 // A node's clock shows about 18 seconds past midnight when its constructor returns.
@@ -99,7 +99,7 @@ describe.each<[string, SchedulerRequest]>([
       node.request(request);
       node.passMs(100);
       node.work(2_000, 0);
-      const states = node.read(KEYS.doneExecutions).map((entry) => decodeExecution(entry)?.value.state);
+      const states = node.read(KEYS.doneRuns).map((entry) => decodeRun(entry)?.value.state);
       expect(states).toEqual(['SUCCEEDED', 'CANCELLED', 'CANCELLED']);
     },
   );
@@ -113,10 +113,10 @@ test('a pause keeps the waiting runs of a backfill, and a removal cancels them a
   node.passMs(6_000, 50);
   node.request({ type: 'change-schedule', taskId: 'report', change: 'pause' });
   node.passMs(500, 25);
-  expect(node.read(KEYS.openExecutions)).toHaveLength(110);
+  expect(node.read(KEYS.openRuns)).toHaveLength(110);
   node.request({ type: 'change-schedule', taskId: 'report', change: 'remove' });
   node.passMs(500, 5);
-  expect(node.read(KEYS.openExecutions)).toEqual([]);
+  expect(node.read(KEYS.openRuns)).toEqual([]);
 });
 
 test('a tick that waits out its jitter runs the definition that is current by then', () => {
@@ -125,7 +125,7 @@ test('a tick that waits out its jitter runs the definition that is current by th
   node.work(2_200, 0);
   submit(node, report({ jitterMs: 15_000 }, 'new'));
   node.work(16_000, 0);
-  const runs = node.read(KEYS.doneExecutions).map((entry) => decodeExecution(entry)?.value);
+  const runs = node.read(KEYS.doneRuns).map((entry) => decodeRun(entry)?.value);
   expect(runs).toMatchObject([{ state: 'SUCCEEDED', task: { description: 'new' } }]);
 });
 

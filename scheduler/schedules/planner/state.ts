@@ -8,7 +8,7 @@ import type { LostAttempt } from '../../observations.js';
 import type { SchedulerOptions } from '../../options.js';
 import type { Leadership } from '../../election/leadership.js';
 import type { StoredPlaced } from '../../store/places.js';
-import type { Cursor, Stored } from '../../model/execution/records.js';
+import type { Cursor, Stored } from '../../model/run/records.js';
 import { newDueTimes, type DueTimes } from '../../../runtime/collections/timer-heap.js';
 import type { CronSchedule } from '../../model/task.js';
 
@@ -58,13 +58,13 @@ export interface Planning {
    * The id of the schedule's latest run, if a rejected transaction showed that the run is unfinished. Otherwise ''.
    * Used only in clusters with a dispatcher.
    */
-  openExecutionId: string;
+  openRunId: string;
   /**
-   * The record of the run `openExecutionId`, if its tick is still in the future. That happens when the planner's clock
+   * The record of the run `openRunId`, if its tick is still in the future. That happens when the planner's clock
    * was ahead.
    */
   early: StoredPlaced | undefined;
-  /** The record of the run `openExecutionId`, if the overlap policy requires the next tick to cancel that run. */
+  /** The record of the run `openRunId`, if the overlap policy requires the next tick to cancel that run. */
   toReplace: StoredPlaced | undefined;
   /** The id of the durable run that a tick has asked to cancel itself. */
   stoppingId?: string;
@@ -175,7 +175,7 @@ export function planningOf(state: PlannerState, taskId: string): Planning {
     checkedMs: 0,
     missedMs: 0,
     refused: 0,
-    openExecutionId: '',
+    openRunId: '',
     early: undefined,
     toReplace: undefined,
   };

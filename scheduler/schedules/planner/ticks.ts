@@ -4,7 +4,7 @@ import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { assert } from '../../../runtime/assert.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { observed } from '../../observations.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import { decodeRun } from '../../store/stored-run.js';
 import { forgetDue, nextDue, setDue, takeDue } from '../../../runtime/collections/timer-heap.js';
 import {
   catchesUpSerially,
@@ -23,7 +23,7 @@ import { stopsFirst, watchRun } from './awaited-runs.js';
 import { isReplacing, nextChangeMs, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
 import { cronOf, validateTimetables, isAheadOfClock } from '../../store/schedule.js';
 import {
-  MAX_EXECUTIONS_PER_PLAN,
+  MAX_RUNS_PER_PLAN,
   MAX_TICKS_PER_PLAN,
   planTransaction,
   isEarly,
@@ -37,7 +37,7 @@ import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../../store/keys
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, placeIn, type StoredPlaced } from '../../store/places.js';
-import { decodeCursor, type Cursor, type Execution, type Stored } from '../../model/execution/records.js';
+import { decodeCursor, type Cursor, type RunRecord, type Stored } from '../../model/run/records.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { withStableKeys } from '../../model/durable/durable-run.js';
 import { withOpaqueInput } from '../../model/values/opaque.js';
@@ -50,14 +50,14 @@ import { mustAwaitRoom } from './room.js';
 const MAX_REFUSED = 20;
 const PLAN_BYTES = 512 * 1024;
 /** A run with a detached input takes three operations instead of two, so a plan may have only two thirds as many. */
-const DETACH_FROM_BYTES = PLAN_BYTES / ((MAX_EXECUTIONS_PER_PLAN * 2) / 3);
+const DETACH_FROM_BYTES = PLAN_BYTES / ((MAX_RUNS_PER_PLAN * 2) / 3);
 /** Delay before planning a schedule's ticks again after the store has rejected the transaction. */
 const REPLAN_MS = 100;
 /**
  * The pause after a batch of ticks, per run created. It keeps a schedule with a large backlog from flooding the
  * cluster.
  */
-const PAUSE_PER_EXECUTION_MS = 40;
+const PAUSE_PER_RUN_MS = 40;
 /**
  * A schedule can be ahead of the cluster time: it has processed ticks that are still in the future. The planner waits
  * this long before it resets such a schedule. On a node that has just started, the cluster time may be wrong instead.
@@ -188,11 +188,11 @@ function planOne(
     calendar: context.calendar,
     plannerToken: state.leadership.token,
     isLastOpen: isLastOpen && early === undefined,
-    toReplace: openExecution(last, planning),
+    toReplace: openRun(last, planning),
     isLastStopping: planning.stoppingId === lastExecutionId && cronOf(cursor.value).overlap === 'cancel-running',
     existing: planning.existing,
     maxTicks,
-    maxExecutions: mostExecutions(task),
+    maxRuns: mostRuns(task),
     retentionMs: state.options.retentionMs,
     missedMs: Math.max(state.missedMs, planning.missedMs),
   });
@@ -210,14 +210,12 @@ function planOne(
     taskId: task.id,
     tickCount: plan.ticks.length,
     caughtUp: plan.ticks.filter(({ nominalMs }) => nominalMs < sinceMs).length,
-    executionIds: plan.executions.map(({ executionId }) => executionId),
-    ...(plan.ticks.length === MAX_TICKS_PER_PLAN && plan.executions.length === 0 && { goesOnFrom: plan.cursor }),
+    executionIds: plan.runs.map(({ executionId }) => executionId),
+    ...(plan.ticks.length === MAX_TICKS_PER_PLAN && plan.runs.length === 0 && { goesOnFrom: plan.cursor }),
   };
   // Gossip has no durable runs, and keeps each input in its run.
-  const executions = isPlaced
-    ? plan.executions.map((run) => withDetachableInput(withStableKeys(run)))
-    : plan.executions;
-  const planned = planTransaction(cursor, { ...plan, executions }, guard, isLastOpen, isPlaced);
+  const runs = isPlaced ? plan.runs.map((run) => withDetachableInput(withStableKeys(run))) : plan.runs;
+  const planned = planTransaction(cursor, { ...plan, runs }, guard, isLastOpen, isPlaced);
   const transaction = withoutLast(planned, plan, cursor.value, last, planning, state);
   // A plan with many ticks fills a transaction on its own, so only single ticks are batched.
   if (isPlaced && plan.ticks.length === 1) transactTogether(context, state.store, LANE, transaction, continuation);
@@ -225,8 +223,8 @@ function planOne(
 }
 
 /** The schedule's latest run, if it was found open and this build can decode it. */
-function openExecution(last: KeyValue | undefined, { toReplace }: Planning): Execution | undefined {
-  return last === undefined ? toReplace?.value.execution : decodeExecution(last)?.value;
+function openRun(last: KeyValue | undefined, { toReplace }: Planning): RunRecord | undefined {
+  return last === undefined ? toReplace?.value.execution : decodeRun(last)?.value;
 }
 
 /** Adds the cancellation of the latest run to the transaction, if the plan requires it. */
@@ -248,13 +246,13 @@ function withoutLast(
 }
 
 /** A large input gets its own key, which leaves the run's record to the result. */
-function withDetachableInput(run: Execution): Execution {
+function withDetachableInput(run: RunRecord): RunRecord {
   return plainSizeBytes(run.task) < DETACH_FROM_BYTES ? run : { ...run, task: withOpaqueInput(run.task) };
 }
 
 /** The maximum number of runs to create in one transaction, so that it fits in one message. */
-function mostExecutions(task: TaskDefinition): number {
-  return Math.max(1, Math.min(MAX_EXECUTIONS_PER_PLAN, Math.floor(PLAN_BYTES / plainSizeBytes(task))));
+function mostRuns(task: TaskDefinition): number {
+  return Math.max(1, Math.min(MAX_RUNS_PER_PLAN, Math.floor(PLAN_BYTES / plainSizeBytes(task))));
 }
 
 /**
@@ -268,7 +266,7 @@ function awaitLast(
   isPlaced: boolean,
 ): void {
   if (!isPlaced) state.awaited.set(lastExecutionId, task.id);
-  planning.openExecutionId = '';
+  planning.openRunId = '';
   planning.refused = 0;
 }
 
@@ -277,12 +275,12 @@ function awaitLast(
  * that the run has finished, as most have by the next tick. If that is wrong, the store rejects the transaction and
  * returns the run.
  */
-function isAssumedOpen({ openExecutionId }: Planning, executionId: string): boolean {
-  return executionId !== '' && openExecutionId === executionId;
+function isAssumedOpen({ openRunId }: Planning, runId: string): boolean {
+  return runId !== '' && openRunId === runId;
 }
 
 function assumeEnded(planning: Planning): void {
-  planning.openExecutionId = '';
+  planning.openRunId = '';
   planning.early = undefined;
 }
 
@@ -297,7 +295,7 @@ export function planDone(context: PlannerContext, state: LeaderState, plan: Plan
   planning.refused = 0;
   planning.awaitedRevision = revision;
   planning.written = plan.goesOnFrom && { value: plan.goesOnFrom, revision };
-  planning.pausedUntilMs = context.nowMs() + PAUSE_PER_EXECUTION_MS * plan.executionIds.length;
+  planning.pausedUntilMs = context.nowMs() + PAUSE_PER_RUN_MS * plan.executionIds.length;
   context.observe(observed.planCommitted(state.leadership.token, revision, plan.taskId, plan.tickCount, plan.caughtUp));
   checkSoon(context, state, plan.taskId);
 }
@@ -316,8 +314,8 @@ export function planLost(
   planning.inFlight = false;
   planning.refused++;
   context.observe(observed.planRefused(state.leadership.token, plan.taskId));
-  const [cursor, last, ...executions] = results.map(foundIn);
-  planning.openExecutionId = last === undefined ? '' : lastPartOf(last.key);
+  const [cursor, last, ...runs] = results.map(foundIn);
+  planning.openRunId = last === undefined ? '' : lastPartOf(last.key);
   planning.early = undefined;
   planning.toReplace = undefined;
   const at = last === undefined ? undefined : placeIn(last);
@@ -329,10 +327,10 @@ export function planLost(
     readStore(context, state.store, [{ kind: 'get', key: at }], wait);
   }
   if (cursor !== undefined) planning.awaitedRevision = Math.max(planning.awaitedRevision, cursor.modRevision);
-  assert(executions.length === 2 * plan.executionIds.length, 'a rejected plan must read two keys per run');
-  plan.executionIds.forEach((executionId, index) => {
-    const isOpen = executions[2 * index] !== undefined;
-    if (isOpen || executions[2 * index + 1] !== undefined) planning.existing.set(executionId, isOpen);
+  assert(runs.length === 2 * plan.executionIds.length, 'a rejected plan must read two keys per run');
+  plan.executionIds.forEach((runId, index) => {
+    const isOpen = runs[2 * index] !== undefined;
+    if (isOpen || runs[2 * index + 1] !== undefined) planning.existing.set(runId, isOpen);
   });
   planning.pausedUntilMs = context.nowMs() + REPLAN_MS;
   checkSoon(context, state, plan.taskId);
@@ -356,7 +354,7 @@ export function lastWaits(
   if (isEarly(placed, clusterMs(context, state))) planning.early = placed;
   else if (replaces !== true) return;
   // The run has moved to another key, so the next transaction tests whether it has finished.
-  else if (placed === undefined) planning.openExecutionId = '';
+  else if (placed === undefined) planning.openRunId = '';
   else planning.toReplace = placed;
   checkSoon(context, state, taskId);
 }
@@ -408,7 +406,7 @@ function forget({ plannings, unsupported, due }: PlannerState, taskId: string): 
 }
 
 /** Called when a run ends. Missed ticks may have been waiting for it. */
-export function executionGone(context: PlannerContext, state: PlannerState, executionId: string): void {
-  const taskId = state.awaited.get(executionId);
-  if (state.awaited.delete(executionId) && taskId !== undefined) checkSoon(context, state, taskId);
+export function runGone(context: PlannerContext, state: PlannerState, runId: string): void {
+  const taskId = state.awaited.get(runId);
+  if (state.awaited.delete(runId) && taskId !== undefined) checkSoon(context, state, taskId);
 }

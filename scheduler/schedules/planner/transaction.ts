@@ -1,12 +1,12 @@
 import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
 import type { Transaction } from '../../../protocols/recipes/client/client.js';
 import { doneKey, openKey, scheduleKey, tickKey } from '../../store/keys.js';
-import { cancelled } from '../../model/execution/execution.js';
-import { cancelExecution, isAbsent, isPresent, isUnchanged, put, readExecution } from '../../store/operations.js';
+import { cancelled } from '../../model/run/run.js';
+import { cancelRun, isAbsent, isPresent, isUnchanged, put, readRun } from '../../store/operations.js';
 import { putInPlace, type StoredPlaced } from '../../store/places.js';
-import type { Cursor, Execution, Stored } from '../../model/execution/records.js';
+import type { Cursor, RunRecord, Stored } from '../../model/run/records.js';
 import { cronOf, isInFuture } from '../../store/schedule.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import { decodeRun } from '../../store/stored-run.js';
 import type { Plan } from './plan-ticks.js';
 import { assert } from '../../../runtime/assert.js';
 import { cancelPlaced } from '../../store/end-run.js';
@@ -16,7 +16,7 @@ import { cancelPlaced } from '../../store/end-run.js';
  * coordinator's limit of 128 operations per transaction.
  */
 export const MAX_TICKS_PER_PLAN = 72;
-export const MAX_EXECUTIONS_PER_PLAN = 24;
+export const MAX_RUNS_PER_PLAN = 24;
 
 /**
  * Builds the transaction for a plan. Ticks, runs and cursor are written atomically, so neither a crash nor a leader
@@ -37,44 +37,44 @@ export function planTransaction(
   const restsOnLast = last !== '' && cronOf(before.value).overlap !== 'allow' && before.value.replaced === null;
   const compare: Compare[] = [guard, isUnchanged(key, before.revision)];
   if (restsOnLast) compare.push(isLastOpen ? isPresent(openKey(last)) : isAbsent(openKey(last)));
-  for (const { executionId } of plan.executions) {
+  for (const { executionId } of plan.runs) {
     compare.push(isAbsent(openKey(executionId)), isAbsent(doneKey(executionId)));
   }
   const then: Operation[] = [];
   for (const tick of plan.ticks) then.push(put(tickKey(tick.taskId, tick.nominalMs, tick.generation), tick));
-  for (const execution of plan.executions) {
-    if (hasDispatcher) then.push(...putInPlace(execution, 1, 0));
-    else then.push(put(openKey(execution.executionId), execution));
+  for (const run of plan.runs) {
+    if (hasDispatcher) then.push(...putInPlace(run, 1, 0));
+    else then.push(put(openKey(run.executionId), run));
   }
   then.push(put(key, plan.cursor));
-  const gets = plan.executions.flatMap(({ executionId }) => readExecution(executionId));
+  const gets = plan.runs.flatMap(({ executionId }) => readRun(executionId));
   // Only the existence of these keys matters.
   const reads = hasDispatcher ? gets.map((get) => ({ ...get, keysOnly: true })) : gets;
   return { compare, then, else: [{ kind: 'get', key }, { kind: 'get', key: openKey(last) }, ...reads] };
 }
 
-function assertAdvances(before: Cursor, { cursor, ticks, executions }: Plan): void {
+function assertAdvances(before: Cursor, { cursor, ticks, runs }: Plan): void {
   const isForward = cursor.generation === before.generation && cursor.throughMs >= before.throughMs;
   assert(isForward || cursor.generation > before.generation, 'a cursor must not move back within its generation');
   const recorded = new Set(ticks.map(({ executionId }) => executionId));
-  for (const { executionId } of executions) assert(recorded.has(executionId), 'a planned run must have its tick');
+  for (const { executionId } of runs) assert(recorded.has(executionId), 'a planned run must have its tick');
 }
 
 /** A schedule's latest run, and a function that builds the transaction to cancel it. */
-export interface LastExecution {
-  readonly execution: Execution;
-  readonly moveOn: (after: Execution) => Transaction;
+export interface LastRun {
+  readonly execution: RunRecord;
+  readonly moveOn: (after: RunRecord) => Transaction;
 }
 
-/** Builds a `LastExecution` for clusters with a dispatcher. */
-export function lastInPlace(state: Parameters<typeof cancelPlaced>[0], last: StoredPlaced): LastExecution {
+/** Builds a `LastRun` for clusters with a dispatcher. */
+export function lastInPlace(state: Parameters<typeof cancelPlaced>[0], last: StoredPlaced): LastRun {
   return { execution: last.value.execution, moveOn: (after) => cancelPlaced(state, last, after) };
 }
 
-/** Builds a `LastExecution` for clusters in which workers claim runs. */
-export function lastUnderId(entry: KeyValue | undefined): LastExecution | undefined {
-  const last = entry === undefined ? undefined : decodeExecution(entry);
-  return last && { execution: last.value, moveOn: (after) => cancelExecution(last, after) };
+/** Builds a `LastRun` for clusters in which workers claim runs. */
+export function lastUnderId(entry: KeyValue | undefined): LastRun | undefined {
+  const last = entry === undefined ? undefined : decodeRun(entry);
+  return last && { execution: last.value, moveOn: (after) => cancelRun(last, after) };
 }
 
 /**
@@ -82,29 +82,25 @@ export function lastUnderId(entry: KeyValue | undefined): LastExecution | undefi
  * never early.
  */
 export function isEarly(placed: StoredPlaced | undefined, nowMs: number): boolean {
-  const execution = placed?.value.execution;
-  return execution?.state === 'PENDING' && isInFuture(execution.nominalMs, nowMs);
+  const run = placed?.value.execution;
+  return run?.state === 'PENDING' && isInFuture(run.nominalMs, nowMs);
 }
 
 /**
  * Call this when the clock has gone back and a schedule is reset. The latest run may now belong to a future tick, and
  * would block the schedule until then. If so, this adds the run's cancellation to the transaction.
  */
-export function withoutEarly(
-  transaction: Transaction,
-  last: LastExecution | undefined,
-  { startMs }: Cursor,
-): Transaction {
+export function withoutEarly(transaction: Transaction, last: LastRun | undefined, { startMs }: Cursor): Transaction {
   if (last?.execution.state !== 'PENDING' || last.execution.nominalMs <= startMs) return transaction;
   return withoutLast(transaction, last, startMs, 'it was scheduled by a clock that was ahead');
 }
 
 /** Extends the transaction so that it also cancels `last`, the run being replaced. */
-export function replacing(transaction: Transaction, last: LastExecution, nowMs: number): Transaction {
+export function replacing(transaction: Transaction, last: LastRun, nowMs: number): Transaction {
   return withoutLast(transaction, last, nowMs, 'replaced by the next tick of its schedule');
 }
 
-function withoutLast(transaction: Transaction, last: LastExecution, atMs: number, reason: string): Transaction {
+function withoutLast(transaction: Transaction, last: LastRun, atMs: number, reason: string): Transaction {
   const { compare, then } = last.moveOn(cancelled(last.execution, atMs, reason));
   return { ...transaction, compare: [...transaction.compare, ...compare], then: [...transaction.then, ...then] };
 }

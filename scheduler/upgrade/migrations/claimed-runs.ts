@@ -1,10 +1,10 @@
-import { isTerminal, workerLost } from '../../model/execution/execution.js';
+import { isTerminal, workerLost } from '../../model/run/run.js';
 import { observed } from '../../observations.js';
 import { listingEnd } from '../../store/end-run.js';
 import { claimKey, KEYS } from '../../store/keys.js';
 import { isAbsent, isUnchanged } from '../../store/operations.js';
 import { placeIn, putEnded, putInPlace } from '../../store/places.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import { decodeRun } from '../../store/stored-run.js';
 import type { Migration } from './migration.js';
 
 /**
@@ -14,11 +14,11 @@ import type { Migration } from './migration.js';
 export const claimedRuns: Migration = Object.freeze<Migration>({
   name: 'claimed-runs',
   marker: KEYS.allAssigned,
-  prefixes: [KEYS.openExecutions],
+  prefixes: [KEYS.openRuns],
   isRequired: true,
   convert(context, entry) {
     if (placeIn(entry) !== undefined) return undefined;
-    const run = decodeExecution(entry)?.value;
+    const run = decodeRun(entry)?.value;
     if (run === undefined) return void context.observe(observed.recordDamaged(entry.key));
     const isSame = isUnchanged(entry.key, entry.modRevision);
     if (run.state === 'PENDING') return { compare: [isSame], then: putInPlace(run, entry.version, 0), else: [] };

@@ -2,7 +2,7 @@ import { isRememberedKey } from '../../retention/remembered-key.js';
 import { endedRunOf, endedRunsIn, isNeededForUndo, lineOf } from '../../store/ended-runs.js';
 import { endedKey, KEYS, lastPartOf } from '../../store/keys.js';
 import { isAbsent, isUnchanged, put } from '../../store/operations.js';
-import { opaqueExecutionIn } from '../../store/stored-execution.js';
+import { opaqueRunIn } from '../../store/stored-run.js';
 import type { Migration } from './migration.js';
 
 /**
@@ -12,7 +12,7 @@ import type { Migration } from './migration.js';
 export const unlistedRuns: Migration = Object.freeze<Migration>({
   name: 'unlisted-runs',
   marker: KEYS.allListed,
-  prefixes: [KEYS.ended, KEYS.doneExecutions],
+  prefixes: [KEYS.ended, KEYS.doneRuns],
   // Retention's hourly scan also removes an unlisted run.
   isRequired: false,
   convert(_context, entry, { firstRevision, runIds: listedIds }) {
@@ -22,7 +22,7 @@ export const unlistedRuns: Migration = Object.freeze<Migration>({
     }
     // A run that has ended since the scan started has an entry, but the scan may have passed its key.
     if (entry.createRevision > firstRevision || listedIds.has(lastPartOf(entry.key))) return undefined;
-    const run = opaqueExecutionIn(entry)?.value;
+    const run = opaqueRunIn(entry)?.value;
     // A dedupe marker is never listed, and a step must not give way while its `undo` may need its result.
     if (run === undefined || isRememberedKey(run) || isNeededForUndo(run)) return undefined;
     const key = endedKey(run.finishedMs, run.executionId);

@@ -4,10 +4,10 @@ import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { renewed } from '../../../runtime/collections/short-lived-map.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { requeued } from '../../model/durable/durable-run.js';
-import { withEffect } from '../../model/execution/attempt-effect.js';
-import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/execution/execution.js';
-import type { Execution } from '../../model/execution/records.js';
-import { withSnoozes } from '../../model/execution/snooze.js';
+import { withEffect } from '../../model/run/attempt-effect.js';
+import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/run/run.js';
+import type { RunRecord } from '../../model/run/records.js';
+import { withSnoozes } from '../../model/run/snooze.js';
 import { observed, type SchedulerObservation } from '../../observations.js';
 import { startVersion } from '../../rollouts/choice.js';
 import { holdIn, type StoredHold } from '../../store/cancellation-hold.js';
@@ -46,13 +46,13 @@ export function applyAssignments(context: RunnerContext, state: RunnerState, cha
 }
 
 function accept(context: RunnerContext, state: RunnerState, key: string, assignment: StoredPlaced): void {
-  const { execution } = assignment.value;
-  const { executionId, attempt: number, task, claim } = execution;
+  const { execution: run } = assignment.value;
+  const { executionId, attempt: number, task, claim } = run;
   const token = tokenOf(assignment);
   if (state.epochMs === null && claim !== null)
     state.minEpochMs = Math.max(state.minEpochMs, claim.claimedMs - context.nowMs());
-  context.observe(withSnoozes(observed.attemptClaimed(executionId, number, token, claim?.dispatcherToken), execution));
-  const attempt: AssignedAttempt = Object.assign(newAttempt(execution, token), { key, assignment });
+  context.observe(withSnoozes(observed.attemptClaimed(executionId, number, token, claim?.dispatcherToken), run));
+  const attempt: AssignedAttempt = Object.assign(newAttempt(run, token), { key, assignment });
   state.attempts.set(executionId, attempt);
   state.busySlots = Math.max(state.busySlots, state.attempts.size);
   if (!state.isSole && task.leaseMs < state.ttlMs) {
@@ -64,8 +64,8 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   // If the worker has lost its lease, older assignments may have been reclaimed. The checkpoint read also checks for
   // that.
   const mayBeStale = isRejoining(state) || assignment.revision < state.rejoinedRevision;
-  const lacksResult = stepWithoutResult(execution) !== undefined;
-  if (mayBeStale || lacksResult || mayHaveLeftProgress(execution) || detachedBytesOf(execution) > 0)
+  const lacksResult = stepWithoutResult(run) !== undefined;
+  if (mayBeStale || lacksResult || mayHaveLeftProgress(run) || detachedBytesOf(run) > 0)
     readCheckpoint(context, state, attempt);
   else admit(context, state, attempt);
 }
@@ -182,14 +182,14 @@ export function startAssigned(
   // After an outage, the dispatcher may assign an expired step before the conductor cancels it.
   if (leftMs <= 0) return machine.fail(context, state, attempt, { ok: false, error: TOO_LATE, mayHaveHappened: false });
   const version = withProgress(startVersion(context, attempt.assignment), attempt.progress);
-  const execution = leftMs < attempt.timeoutMs ? withTimeLeft(version, leftMs) : version;
+  const run = leftMs < attempt.timeoutMs ? withTimeLeft(version, leftMs) : version;
   attempt.timeoutMs = Math.min(attempt.timeoutMs, leftMs);
-  machine.start(context, state, attempt, withStepResult(attachInput(execution, attempt.input), attempt.stepResult));
+  machine.start(context, state, attempt, withStepResult(attachInput(run, attempt.input), attempt.stepResult));
   attempt.input = attempt.stepResult = undefined;
-  addStartDelays(state, execution, clusterMs(context, state));
+  addStartDelays(state, run, clusterMs(context, state));
 }
 
-function addStartDelays(state: RunnerState, { notBeforeMs, claim }: Execution, timeMs: number): void {
+function addStartDelays(state: RunnerState, { notBeforeMs, claim }: RunRecord, timeMs: number): void {
   const { sinceDueMs, sinceGivenMs } = state.delays;
   state.delays = {
     sinceDueMs: sinceDueMs + Math.max(0, timeMs - notBeforeMs),
@@ -269,9 +269,9 @@ function leaseLeftMs(state: RunnerState, leaseMs: number, nowMs: number): number
 
 /** Requeues an attempt that has not started, so that another worker can run it. */
 export function giveBack(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
-  const { execution } = attempt;
+  const { execution: run } = attempt;
   const atMs = attemptTimeMs(context, state, attempt);
-  if (execution.task.durable === true) return machine.finish(context, state, attempt, requeued(execution, atMs));
-  const after = givenBack(execution, atMs, context.random('retry-jitter'));
+  if (run.task.durable === true) return machine.finish(context, state, attempt, requeued(run, atMs));
+  const after = givenBack(run, atMs, context.random('retry-jitter'));
   machine.finish(context, state, attempt, withEffect(after, false));
 }

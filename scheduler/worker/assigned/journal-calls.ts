@@ -5,11 +5,11 @@ import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { appendTransaction, whyNotAppended } from '../../durable/append.js';
 import { JOURNAL_DELETED } from '../../model/durable/durable-run.js';
 import type { JournalCall, JournalCallOf, Shortage } from '../../model/durable/protocol.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js';
 import { doneKey, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
-import { executionIn } from '../../store/stored-execution.js';
+import { runIn } from '../../store/stored-run.js';
 import { attemptTimeMs } from '../attempt/machine.js';
 import { holdInboxCalls, inboxProbed, inboxRead } from './inbox-calls.js';
 import { attemptOfCall, idOf, refuse, refuseAsLost, sendReplies } from './journal-replies.js';
@@ -111,7 +111,7 @@ function appendSettled(
 }
 
 /** The earlier run whose journal the call reads, if it does not read the attempt's own. */
-function sourceOf({ execution }: AssignedAttempt, call: JournalCallOf<'read'>): Execution['resumes'] {
+function sourceOf({ execution }: AssignedAttempt, call: JournalCallOf<'read'>): RunRecord['resumes'] {
   return call.ofRetriedRun === true ? execution.resumes : undefined;
 }
 
@@ -139,7 +139,7 @@ function readSettled(
   if (open?.modRevision !== attempt.assignment.revision) return refuseAsLost(state, call);
   const source = sourceOf(attempt, call);
   // Retention deletes a journal together with its run, and another run can then take the id.
-  if (source?.createdMs !== (done && executionIn(done)?.value.createdMs)) return refuse(state, call, JOURNAL_DELETED);
+  if (source?.createdMs !== (done && runIn(done)?.value.createdMs)) return refuse(state, call, JOURNAL_DELETED);
   const page = journalPageIn(source?.executionId ?? executionId, cursor, outcome.results);
   if (page === undefined) return refuse(state, call, `the journal is damaged after record ${cursor.from}`);
   if (source === undefined) attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(page.records);

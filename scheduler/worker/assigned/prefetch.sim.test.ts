@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
-import type { Announcement } from '../../model/execution/records.js';
+import type { Announcement } from '../../model/run/records.js';
 import type { WorkInput } from '../../model/executors/work.js';
 import { PREFETCH_WAIT_MS } from './prefetch.js';
 

@@ -2,15 +2,15 @@ import type { OperationResult } from '../../../protocols/coordinator/index.js';
 import { transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
-import { isTerminal } from '../../model/execution/execution.js';
-import type { Execution, Stored } from '../../model/execution/records.js';
+import { isTerminal } from '../../model/run/run.js';
+import type { RunRecord, Stored } from '../../model/run/records.js';
 import type { SchedulerObservation } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
 import { lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf } from '../../store/places.js';
-import { executionIn } from '../../store/stored-execution.js';
+import { runIn } from '../../store/stored-run.js';
 import { AttemptMachine } from '../attempt/machine.js';
 import { setPhase, type AttemptId } from '../attempt/state.js';
 import { withProgressKeyDeleted } from './progress.js';
@@ -60,10 +60,10 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
   findRun,
 });
 
-function findRun(results: readonly OperationResult[]): Stored<Execution> | undefined {
+function findRun(results: readonly OperationResult[]): Stored<RunRecord> | undefined {
   const [, done, placed] = results.map(foundIn);
   const waiting = placed && decodePlaced(placed);
-  return (done && executionIn(done)) ?? (waiting && { value: waiting.value.execution, revision: waiting.revision });
+  return (done && runIn(done)) ?? (waiting && { value: waiting.value.execution, revision: waiting.revision });
 }
 
 export function reportSettled(context: RunnerContext, state: RunnerState, id: AttemptId, outcome: Outcome): void {

@@ -6,9 +6,9 @@ import { capacityOf, hasRoom } from '../../capacity/gate.js';
 import { ADVANCE_BYTES, passLoanOn, putLoan } from '../../capacity/loans.js';
 import { levelOf, withRoom } from '../../capacity/runs.js';
 import type { JournalCallOf, Shortage } from '../../model/durable/protocol.js';
-import { isTerminal } from '../../model/execution/execution.js';
-import type { Execution } from '../../model/execution/records.js';
-import { ACCOUNTS } from '../../model/execution/room.js';
+import { isTerminal } from '../../model/run/run.js';
+import type { RunRecord } from '../../model/run/records.js';
+import { ACCOUNTS } from '../../model/run/room.js';
 import type { AttemptResult } from '../../model/executors/work.js';
 import { requestCancellation } from '../../store/inbox.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
@@ -91,19 +91,18 @@ export function gatedAppend(
   nowMs: number,
 ): Transaction {
   if (hasRoom(store, 'start')) return transaction;
-  const { execution } = attempt;
+  const { execution: run } = attempt;
   const then = [...transaction.then];
   const [heldBytes, capacity, bytes] = [heldBytesOf(attempt), capacityOf(store), estimatedBytes(records)];
-  const loan = execution.room?.loan;
+  const loan = run.room?.loan;
   const addedBytes = addedBytesOf(attempt) + bytes + estimatedBytes(children);
-  if (loan !== undefined && addedBytes > ADVANCE_BYTES)
-    then.push(putLoan(execution, loan.account, loan.bytes + addedBytes));
+  if (loan !== undefined && addedBytes > ADVANCE_BYTES) then.push(putLoan(run, loan.account, loan.bytes + addedBytes));
   if (!growthOf(attempt).isStopping && heldBytes >= (bytes < LARGE_BYTES ? LAST_RECORDS_SHARE : 1) * capacity) {
     const reason =
       `the run can never fit in the store: it has recorded ${heldBytes} bytes, and the capacity is ${capacity}; ` +
       'return references to large data, continue the run as new, or raise the heap limit or maxStateBytes';
     // The worker reacts to this message by cancelling the run's children and compensating.
-    then.push(...requestCancellation(execution.executionId, nowMs, reason).then);
+    then.push(...requestCancellation(run.executionId, nowMs, reason).then);
   }
   return { ...transaction, then };
 }
@@ -115,7 +114,7 @@ export function failedIfTooLarge(store: StoreClient, attempt: AssignedAttempt, r
 }
 
 /** The record to store when an attempt ends. */
-export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: Execution): Execution {
+export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: RunRecord): RunRecord {
   if (isTerminal(after.state)) {
     if (after.room === undefined) return after;
     const { room: _room, ...ended } = after;
@@ -127,12 +126,12 @@ export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: 
 }
 
 /** The operations that replace an attempt's advance with what it has really added. */
-export function settleLoans(store: StoreClient, attempt: AssignedAttempt, after: Execution): readonly Operation[] {
-  const { execution } = attempt;
-  const { executionId, room, task, continued } = execution;
+export function settleLoans(store: StoreClient, attempt: AssignedAttempt, after: RunRecord): readonly Operation[] {
+  const { execution: run } = attempt;
+  const { executionId, room, task, continued } = run;
   const loan = room?.loan;
   if (isTerminal(after.state)) {
-    const passed = loan && passLoanOn(execution, loan.account, estimatedBytes(after.result));
+    const passed = loan && passLoanOn(run, loan.account, estimatedBytes(after.result));
     return passed === undefined ? [] : [passed];
   }
   const operations: Operation[] = [];
@@ -141,10 +140,10 @@ export function settleLoans(store: StoreClient, attempt: AssignedAttempt, after:
   for (const account of isContinued && room?.hasBorrowed === true ? ACCOUNTS : [])
     if (account !== loan?.account) operations.push({ kind: 'delete', key: loanKey(executionId, account) });
   if (loan === undefined) return operations;
-  const otherBytes = isContinued ? 0 : loan.bytes + addedBytesOf(attempt) - estimatedBytes(withoutClaim(execution));
-  return [...operations, putLoan(execution, loan.account, otherBytes + estimatedBytes(after))];
+  const otherBytes = isContinued ? 0 : loan.bytes + addedBytesOf(attempt) - estimatedBytes(withoutClaim(run));
+  return [...operations, putLoan(run, loan.account, otherBytes + estimatedBytes(after))];
 }
 
-function withoutClaim(run: Execution): Execution {
+function withoutClaim(run: RunRecord): RunRecord {
   return { ...withRoom(run), claim: null };
 }

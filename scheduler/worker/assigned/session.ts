@@ -6,7 +6,7 @@ import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import { observed } from '../../observations.js';
 import type { Offer } from '../../model/routing/offer.js';
 import { shortLeaseKey, workerKey } from '../../store/keys.js';
-import type { Announcement } from '../../model/execution/records.js';
+import type { Announcement } from '../../model/run/records.js';
 import { dropLease, leaseFor, resumeRenewals, revoke, revokeAll } from '../attempt/leases.js';
 import { endExpiredAttempts, isRejoining, resumeAssignments } from './assignments.js';
 import { machine } from './reports.js';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import type { AttemptResult, WorkInput } from '../../model/executors/work.js';
 
 const ONCE = { retry: { ...MAIL.retry, maxAttempts: 1 }, timeoutMs: 60_000 };
@@ -17,9 +17,9 @@ class Snoozing extends Member {
   snooze(snoozeMs: number, fields: object = {}): WorkInput {
     return this.end({ ok: false, error: '', mayHaveHappened: true, snoozeMs, ...fields });
   }
-  show(id: string): Execution {
+  show(id: string): RunRecord {
     const shown = this.ask('n1/scheduler', { type: 'show', executionId: `mail=${id}` } as Message);
-    return (shown as unknown as { execution: Execution }).execution;
+    return (shown as unknown as { execution: RunRecord }).execution;
   }
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import { KEYS } from '../../store/keys.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 
 const GRACE_MS = 5_000;
 const ONCE = { retry: { ...MAIL.retry, maxAttempts: 1 }, timeoutMs: 60_000 };
@@ -22,9 +22,9 @@ class Stubborn extends Member {
   cancel(id: string): void {
     this.ask('n1/scheduler', { type: 'cancel', executionId: `mail=${id}` } as Message);
   }
-  show(id: string): Execution {
+  show(id: string): RunRecord {
     const shown = this.ask('n1/scheduler', { type: 'show', executionId: `mail=${id}` } as Message);
-    return (shown as unknown as { execution: Execution }).execution;
+    return (shown as unknown as { execution: RunRecord }).execution;
   }
 }
 
@@ -115,7 +115,7 @@ describe.each([
     expect(undo?.state).toBe('UNDO_FAILED');
     expect(history[0]?.detail).toContain('step book had not stopped');
     const retry = { type: 'retry-run', submissionId: 'again', executionId: 'mail=trip' };
-    const { executionId } = member.ask('n1/scheduler', retry) as unknown as Execution;
+    const { executionId } = member.ask('n1/scheduler', retry) as unknown as RunRecord;
     member.passMs(1_000, 20);
     expect(member.running).toEqual([`${executionId}+book+undo`]);
     member.endOldestWork();

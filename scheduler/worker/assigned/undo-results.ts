@@ -1,10 +1,10 @@
 import type { KeyValue, Operation } from '../../../protocols/coordinator/index.js';
-import { isUndoId, undoId } from '../../model/execution/ids.js';
-import type { Execution } from '../../model/execution/records.js';
+import { isUndoId, undoId } from '../../model/run/ids.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { whyNotKept } from '../../model/values/not-kept.js';
 import { typedResult, type TypedResult } from '../../model/values/value-types.js';
 import { doneKey } from '../../store/keys.js';
-import { executionIn } from '../../store/stored-execution.js';
+import { runIn } from '../../store/stored-run.js';
 
 /*
  * A workflow does not pass on a large result, but the step's own run has all of it. A step's `undo` function needs that
@@ -12,14 +12,14 @@ import { executionIn } from '../../store/stored-execution.js';
  */
 
 /** If the run is the `undo` function of a step whose result was not passed on, returns the step's id. */
-export function stepWithoutResult({ executionId, task: { executor }, stepsBefore }: Execution): string | undefined {
+export function stepWithoutResult({ executionId, task: { executor }, stepsBefore }: RunRecord): string | undefined {
   if (stepsBefore === undefined || executor.kind !== 'function' || !isUndoId(executionId)) return undefined;
   const step = executionId.split('+').at(-2)!;
   const isOwn = executor.name.endsWith(undoId(`+${step}`));
   return isOwn && whyNotKept(stepsBefore[step]?.result ?? null) !== undefined ? step : undefined;
 }
 
-export function readStepResult(undo: Execution): readonly Operation[] {
+export function readStepResult(undo: RunRecord): readonly Operation[] {
   if (stepWithoutResult(undo) === undefined) return [];
   // In a retried workflow, the idempotency key names the run that executed the step.
   const id = undo.idempotencyKey ?? undo.executionId;
@@ -27,11 +27,11 @@ export function readStepResult(undo: Execution): readonly Operation[] {
 }
 
 export function stepResultIn(entry: KeyValue | undefined): TypedResult | undefined {
-  const run = entry && executionIn(entry)?.value;
+  const run = entry && runIn(entry)?.value;
   return run?.state === 'SUCCEEDED' ? typedResult(run.result, run.resultTypes) : undefined;
 }
 
-export function withStepResult(undo: Execution, result: TypedResult | undefined): Execution {
+export function withStepResult(undo: RunRecord, result: TypedResult | undefined): RunRecord {
   const step = result && stepWithoutResult(undo);
   if (step === undefined) return undo;
   return { ...undo, stepsBefore: { ...undo.stepsBefore, [step]: { ...undo.stepsBefore![step]!, ...result } } };

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { newStoreClient } from '../../../protocols/recipes/client/client.js';
 import { OVERDUE_GRACE_MS } from '../../model/executors/work.js';
-import { newExecution } from '../../model/execution/execution.js';
+import { newRun } from '../../model/run/run.js';
 import { newAttempt, newBaseState, setPhase } from './state.js';
 
 const GRACE_MS = 1_000;
@@ -22,9 +22,9 @@ describe.each([
     return member;
   }
 
-  function historyOf(member: Member): Execution['history'] {
+  function historyOf(member: Member): RunRecord['history'] {
     const shown = member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' } as Message);
-    return (shown as unknown as { execution: Execution }).execution.history;
+    return (shown as unknown as { execution: RunRecord }).execution.history;
   }
 
   it('times out even if its work succeeds after the abort', () => {
@@ -45,7 +45,7 @@ describe.each([
 it('setPhase counts running attempts and rejects a step backwards', () => {
   const state = { ...newBaseState(DEFAULT_SCHEDULER_OPTIONS), store: newStoreClient() };
   const times = { generation: 0, nominalMs: 0, createdMs: 0, notBeforeMs: 0 };
-  const attempt = newAttempt(newExecution({ executionId: 'mail=a', task: MAIL, ...times }), 1);
+  const attempt = newAttempt(newRun({ executionId: 'mail=a', task: MAIL, ...times }), 1);
   setPhase(state, attempt, 'running');
   expect(state.running).toBe(1);
   setPhase(state, attempt, 'reporting');

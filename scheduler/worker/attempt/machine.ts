@@ -5,17 +5,10 @@ import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
 import { withoutLastStep } from '../../model/durable/durable-run.js';
-import { withEffect } from '../../model/execution/attempt-effect.js';
-import {
-  attemptFailed,
-  givenBack,
-  isSameEnd,
-  lastOutcome,
-  succeeded,
-  withoutDetails,
-} from '../../model/execution/execution.js';
-import { withLastAttempt, type Execution, type Stored } from '../../model/execution/records.js';
-import { isSnoozing, snoozed } from '../../model/execution/snooze.js';
+import { withEffect } from '../../model/run/attempt-effect.js';
+import { attemptFailed, givenBack, isSameEnd, lastOutcome, succeeded, withoutDetails } from '../../model/run/run.js';
+import { withLastAttempt, type RunRecord, type Stored } from '../../model/run/records.js';
+import { isSnoozing, snoozed } from '../../model/run/snooze.js';
 import {
   afterGrace,
   OVERDUE_GRACE_MS,
@@ -55,23 +48,23 @@ export interface AttemptSource<M extends Message, S, A> {
     context: MachineContext<M>,
     state: S,
     attempt: A,
-    after: Execution,
+    after: RunRecord,
     continuation: ReportContinuation,
   ): void;
   /**
    * When the store rejects an attempt's result, it also returns the current record. This extracts the run from
    * `results`.
    */
-  findRun(results: readonly OperationResult[]): Stored<Execution> | undefined;
+  findRun(results: readonly OperationResult[]): Stored<RunRecord> | undefined;
 }
 
 /** Takes an attempt through start, timeout, abort and storing its result. All state lives in the worker actor. */
 export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A extends Attempt> {
   constructor(private readonly source: AttemptSource<M, S, A>) {}
 
-  /** @param execution The run as the executor should see it, for example with the version that a rollout chose. */
-  start(context: MachineContext<M>, state: S, attempt: A, execution = attempt.execution): void {
-    const { executionId, attempt: number, task, progress } = execution;
+  /** @param run The run as the executor should see it, for example with the version that a rollout chose. */
+  start(context: MachineContext<M>, state: S, attempt: A, run = attempt.execution): void {
+    const { executionId, attempt: number, task, progress } = run;
     const { token } = attempt;
     setPhase(state, attempt, 'running');
     if (progress !== undefined) {
@@ -82,8 +75,8 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const tag = workTag.make({ executionId, token });
     attempt.startedMs = context.nowMs();
     const startedMs = task.durable === true ? attemptTimeMs(context, state, attempt) : 0;
-    const details = task.executor.kind === 'function' && state.options.assigns ? runDetailsOf(execution) : undefined;
-    const input = workInput(execution, token, startedMs, details);
+    const details = task.executor.kind === 'function' && state.options.assigns ? runDetailsOf(run) : undefined;
+    const input = workInput(run, token, startedMs, details);
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
     context.observe(observed.attemptStarted(executionId, number, token));
@@ -157,7 +150,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   }
 
   /** Ends the attempt and writes `after` as the run's new record. */
-  finish(context: MachineContext<M>, state: S, attempt: A, after: Execution): void {
+  finish(context: MachineContext<M>, state: S, attempt: A, after: RunRecord): void {
     assert(after.state !== 'RUNNING', 'a report must end the attempt');
     setPhase(state, attempt, 'reporting');
     if (!isSnoozing(after)) reportOutcome(context, after, context.nowMs() - attempt.startedMs);
@@ -253,7 +246,7 @@ export function attemptTimeMs(context: AttemptContext, state: BaseWorkerState, a
 }
 
 /** Retention counts the journal towards its size limit. */
-function withJournalBytes(after: Execution, { execution, journalBytes = 0 }: Attempt): Execution {
+function withJournalBytes(after: RunRecord, { execution, journalBytes = 0 }: Attempt): RunRecord {
   const hasGrown = journalBytes > (after.journalBytes ?? 0) && after.continued === execution.continued;
   return hasGrown ? { ...after, journalBytes } : after;
 }
@@ -282,7 +275,7 @@ function withTimeoutDetected(
   return { ...failure, outcome: 'timed-out', mayHaveHappened: true };
 }
 
-function reportStored(after: Execution, token: number, revision: number): SchedulerObservation {
+function reportStored(after: RunRecord, token: number, revision: number): SchedulerObservation {
   const { executionId, attempt, state } = after;
   if (isSnoozing(after)) return { type: 'attempt-snoozed', executionId, attempt: attempt + 1, token, revision };
   const outcome = lastOutcome(after);

@@ -4,7 +4,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import type { KnowsTime } from '../../clock/cluster-time-user.js';
-import type { Execution, Progress } from '../../model/execution/records.js';
+import type { RunRecord, Progress } from '../../model/run/records.js';
 import type { TypedResult } from '../../model/values/value-types.js';
 import type { Offer } from '../../model/routing/offer.js';
 import type { SchedulerOptions } from '../../options.js';
@@ -53,7 +53,7 @@ export interface Attempt {
   /** Changed only by `setPhase`. */
   phase: AttemptPhase;
   /** The run as it was when it was assigned or claimed. */
-  readonly execution: Execution;
+  readonly execution: RunRecord;
   /** The fencing token. 0 while a claim is in flight. */
   token: number;
   workId: number;
@@ -64,7 +64,7 @@ export interface Attempt {
   /** The monotonic time at which the attempt was aborted. The phase stays `running` until the handler stops. */
   abortedMs?: number;
   /** The record to write to the store. Null until the attempt has ended. */
-  after: Execution | null;
+  after: RunRecord | null;
   /** Progress that is newer than `execution.progress`. It comes from this attempt or from an earlier, lost attempt. */
   progress?: Progress;
   /** For a durable run that has suspended: the sequence of the last message that its function was given. */
@@ -75,7 +75,7 @@ export interface Attempt {
   stepResult?: TypedResult | undefined;
 }
 
-export function newAttempt(execution: Execution, token: number): Attempt {
+export function newAttempt(execution: RunRecord, token: number): Attempt {
   const timeoutMs = attemptTimeoutMs(execution);
   return { phase: 'acquiring', execution, token, workId: 0, startedMs: 0, timeoutMs, after: null };
 }

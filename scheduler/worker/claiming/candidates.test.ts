@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { execution } from '../../single-node.fixture.js';
-import { claimed } from '../../model/execution/execution.js';
+import { exampleRun } from '../../single-node.fixture.js';
+import { claimed } from '../../model/run/run.js';
 import { openKey } from '../../store/keys.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import { decodeRun } from '../../store/stored-run.js';
 import { candidatesUntil, noCandidates, noteChanges } from './candidates.js';
 
 const CLAIM = { worker: 'n1', session: 's', leaseId: 'l', claimedMs: 0 };
@@ -24,7 +24,7 @@ test('the candidates match a full scan of the mirror, in the same order', () => 
       const candidates = noCandidates();
       let untilMs = 0;
       for (const [revision, { id, becomes, notBeforeMs, passedMs }] of steps.entries()) {
-        const waiting = { ...execution(id, 'PENDING', 0), notBeforeMs };
+        const waiting = { ...exampleRun(id, 'PENDING', 0), notBeforeMs };
         const after =
           becomes === 'gone'
             ? undefined
@@ -34,7 +34,7 @@ test('the candidates match a full scan of the mirror, in the same order', () => 
         if (after === undefined) mirror.delete(key);
         else mirror.set(key, after);
         untilMs += passedMs;
-        const all = [...mirror.values()].map((entry) => decodeExecution(entry)!);
+        const all = [...mirror.values()].map((entry) => decodeRun(entry)!);
         const wanted = all.filter(({ value }) => value.state === 'RUNNING' || value.notBeforeMs <= untilMs);
         expect(candidatesUntil(candidates, untilMs)).toEqual(wanted);
         expect(candidates.near.size + candidates.later.blocks.flat().length).toBe(mirror.size);
@@ -45,7 +45,7 @@ test('the candidates match a full scan of the mirror, in the same order', () => 
 
 test('a record that can no longer be decoded stops being a candidate', () => {
   const candidates = noCandidates();
-  const before = entryOf('a=1', 1, execution('a=1', 'PENDING', 5));
+  const before = entryOf('a=1', 1, exampleRun('a=1', 'PENDING', 5));
   noteChanges(candidates, [{ key: before.key, before: undefined, after: before }]);
   noteChanges(candidates, [{ key: before.key, before, after: entryOf('a=1', 2, { state: 'PAUSED' }) }]);
   expect(candidatesUntil(candidates, 1e12)).toEqual([]);

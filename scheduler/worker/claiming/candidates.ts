@@ -1,11 +1,11 @@
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { addKey, emptyKeys, keysWithin, removeKey, type SortedKeys } from '../../../protocols/store/index.js';
 import { inKey } from '../../store/keys.js';
-import type { Execution, Stored } from '../../model/execution/records.js';
-import { decodeExecution } from '../../store/stored-execution.js';
+import type { RunRecord, Stored } from '../../model/run/records.js';
+import { decodeRun } from '../../store/stored-run.js';
 
 interface Candidate {
-  readonly found: Stored<Execution>;
+  readonly found: Stored<RunRecord>;
   /** A sequence number, given when the run first appears in the worker's watch cache. */
   readonly arrival: number;
 }
@@ -33,7 +33,7 @@ export function noteChanges(candidates: Candidates, changes: readonly Change[]):
   for (const { key, after } of changes) {
     const known = byKey.get(key);
     if (known !== undefined && !near.delete(key)) removeKey(later, byTime(known.found, key));
-    const found = after && decodeExecution(after);
+    const found = after && decodeRun(after);
     if (found === undefined) {
       byKey.delete(key);
       continue;
@@ -48,7 +48,7 @@ export function noteChanges(candidates: Candidates, changes: readonly Change[]):
  * Returns the runs that are running or are due by `untilMs`, in order of arrival. Once returned, a run stays in the
  * result even if the clock goes back.
  */
-export function candidatesUntil({ byKey, near, later }: Candidates, untilMs: number): readonly Stored<Execution>[] {
+export function candidatesUntil({ byKey, near, later }: Candidates, untilMs: number): readonly Stored<RunRecord>[] {
   for (const timed of keysWithin(later, { prefix: '', end: inKey(Math.max(0, Math.floor(untilMs) + 1)) })) {
     removeKey(later, timed);
     near.add(timed.slice(timed.indexOf('/') + 1));
@@ -57,6 +57,6 @@ export function candidatesUntil({ byKey, near, later }: Candidates, untilMs: num
   return all.sort((left, right) => left.arrival - right.arrival).map(({ found }) => found);
 }
 
-function byTime({ value }: Stored<Execution>, key: string): string {
+function byTime({ value }: Stored<RunRecord>, key: string): string {
   return `${inKey(value.notBeforeMs)}/${key}`;
 }

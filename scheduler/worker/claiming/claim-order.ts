@@ -1,5 +1,5 @@
 import { fnv1a, hash32 } from '../../../runtime/codec/string-hash.js';
-import type { Execution } from '../../model/execution/records.js';
+import type { RunRecord } from '../../model/run/records.js';
 import type { ClaimPlan, WorkerContext, WorkerState } from './state.js';
 
 /*
@@ -20,7 +20,7 @@ const PENALTY_PER_RANK_MS = 5_000;
 /**
  * Decides when this worker will try to claim a run. The delay starts when the worker first sees that the run is due.
  */
-export function planClaim(context: WorkerContext, state: WorkerState, { executionId, attempt }: Execution): ClaimPlan {
+export function planClaim(context: WorkerContext, state: WorkerState, { executionId, attempt }: RunRecord): ClaimPlan {
   const known = state.plans.get(executionId);
   // Each attempt gets a new delay. Otherwise all workers would claim the retry at the same time.
   if (known?.attempts === attempt) return known;
@@ -29,17 +29,17 @@ export function planClaim(context: WorkerContext, state: WorkerState, { executio
   return plan;
 }
 
-function turnOf(node: string, state: WorkerState, executionId: string, nowMs: number): Omit<ClaimPlan, 'attempts'> {
+function turnOf(node: string, state: WorkerState, runId: string, nowMs: number): Omit<ClaimPlan, 'attempts'> {
   const { claimSpreadMs } = state.options;
-  const jitterMs = claimSpreadMs <= 1 ? 0 : (fnv1a(`${node}/${executionId}`) >>> 0) % claimSpreadMs;
-  const rank = rankOf(node, state, executionId);
+  const jitterMs = claimSpreadMs <= 1 ? 0 : (fnv1a(`${node}/${runId}`) >>> 0) % claimSpreadMs;
+  const rank = rankOf(node, state, runId);
   const delayMs = (rank * claimSpreadMs) / LAST_RANK + (rank === LAST_RANK ? jitterMs : 0);
   return { atMs: nowMs + delayMs, penaltyMs: rank * PENALTY_PER_RANK_MS };
 }
 
-function rankOf(node: string, { alive }: WorkerState, executionId: string): number {
-  const own = hash32(`${node}/${executionId}`);
+function rankOf(node: string, { alive }: WorkerState, runId: string): number {
+  const own = hash32(`${node}/${runId}`);
   let rank = 0;
-  for (const other of alive) if (hash32(`${other}/${executionId}`) > own && ++rank === LAST_RANK) break;
+  for (const other of alive) if (hash32(`${other}/${runId}`) > own && ++rank === LAST_RANK) break;
   return rank;
 }

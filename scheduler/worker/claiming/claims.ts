@@ -2,13 +2,13 @@ import { transact, type Outcome } from '../../../protocols/recipes/client/client
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { claimed, withoutDetails } from '../../model/execution/execution.js';
-import type { Execution, Stored } from '../../model/execution/records.js';
-import { withSnoozes } from '../../model/execution/snooze.js';
+import { claimed, withoutDetails } from '../../model/run/run.js';
+import type { RunRecord, Stored } from '../../model/run/records.js';
+import { withSnoozes } from '../../model/run/snooze.js';
 import { observed } from '../../observations.js';
 import { doneKey, openKey } from '../../store/keys.js';
-import { claimExecution, endAttempt, forgetOpen, foundIn, isAbsent } from '../../store/operations.js';
-import { executionIn } from '../../store/stored-execution.js';
+import { claimRun, endAttempt, forgetOpen, foundIn, isAbsent } from '../../store/operations.js';
+import { runIn } from '../../store/stored-run.js';
 import { dropLease, isLeaseAlive, leaseFor, type WorkerLease } from '../attempt/leases.js';
 import { abandon, AttemptMachine, preempted } from '../attempt/machine.js';
 import { findAttempt, newAttempt, type AttemptId } from '../attempt/state.js';
@@ -35,21 +35,21 @@ export const machine = new AttemptMachine<WorkerMessage, WorkerState, ClaimedAtt
   findRun(results) {
     const [open, done] = results.map(foundIn);
     const entry = done ?? open;
-    return entry && executionIn(entry);
+    return entry && runIn(entry);
   },
 });
 
 /** Tries to claim a run that is PENDING according to the worker's watch cache. */
-export function claim(context: WorkerContext, state: WorkerState, before: Stored<Execution>, lease: WorkerLease): void {
+export function claim(context: WorkerContext, state: WorkerState, before: Stored<RunRecord>, lease: WorkerLease): void {
   const { executionId } = before.value;
   const { leaseId } = lease;
   const claim = { worker: context.node, session: state.session, leaseId, claimedMs: clusterMs(context, state) };
   const { execution } = addAttempt(state, claimed(before.value, claim), lease);
-  transact(context, state.store, claimExecution(before, execution, leaseId), { kind: 'claim', executionId });
+  transact(context, state.store, claimRun(before, execution, leaseId), { kind: 'claim', executionId });
 }
 
 /** This worker's claim may succeed while the response is lost. If that happened to `found`, this starts the attempt. */
-export function adoptOwnClaim(context: WorkerContext, state: WorkerState, found: Stored<Execution>): void {
+export function adoptOwnClaim(context: WorkerContext, state: WorkerState, found: Stored<RunRecord>): void {
   const { claim: own, task } = found.value;
   if (own?.session !== state.session) return;
   const lease = leaseFor(context, state, task.leaseMs);
@@ -57,17 +57,17 @@ export function adoptOwnClaim(context: WorkerContext, state: WorkerState, found:
     startClaimed(context, state, addAttempt(state, found.value, lease), found.revision);
 }
 
-function addAttempt(state: WorkerState, execution: Execution, { leaseId, ttlMs }: WorkerLease): ClaimedAttempt {
-  const attempt = { ...newAttempt(execution, 0), leaseId, ttlMs };
-  state.attempts.set(execution.executionId, attempt);
+function addAttempt(state: WorkerState, run: RunRecord, { leaseId, ttlMs }: WorkerLease): ClaimedAttempt {
+  const attempt = { ...newAttempt(run, 0), leaseId, ttlMs };
+  state.attempts.set(run.executionId, attempt);
   return attempt;
 }
 
 /** @param token The revision at which the claim was written. */
 function startClaimed(context: WorkerContext, state: WorkerState, attempt: ClaimedAttempt, token: number): void {
-  const { execution, ttlMs, leaseId } = attempt;
+  const { execution: run, ttlMs, leaseId } = attempt;
   attempt.token = token;
-  context.observe(withSnoozes(observed.attemptClaimed(execution.executionId, execution.attempt, token), execution));
+  context.observe(withSnoozes(observed.attemptClaimed(run.executionId, run.attempt, token), run));
   if (isLeaseAlive(context, state, ttlMs, leaseId)) machine.start(context, state, attempt);
   else preempt(context, state, attempt, 'the lease ended while the claim was in flight');
 }
@@ -88,7 +88,7 @@ export function claimSettled(context: WorkerContext, state: WorkerState, executi
 function tokenIfClaimed({ execution }: ClaimedAttempt, outcome: Outcome): number | undefined {
   if (outcome.kind !== 'lost') return outcome.kind === 'done' ? outcome.revision : undefined;
   const [open, done] = outcome.results.map(foundIn);
-  const found = done === undefined ? open && executionIn(open) : undefined;
+  const found = done === undefined ? open && runIn(open) : undefined;
   if (found?.value.state !== 'RUNNING' || found.value.attempt !== execution.attempt) return undefined;
   return found.value.claim?.session === execution.claim?.session ? found.revision : undefined;
 }
@@ -124,11 +124,11 @@ export function leaseLost(context: WorkerContext, state: WorkerState, leaseId: s
  */
 export function compareWithMirror(context: WorkerContext, state: WorkerState): void {
   const open = entriesOf(state.store, OPEN_MIRROR);
-  for (const [executionId, attempt] of state.attempts) {
-    const entry = open.get(openKey(executionId));
+  for (const [runId, attempt] of state.attempts) {
+    const entry = open.get(openKey(runId));
     if (entry !== undefined && entry.modRevision <= attempt.token) continue;
     if (attempt.phase === 'running') preempt(context, state, attempt, 'the run no longer belongs to this attempt');
-    if (attempt.phase === 'over') state.attempts.delete(executionId);
+    if (attempt.phase === 'over') state.attempts.delete(runId);
   }
 }
 

@@ -3,7 +3,7 @@ import { actor, type Actor } from '../../../runtime/actor/actor.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { KEYS, openKey } from '../../store/keys.js';
 import { entriesOf, isFilled, openMirror } from '../../../protocols/recipes/client/mirror.js';
-import type { Execution, Stored } from '../../model/execution/records.js';
+import type { RunRecord, Stored } from '../../model/run/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../../protocols/recipes/client/routing.js';
 import { planClaim } from './claim-order.js';
 import { askForTime, clusterMs } from '../../clock/cluster-time-user.js';
@@ -41,7 +41,7 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
     state.session = context.uniqueId();
     askForTime(context);
     sendToCoordinator(context, { type: 'watch-members' });
-    openMirror(context, state.store, OPEN_MIRROR, KEYS.openExecutions);
+    openMirror(context, state.store, OPEN_MIRROR, KEYS.openRuns);
   },
   on: {
     ...store,
@@ -114,7 +114,7 @@ function seek(context: WorkerContext, state: WorkerState): void {
   const nowMs = context.nowMs();
   const timeMs = clusterMs(context, state);
   let wakeInMs = SEEK_AT_LEAST_MS;
-  const due: { readonly found: Stored<Execution>; readonly sinceMs: number }[] = [];
+  const due: { readonly found: Stored<RunRecord>; readonly sinceMs: number }[] = [];
   for (const found of candidatesUntil(state.candidates, timeMs + SEEK_AT_LEAST_MS)) {
     if (state.attempts.has(found.value.executionId)) continue;
     if (found.value.state === 'RUNNING') adoptOwnClaim(context, state, found);
@@ -138,7 +138,7 @@ function seek(context: WorkerContext, state: WorkerState): void {
 
 function dropStalePlans(state: WorkerState): void {
   const open = entriesOf(state.store, OPEN_MIRROR);
-  for (const executionId of state.plans.keys()) {
-    if (!open.has(openKey(executionId)) || state.attempts.has(executionId)) state.plans.delete(executionId);
+  for (const runId of state.plans.keys()) {
+    if (!open.has(openKey(runId)) || state.attempts.has(runId)) state.plans.delete(runId);
   }
 }

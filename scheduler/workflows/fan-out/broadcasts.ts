@@ -15,7 +15,7 @@ import type { LiveWorkers, Turn } from '../turn.js';
 import { objectOfResults, type TypedResult } from '../../model/values/value-types.js';
 import { entriesOf, isFilled, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
-import { announcementType, decode } from '../../model/execution/records.js';
+import { announcementType, decode } from '../../model/run/records.js';
 import { WORKERS_MIRROR, type ConductorContext, type ConductorState } from '../state.js';
 
 /** What a worker must support to run this step. For a sub-workflow, that includes all its steps. */

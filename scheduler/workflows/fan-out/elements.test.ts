@@ -4,8 +4,8 @@ import { randomStream } from '../../../runtime/random.js';
 import { OutputTail } from '../../../service/executors/shell/output-tail.js';
 import { DEFAULT_RETRY, type Step } from '../../model/task.js';
 import { taskOf } from '../../single-node.fixture.js';
-import { cancelled, newExecution } from '../../model/execution/execution.js';
-import type { Execution } from '../../model/execution/records.js';
+import { cancelled, newRun } from '../../model/run/run.js';
+import type { RunRecord } from '../../model/run/records.js';
 import { eventsOnEnd } from '../../store/workflow-events.js';
 import { startWorkflowRun, moveRun } from '../progress.js';
 import type { StepEnd } from '../../model/workflow/steps.js';
@@ -17,17 +17,17 @@ const shops: Step = { id: 'shops', after: [], when: 'succeeded', ...work };
 const sales: Step = { ...shops, id: 'sales', after: ['shops'], forEach: { step: 'shops', list: [], atOnce: 2 } };
 const report: Step = { ...shops, id: 'report', after: ['sales'] };
 
-function runOf(steps: readonly Step[]): Execution {
+function runOf(steps: readonly Step[]): RunRecord {
   const task = { ...taskOf('flow'), executor: { kind: 'workflow', steps } as const };
   const alone = { ...task, retry: { ...DEFAULT_RETRY, maxAttempts: 1 } };
   const times = { generation: 0, nominalMs: 0, createdMs: 5, notBeforeMs: 5 };
-  return newExecution({ executionId: 'flow=1', task: alone, ...times });
+  return newRun({ executionId: 'flow=1', task: alone, ...times });
 }
 
 const done = (result: Plain): StepEnd => ({ state: 'SUCCEEDED', result, reason: '' });
 const failed: StepEnd = { state: 'FAILED', result: null, reason: 'exit code 3' };
 
-function move(run: Execution, ends: Readonly<Record<string, StepEnd>>) {
+function move(run: RunRecord, ends: Readonly<Record<string, StepEnd>>) {
   const events = Object.entries(ends).map(([name, end]) => [`flow=1+${name}`, { end, endedMs: 20 }] as const);
   const progress = moveRun(run, new Map(events), 20, random)!;
   const started = progress.started.map(({ executionId, element }) => [executionId.replace('flow=1+', ''), element]);

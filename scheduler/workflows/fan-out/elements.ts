@@ -1,13 +1,13 @@
 import { LIMITS } from '../../model/limits.js';
 import { hasChildren, hasUndo } from '../../model/workflow/sub-workflows.js';
 import type { Step } from '../../model/task.js';
-import { stepExecutionId } from '../../model/execution/ids.js';
+import { stepRunId } from '../../model/run/ids.js';
 import { demandsOf, followWorker, resultsByNode, skippedIfLeft } from './broadcasts.js';
 import { elementsOf, scopesOfElements } from './lists.js';
 import { withinLength } from '../../store/workflow-events.js';
 import { bytesOfElements } from '../record-space.js';
 import type { Scope } from '../scope.js';
-import { executionOfStep, type Turn } from '../turn.js';
+import { runOfStep, type Turn } from '../turn.js';
 import { ENDED_BEFORE, hasFailed, isOpen, WAITING, type ElementRun, type StepRun } from '../../model/workflow/steps.js';
 import { startSubRun, moveSubRun } from '../sub-runs.js';
 import { listOfResults } from '../../model/values/value-types.js';
@@ -93,7 +93,7 @@ function startElement(
   isConcurrent: boolean,
 ): ElementRun {
   if (definition.executor.kind === 'workflow') return startSubRun(turn, scope, definition, element, isConcurrent);
-  turn.started.add(executionOfStep(scope, definition, turn.nowMs));
+  turn.started.add(runOfStep(scope, definition, turn.nowMs));
   return { ...element, state: 'RUNNING' };
 }
 
@@ -108,7 +108,7 @@ function endElements({ room }: Turn, scope: Scope, definition: Step, step: StepR
   const broken = elements.findIndex(hasFailed);
   if (broken >= 0) {
     const reason = `${nameOfElement(definition, elements, broken)}: ${elements[broken]?.reason ?? ''}`;
-    const executionId = definition.executor.kind === 'workflow' ? '' : stepExecutionId(scope.id, String(broken + 1));
+    const executionId = definition.executor.kind === 'workflow' ? '' : stepRunId(scope.id, String(broken + 1));
     return { ...unfinished, state: 'FAILED', reason, executionId };
   }
   if (last.some(isOpen)) return { ...unfinished, state: 'CANCELLED', reason: ENDED_BEFORE };

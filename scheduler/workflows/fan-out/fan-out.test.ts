@@ -3,7 +3,7 @@ import { inNamespace, namespaceOf } from '../../model/namespaces/names.js';
 import { CANCELLED, done, DrivenRun, failed, flowOf } from '../../../service/node/driven-run.fixture.js';
 import { nextDeadlineMsOf } from '../progress.js';
 import { stepsToRetry } from '../retry.js';
-import { openExecutionsOf } from '../../model/workflow/steps.js';
+import { openRunsOf } from '../../model/workflow/steps.js';
 
 test('all shards run even if one fails, and a retry runs only the failed shard', () => {
   const flow = flowOf('shards: { count: 3, atOnce: 2 }, RUN');
@@ -40,7 +40,7 @@ test('steps and compensations inherit the route and the namespace', () => {
 
 function withWorkers(driven: DrivenRun, nowMs: number, ...workers: readonly string[]): readonly string[] {
   Object.assign(driven, { nowMs, workers }).move();
-  return openExecutionsOf('flow=1', driven.run.steps!, 'stopping');
+  return openRunsOf('flow=1', driven.run.steps!, 'stopping');
 }
 
 test('a broadcast waits for the first worker, runs on the workers alive at that time, and skips one that stays away', () => {

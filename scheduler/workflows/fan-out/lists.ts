@@ -1,7 +1,7 @@
 import { isPlain, type Plain } from '../../../runtime/schema/data.js';
 import { LIMITS } from '../../model/limits.js';
 import type { Step } from '../../model/task.js';
-import { stepExecutionId } from '../../model/execution/ids.js';
+import { stepRunId } from '../../model/run/ids.js';
 import { answerAt, answerIn, isObject, outputIn, parseOutput } from '../step-results.js';
 import { whyNotKept } from '../../model/values/not-kept.js';
 import { withElementOutcome, type Scope } from '../scope.js';
@@ -15,7 +15,7 @@ export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun)
   const { step: source = '', path = '' } = definition.forEach ?? {};
   const types = typesAt(outcomes.get(source)?.resultTypes, ...(path === '' ? [] : path.split('.')));
   return (index) => {
-    const scope = { ...ofStep, id: stepExecutionId(ofStep.id, String(index + 1)) };
+    const scope = { ...ofStep, id: stepRunId(ofStep.id, String(index + 1)) };
     const node = step.elements?.[index]?.node;
     if (node !== undefined) {
       // Drop the shard from a broadcast's route. Only one worker owns a shard at a time, so the others could not start.

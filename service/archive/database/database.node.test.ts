@@ -4,8 +4,7 @@ import fc from 'fast-check';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
-import type { Execution } from '../../../scheduler/index.js';
-import { storedKey } from '../../../scheduler/model/index.js';
+import { storedKey, type RunRecord } from '../../../scheduler/model/index.js';
 import { inOrder } from '../../../scheduler/requests/list-order.js';
 import type { SearchQuery } from '../../client/node-archive.js';
 import { searchRuns } from '../../client/run-search.js';
@@ -111,7 +110,7 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
       await call('copy', [...runs, ...runs].map(archived), NOW_MS);
       expect((await call('search', { limit: 1_000 })).runs).toEqual(runs);
       const property = fc.asyncProperty(someQuery, async (query) => {
-        const found: Execution[] = [];
+        const found: RunRecord[] = [];
         for (let page = await call('search', query); ; page = await call('search', { ...query, before: page.next })) {
           found.push(...page.runs);
           if (page.next === undefined) break;

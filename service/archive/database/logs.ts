@@ -54,13 +54,13 @@ async function dropMiddle(db: Database, attempt: readonly SqlValue[]): Promise<v
   );
 }
 
-export function listLogs(db: Database, executionId: string): ReturnType<LogArchive['listLogs']> {
+export function listLogs(db: Database, runId: string): ReturnType<LogArchive['listLogs']> {
   // The ids of steps continue with "+", and "," is the next character.
   return db.query(
     `SELECT execution_id AS "executionId", token, max(sequence) AS "lastSequence" FROM orrery_logs
      WHERE execution_id >= ? AND execution_id < ? AND (execution_id = ? OR execution_id >= ?)
      GROUP BY execution_id, token ORDER BY token`,
-    [executionId, `${executionId},`, executionId, `${executionId}+`],
+    [runId, `${runId},`, runId, `${runId}+`],
   );
 }
 

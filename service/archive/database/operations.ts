@@ -5,7 +5,7 @@ import { clearMissedLogs, closeGaps, noteMissedLogs, readCoverage, writeCoverage
 import { journalOf, readJournal } from './journals.js';
 import { appendLogs, exportLogs, listLogs, readLogs } from './logs.js';
 import { prune } from './pruning.js';
-import { executionOf, recordOf, withDetachedInput } from './records.js';
+import { runOf, recordOf, withDetachedInput } from './records.js';
 import { findRun, insertRuns, noteRewind, reopenRuns } from './runs.js';
 import { disown } from './schema.js';
 import { readRuns, searchRuns } from './search.js';
@@ -71,7 +71,7 @@ async function copy(db: Database, runs: readonly ArchivedRun[], nowMs: number, a
 }
 
 async function recordRejected(db: Database, run: ArchivedRun, { message }: Error): Promise<number> {
-  const endedMs = executionOf(run)?.finishedMs ?? 0;
+  const endedMs = runOf(run)?.finishedMs ?? 0;
   const gap = { fromMs: endedMs, toMs: endedMs + 1, reason: `the database rejected a run: ${message}` };
   const coverage = await readCoverage(db);
   await writeCoverage(db, { ...coverage, gaps: withGap(coverage.gaps, gap) });

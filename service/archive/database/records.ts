@@ -1,7 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import { expandedRun, isTerminal, namespaceOf, storedKey, type Execution } from '../../../scheduler/model/index.js';
+import { expandedRun, isTerminal, namespaceOf, storedKey, type RunRecord } from '../../../scheduler/model/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
-import { attachInput, doneKey, inputIn, opaqueExecutionIn, packExecution } from '../../../scheduler/store/index.js';
+import { attachInput, doneKey, inputIn, opaqueRunIn, packRun } from '../../../scheduler/store/index.js';
 import type { ArchivedRun, SearchQuery } from '../../client/node-archive.js';
 import { decodeLine, encodeLine } from '../../control/wire.js';
 
@@ -16,22 +16,21 @@ export function recordOf(value: Plain): string {
 export function withDetachedInput(id: string, value: Plain, input: Plain): Plain {
   const run = input === null ? undefined : decode(id, value);
   const whole = run && attachInput(run, inputIn({ value: input }));
-  return whole === undefined ? value : (packExecution(whole) ?? whole);
+  return whole === undefined ? value : (packRun(whole) ?? whole);
 }
 
-function decode(id: string, value: Plain): Execution | undefined {
-  return opaqueExecutionIn({ key: doneKey(id), value, createRevision: 0, modRevision: 0, version: 0, leaseId: '' })
-    ?.value;
+function decode(id: string, value: Plain): RunRecord | undefined {
+  return opaqueRunIn({ key: doneKey(id), value, createRevision: 0, modRevision: 0, version: 0, leaseId: '' })?.value;
 }
 
 /** Undefined for a dedupe marker, and for a record that is damaged or was written by a newer build. */
-export function executionOf(archived: ArchivedRun): Execution | undefined {
-  const run = opaqueExecutionOf(archived);
+export function runOf(archived: ArchivedRun): RunRecord | undefined {
+  const run = opaqueRunOf(archived);
   return run && expandedRun(attachInput(run, undefined));
 }
 
-/** Like `executionOf`, but does not parse an opaque input or result. */
-export function opaqueExecutionOf({ id, record }: ArchivedRun): Execution | undefined {
+/** Like `runOf`, but does not parse an opaque input or result. */
+export function opaqueRunOf({ id, record }: ArchivedRun): RunRecord | undefined {
   const run = decode(id, record.startsWith('{') ? unpackedValue(record) : record);
   return run === undefined || isRememberedKey(run) || !isTerminal(run.state) ? undefined : run;
 }
@@ -56,7 +55,7 @@ export function tagsFor({ key = '', attributes = {}, workflows, namespace = '' }
   ];
 }
 
-export function tagsOf({ executionId, task }: Execution): readonly string[] {
+export function tagsOf({ executionId, task }: RunRecord): readonly string[] {
   return tagsFor({
     key: task.dedupeKey,
     attributes: task.attributes ?? {},

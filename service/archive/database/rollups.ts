@@ -1,4 +1,4 @@
-import { namespaceOf, qualified, type Execution } from '../../../scheduler/model/index.js';
+import { namespaceOf, qualified, type RunRecord } from '../../../scheduler/model/index.js';
 import { MINUTES_KEPT_MS } from '../../client/node-archive.js';
 import { durationOf } from '../../client/run-facts.js';
 import { insertRows, parseColumn, queryAmong, type Database } from './sql.js';
@@ -54,7 +54,7 @@ export function scopeOfNamespace(namespace = ''): string {
 /** Pass -1 to take runs out again. */
 export async function addToRollups(
   db: Database,
-  runs: readonly Execution[],
+  runs: readonly RunRecord[],
   nowMs: number,
   sign: 1 | -1,
 ): Promise<void> {
@@ -77,7 +77,7 @@ function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, create: () => Value
   return map.get(key)!;
 }
 
-function addRun(rollup: Rollup, run: Execution, sign: number): void {
+function addRun(rollup: Rollup, run: RunRecord, sign: number): void {
   const durationMs = durationOf(run);
   if (run.state === 'FAILED') rollup.failed += sign;
   else if (run.state === 'CANCELLED') rollup.cancelled += sign;

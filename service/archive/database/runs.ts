@@ -1,7 +1,7 @@
-import { runIdOf, type Execution } from '../../../scheduler/model/index.js';
+import { rootRunIdOf, type RunRecord } from '../../../scheduler/model/index.js';
 import type { ArchivedRun, TimeRange } from '../../client/node-archive.js';
 import { durationOf, searchedError } from '../../client/run-facts.js';
-import { executionOf, opaqueExecutionOf, tagsOf } from './records.js';
+import { runOf, opaqueRunOf, tagsOf } from './records.js';
 import { addToRollups } from './rollups.js';
 import { readMeta, writeMeta } from './schema.js';
 import { insertRows, queryAmong, usingIndex, type Database } from './sql.js';
@@ -29,7 +29,7 @@ const COLUMNS = [
 ];
 
 type Row = {
-  readonly run: Execution;
+  readonly run: RunRecord;
   readonly record: string;
   readonly journal: string | null;
   readonly error: string;
@@ -38,7 +38,7 @@ type Row = {
   readonly bytes: number;
 };
 
-type RunIdentity = Pick<Execution, 'executionId' | 'createdMs'>;
+type RunIdentity = Pick<RunRecord, 'executionId' | 'createdMs'>;
 type StoredRow = { readonly seq: number; readonly name: string; readonly ended_ms: number; readonly state: string };
 
 /** `nameOf` in SQL. */
@@ -56,7 +56,7 @@ function nameOf({ createdMs, executionId }: RunIdentity): string {
 export async function insertRuns(db: Database, runs: readonly ArchivedRun[], nowMs: number): Promise<number> {
   const rows = new Map<string, Row>();
   for (const archived of runs) {
-    const run = opaqueExecutionOf(archived);
+    const run = opaqueRunOf(archived);
     if (run !== undefined) rows.set(nameOf(run), rowOf(run, archived));
   }
   if (rows.size === 0) return 0;
@@ -121,13 +121,13 @@ async function withdraw(db: Database, rows: readonly StoredRow[], nowMs: number)
     const removed = await db.query<ArchivedRun & Pick<Row, 'kind' | 'bytes'>>(sql, [seq]);
     await db.query('DELETE FROM orrery_tags WHERE run = ?', [seq]);
     await addToTotals(db, removed, -1);
-    const run = executionOf(removed[0]!);
+    const run = runOf(removed[0]!);
     if (run !== undefined && !isStep(run)) await addToRollups(db, [run], nowMs, -1);
   }
 }
 
 /** Resolves with the runs that already had a row. */
-async function insertNew(db: Database, rows: ReadonlyMap<string, Row>, nowMs: number): Promise<readonly Execution[]> {
+async function insertNew(db: Database, rows: ReadonlyMap<string, Row>, nowMs: number): Promise<readonly RunRecord[]> {
   const values = [...rows.values()].map(({ run, kind, bytes, error, record, journal }) => {
     const { executionId, createdMs, finishedMs, state, task } = run;
     return [executionId, createdMs, finishedMs, state, task.id, durationOf(run), kind, bytes, error, record, journal];
@@ -151,11 +151,11 @@ async function insertNew(db: Database, rows: ReadonlyMap<string, Row>, nowMs: nu
   return [...rows.values()].flatMap((row) => (isNew.has(row) ? [] : row.run));
 }
 
-function isStep({ executionId }: Execution): boolean {
-  return runIdOf(executionId) !== executionId;
+function isStep({ executionId }: RunRecord): boolean {
+  return rootRunIdOf(executionId) !== executionId;
 }
 
-function rowOf(run: Execution, { record, journal }: ArchivedRun): Row {
+function rowOf(run: RunRecord, { record, journal }: ArchivedRun): Row {
   const error = searchedError(run);
   const tags = tagsOf(run);
   const tagBytes = tags.reduce((sum, tag) => sum + 2 * tag.length + ROW_BYTES / 2, 0);
@@ -205,8 +205,8 @@ async function releaseOlderRuns(db: Database, tasks: readonly string[]): Promise
 }
 
 /** The newest run with this id. */
-export async function findRun(db: Database, id: string): Promise<Execution | undefined> {
+export async function findRun(db: Database, id: string): Promise<RunRecord | undefined> {
   const sql = 'SELECT id, record FROM orrery_runs WHERE id = ? ORDER BY created_ms DESC LIMIT 1';
   const [row] = await db.query<ArchivedRun>(sql, [id]);
-  return row && executionOf(row);
+  return row && runOf(row);
 }

@@ -1,8 +1,7 @@
-import type { ExecutionState } from '../../../scheduler/index.js';
-import { qualified } from '../../../scheduler/model/index.js';
+import { qualified, type RunState } from '../../../scheduler/model/index.js';
 import type { PlaceInList } from '../../../scheduler/requests/index.js';
 import type { ArchivedRun, RunPage, SearchQuery } from '../../client/node-archive.js';
-import { executionOf, FINISHED_STATES, tagsFor } from './records.js';
+import { runOf, FINISHED_STATES, tagsFor } from './records.js';
 import { containing, queryAmong, usingIndex, type Database, type SqlValue } from './sql.js';
 
 /*
@@ -18,7 +17,7 @@ const PAGE_BYTES = 4_000_000;
 type Row = {
   readonly seq: number;
   readonly id: string;
-  readonly state: ExecutionState;
+  readonly state: RunState;
   readonly ended_ms: number;
   readonly duration_ms: number | null;
   readonly bytes: number;
@@ -125,5 +124,5 @@ export async function readRuns(
 
 export async function searchRuns(db: Database, query: SearchQuery): Promise<RunPage> {
   const { runs, ...paged } = await readRuns(db, query, PAGE_BYTES, 'record');
-  return { runs: runs.flatMap((run) => executionOf(run) ?? []), ...paged };
+  return { runs: runs.flatMap((run) => runOf(run) ?? []), ...paged };
 }

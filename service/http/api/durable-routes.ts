@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { findNotPlain, type Plain } from '../../../runtime/schema/data.js';
 import {
   stepRetryId,
-  dedupedExecutionId,
+  dedupedRunId,
   inNamespace,
   isFullTaskId,
   namespaceOf,
@@ -189,7 +189,7 @@ async function signalRequest(
   const signal: Signal = { id: submissionId, name, value: payload as Plain, ...(key !== undefined && { key }) };
   const dedupeKey = runKey && storedKey(runKey);
   if (submit === undefined)
-    return { type: 'signal', executionId: dedupeKey === undefined ? id : dedupedExecutionId(id, dedupeKey), signal };
+    return { type: 'signal', executionId: dedupeKey === undefined ? id : dedupedRunId(id, dedupeKey), signal };
   const body = JSON.stringify({ tasks: [{ id, ...submit }] });
   const read = await definitions.read({ body, type: 'application/json' });
   if ('status' in read) return read;

@@ -20,9 +20,9 @@ export function heldBackRoute(verbs: () => ControlVerbs): DescribedRoute {
   );
 }
 
-async function heldBackReply(verbs: ControlVerbs, executionId: string): Promise<Reply> {
-  const reply = await explainRun((request) => verbs.ask(request), executionId);
+async function heldBackReply(verbs: ControlVerbs, runId: string): Promise<Reply> {
+  const reply = await explainRun((request) => verbs.ask(request), runId);
   if (!reply.ok) return failureReply(reply);
   const { reason } = reply;
-  return reason === undefined ? plainText(404, `there is no run ${executionId}`) : jsonReply({ reason });
+  return reason === undefined ? plainText(404, `there is no run ${runId}`) : jsonReply({ reason });
 }

@@ -2,15 +2,15 @@ import { expect, it } from 'vitest';
 import { BusyApi, ids, type Where } from '../../../scheduler/api-actor/lists/busy-api.fixture.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/messages.js';
 import type { SchedulerReply } from '../../client/scheduler-client.js';
-import { findExecutions } from './list-tasks.js';
+import { findRuns } from './list-tasks.js';
 
 /** An upper bound on the number of store reads needed to list the runs in all states. */
 const READINGS = 14;
 
-function listAmid(api: BusyApi, change: () => void): ReturnType<typeof findExecutions> {
+function listAmid(api: BusyApi, change: () => void): ReturnType<typeof findRuns> {
   const ask = async (request: SchedulerRequest): Promise<SchedulerReply> =>
     ({ ok: true, result: api.askAmid(request, change) }) as SchedulerReply;
-  return findExecutions({ ask }, { limit: 5 });
+  return findRuns({ ask }, { limit: 5 });
 }
 
 it.each<[Where, Where, number, number]>([

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { placeInList, type ListQuery, type PlaceInList } from '../../../scheduler/requests/index.js';
-import type { ExecutionState } from '../../../scheduler/index.js';
-import { EXECUTION_STATES, isTerminal, type Execution } from '../../../scheduler/model/index.js';
+import { EXECUTION_STATES, isTerminal, type RunRecord, type RunState } from '../../../scheduler/model/index.js';
 import type { SchedulerClient, SchedulerReply } from '../../client/scheduler-client.js';
 import type { TaskList } from './response-schemas.js';
 import type { Listed } from '../../client/run-search.js';
@@ -9,7 +8,7 @@ import { withoutUndefined } from '../../client/without-undefined.js';
 import { namespaceName, SEARCH_FIELDS, searchedAttributes, taskId } from '../../control/control-protocol.js';
 import { queryCount } from './described-route.js';
 
-const STATES = EXECUTION_STATES.map((state) => state.toLowerCase() as Lowercase<ExecutionState>);
+const STATES = EXECUTION_STATES.map((state) => state.toLowerCase() as Lowercase<RunState>);
 
 export const listQuery = z.strictObject({
   state: z.enum(STATES).optional(),
@@ -33,7 +32,7 @@ export const listQuery = z.strictObject({
 });
 export type Query = z.infer<typeof listQuery> & { readonly workflows?: true };
 
-type Found = Omit<TaskList, 'tasks'> & { readonly found: readonly Execution[] };
+type Found = Omit<TaskList, 'tasks'> & { readonly found: readonly RunRecord[] };
 type Client = Pick<SchedulerClient, 'ask'>;
 type Failure = Extract<SchedulerReply, { ok: false }>;
 
@@ -41,15 +40,15 @@ type Failure = Extract<SchedulerReply, { ok: false }>;
 const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
 
 /** Lists the runs in the given state, or in all states if none is given. If a read fails, resolves with the failure. */
-export async function findExecutions(client: Client, query: Query): Promise<Found | Failure> {
-  const state = query.state?.toUpperCase() as ExecutionState | undefined;
+export async function findRuns(client: Client, query: Query): Promise<Found | Failure> {
+  const state = query.state?.toUpperCase() as RunState | undefined;
   if (state === undefined && query.before === undefined) {
     return query.workflows === true ? workflowsInAllStates(client, query) : tasksInAllStates(client, query);
   }
   return state === undefined || isTerminal(state) ? ended(client, query, state) : open(client, query, state);
 }
 
-type Reply = ReturnType<typeof findExecutions>;
+type Reply = ReturnType<typeof findRuns>;
 
 /**
  * Lists runs in all states. It uses one request, because a run could change state between two requests and be missed.
@@ -61,7 +60,7 @@ async function tasksInAllStates(client: Client, query: Query): Reply {
   const limitOfBoth = 2 * limit + 1;
   const all = await list(client, query, { limit: limitOfBoth });
   if ('ok' in all) return all;
-  const inState = (wanted: ExecutionState): Found =>
+  const inState = (wanted: RunState): Found =>
     firstOf(
       all.open.filter(({ state }) => state === wanted),
       limit,
@@ -96,7 +95,7 @@ function joined(running: Found, waiting: Found, done: Found): Found {
 }
 
 /** Cuts `found` down to `limit` runs. The cursor points to the last run kept, or is `next` if nothing was cut. */
-function firstOf(found: readonly Execution[], limit: number, next?: PlaceInList): Found {
+function firstOf(found: readonly RunRecord[], limit: number, next?: PlaceInList): Found {
   const last = found.length > limit ? found[limit - 1] : undefined;
   return { found: found.slice(0, limit), next: textOf(last === undefined ? next : placeInList(last)) };
 }
@@ -111,13 +110,13 @@ async function list(
   return reply.ok ? (reply.result as Listed) : reply;
 }
 
-async function open(client: Client, query: Query, state: ExecutionState): Reply {
+async function open(client: Client, query: Query, state: RunState): Reply {
   const { before } = query;
   const listed = await list(client, query, { state, ...(before === undefined ? {} : { before: placeIn(before) }) });
   return 'ok' in listed ? listed : { found: listed.open, next: textOf(listed.next) };
 }
 
-async function ended(client: Client, query: Query, state: ExecutionState | undefined): Reply {
+async function ended(client: Client, query: Query, state: RunState | undefined): Reply {
   const before = query.before === undefined ? NEWEST : placeIn(query.before);
   const listed = await list(client, query, { ...(state && { state }), before });
   return 'ok' in listed ? listed : { found: listed.done, next: textOf(listed.next), ...gapsOf(listed) };

@@ -1,4 +1,4 @@
-import type { Execution } from '../../../scheduler/index.js';
+import type { RunRecord } from '../../../scheduler/model/index.js';
 import { stepsOf } from '../../client/workflow-steps.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { FOLLOWS_RUNS, includesRole } from '../../client/roles.js';
@@ -6,7 +6,7 @@ import { readsAllRuns } from '../access/namespace-scope.js';
 import { jsonReply, plainText, type Reply } from '../route.js';
 import { schedulerReply, failureReply } from './responses.js';
 import {
-  executionResponse,
+  runRecordResponse,
   overviewResponse,
   runResponse,
   taskListResponse,
@@ -14,7 +14,7 @@ import {
 } from './response-schemas.js';
 import { briefQuery, briefReply } from './brief-reply.js';
 import { getRoute, type DescribedRoute } from './described-route.js';
-import { findExecutions, listQuery, type Query } from './list-tasks.js';
+import { findRuns, listQuery, type Query } from './list-tasks.js';
 import type { NodeOverview } from './node-overview.js';
 import { cached } from './response-cache.js';
 import { taskRow, workflowRow } from './rows.js';
@@ -44,8 +44,8 @@ export function readRoutes(
       summary: 'Show a run with all its attempts',
       role: FOLLOWS_RUNS,
       query: briefQuery,
-      response: executionResponse,
-      handle: ({ named: { id = '' } }, { brief }) => shownExecution(client(), id, () => true, brief),
+      response: runRecordResponse,
+      handle: ({ named: { id = '' } }, { brief }) => shownRun(client(), id, () => true, brief),
     }),
     getRoute('workflows', {
       name: 'listWorkflows',
@@ -60,7 +60,7 @@ export function readRoutes(
       summary: 'Show a workflow run with its steps',
       role: FOLLOWS_RUNS,
       response: runResponse,
-      handle: ({ named: { id = '' } }) => shownExecution(client(), id, ({ task }) => task.executor.kind === 'workflow'),
+      handle: ({ named: { id = '' } }) => shownRun(client(), id, ({ task }) => task.executor.kind === 'workflow'),
     }),
   ];
   return routes.map((route) => cached(route));
@@ -69,26 +69,26 @@ export function readRoutes(
 async function listReply(
   client: SchedulerClient,
   query: Query,
-  rowsOf: (found: readonly Execution[]) => object,
+  rowsOf: (found: readonly RunRecord[]) => object,
 ): Promise<Reply> {
-  const list = await findExecutions(client, query);
+  const list = await findRuns(client, query);
   if ('ok' in list) return failureReply(list);
   const { found, ...cursors } = list;
   return jsonReply({ ...rowsOf(found), ...cursors });
 }
 
-function shownExecution(
+function shownRun(
   client: SchedulerClient,
   id: string,
-  isMeant: (found: Execution) => boolean,
+  isMeant: (found: RunRecord) => boolean,
   isBrief = false,
 ): Promise<Reply> {
   return schedulerReply(client, { type: 'show', executionId: id }, (response) => {
-    const execution = response.type === 'shown' ? response.execution : null;
-    if (execution === null) return plainText(404, `there is no run ${id}`);
-    if (!isMeant(execution)) return plainText(404, `${id} is not a workflow run; see /api/v1/tasks/${id}`);
+    const run = response.type === 'shown' ? response.execution : null;
+    if (run === null) return plainText(404, `there is no run ${id}`);
+    if (!isMeant(run)) return plainText(404, `${id} is not a workflow run; see /api/v1/tasks/${id}`);
     return (isBrief ? briefReply : jsonReply)(
-      execution.task.executor.kind === 'workflow' ? { ...execution, steps: stepsOf(execution) } : execution,
+      run.task.executor.kind === 'workflow' ? { ...run, steps: stepsOf(run) } : run,
     );
   });
 }

@@ -89,7 +89,7 @@ export const scheduleDiffResponse = z.strictObject({
 });
 
 /** The schema of a run in a response. It lists only some of the fields. `task` holds the task's definition. */
-export const executionResponse = z.looseObject({
+export const runRecordResponse = z.looseObject({
   executionId: z.string(),
   task: z.looseObject({ id: z.string() }),
   state: z.enum(EXECUTION_STATES),
@@ -115,7 +115,7 @@ export const heldBackResponse = z.strictObject({
     .nullable()
     .describe('A human-readable reason. Null if the run is not due, or is only waiting for a free slot.'),
 });
-export const runResponse = executionResponse.extend({
+export const runResponse = runRecordResponse.extend({
   steps: z.array(z.looseObject({ id: z.string(), state: z.string(), executionId: z.string(), reason: z.string() })),
 });
 

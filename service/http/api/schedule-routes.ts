@@ -1,8 +1,14 @@
 import { z } from 'zod';
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import type { Execution, SchedulerAnswer } from '../../../scheduler/index.js';
+import type { SchedulerAnswer } from '../../../scheduler/index.js';
 import { LAST_TICKS_MAX } from '../../../scheduler/requests/index.js';
-import { ID_FORM, inNamespace, isFullTaskId, validateTaskNamespaces } from '../../../scheduler/model/index.js';
+import {
+  ID_FORM,
+  inNamespace,
+  isFullTaskId,
+  validateTaskNamespaces,
+  type RunRecord,
+} from '../../../scheduler/model/index.js';
 import { namespaceName, taskId } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { readChanges, resultOf } from '../../definitions/declared-schedules.js';
@@ -77,7 +83,7 @@ async function showSchedule({ scheduler }: ControlVerbs, task: string, count: nu
   if (known?.task.schedule.kind !== 'cron') return plainText(404, `there is no schedule ${task}`);
   const { nextMs } = known;
   const past = resultOf(await scheduler.ask({ type: 'ticks', taskId: task, limit: count }), 'ticks')?.ticks;
-  const findRun = async (executionId: string): Promise<Execution | null | undefined> =>
+  const findRun = async (executionId: string): Promise<RunRecord | null | undefined> =>
     resultOf(await scheduler.ask({ type: 'show', executionId }), 'shown')?.execution;
   return jsonReply({
     ...scheduleRow(known),

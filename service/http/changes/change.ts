@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import type { WatchEvent } from '../../../protocols/coordinator/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
-import { decodePlaced, executionIn, isPlace, KEYS, lastPartOf } from '../../../scheduler/store/index.js';
-import type { Execution } from '../../../scheduler/model/index.js';
+import { decodePlaced, runIn, isPlace, KEYS, lastPartOf } from '../../../scheduler/store/index.js';
+import type { RunRecord } from '../../../scheduler/model/index.js';
 import { taskRowResponse } from '../api/response-schemas.js';
 import { taskRow } from '../api/rows.js';
 
@@ -19,14 +19,14 @@ export function changeOf({ kind, entry }: WatchEvent): Change | undefined {
   const { key } = entry;
   if (key.startsWith(KEYS.workers)) return { type: 'status' };
   if (key.startsWith(KEYS.schedules)) return { type: 'schedule', task: lastPartOf(key) };
-  const execution = kind === 'put' ? executionAt(entry) : undefined;
-  if (execution === undefined || isRememberedKey(execution)) return undefined;
-  return { type: 'execution', task: execution.task.id, execution: taskRow(execution) };
+  const run = kind === 'put' ? runAt(entry) : undefined;
+  if (run === undefined || isRememberedKey(run)) return undefined;
+  return { type: 'execution', task: run.task.id, execution: taskRow(run) };
 }
 
-function executionAt(entry: WatchEvent['entry']): Execution | undefined {
+function runAt(entry: WatchEvent['entry']): RunRecord | undefined {
   if (isPlace(entry.key)) return decodePlaced(entry)?.value.execution;
   // These keys hold either an unfinished run, or just a string that says where the run is stored.
-  const isOpen = entry.key.startsWith(KEYS.openExecutions) && typeof entry.value !== 'string';
-  return isOpen || entry.key.startsWith(KEYS.doneExecutions) ? executionIn(entry)?.value : undefined;
+  const isOpen = entry.key.startsWith(KEYS.openRuns) && typeof entry.value !== 'string';
+  return isOpen || entry.key.startsWith(KEYS.doneRuns) ? runIn(entry)?.value : undefined;
 }

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import type { ExecutionState } from '../../../scheduler/index.js';
-import { isIn } from '../../../scheduler/model/index.js';
+import { isIn, type RunState } from '../../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import { mapInBatches } from '../../client/map-in-batches.js';
 import { changeMatching, outcomeOf, retrySubmissionId, validateMatching } from '../../client/matching-runs.js';
@@ -96,7 +95,7 @@ async function matchingReply(
   query: z.infer<typeof matchingQuery>,
 ): Promise<Reply> {
   const attributes = query.attributes === undefined ? undefined : attributesIn(query.attributes);
-  const request = { ...query, change, attributes, state: query.state?.toUpperCase() as ExecutionState | undefined };
+  const request = { ...query, change, attributes, state: query.state?.toUpperCase() as RunState | undefined };
   const invalid = validateMatching(request);
   if (invalid !== undefined) return plainText(400, invalid);
   const page = await changeMatching(client, request);
@@ -106,12 +105,12 @@ async function matchingReply(
 async function bulkReply(
   client: SchedulerClient,
   { caller: { namespace } }: RouteRequest,
-  executionIds: readonly string[],
-  requestFor: (executionId: string) => SchedulerRequest,
+  runIds: readonly string[],
+  requestFor: (runId: string) => SchedulerRequest,
 ): Promise<Reply> {
-  if (!executionIds.every((id) => isIn(namespace, id))) return plainText(403, outsideOf(namespace ?? ''));
-  const results = await mapInBatches([...new Set(executionIds)], async (executionId) =>
-    outcomeOf(executionId, await client.ask(requestFor(executionId))),
+  if (!runIds.every((id) => isIn(namespace, id))) return plainText(403, outsideOf(namespace ?? ''));
+  const results = await mapInBatches([...new Set(runIds)], async (runId) =>
+    outcomeOf(runId, await client.ask(requestFor(runId))),
   );
   return { ...jsonReply({ results }), about: runsIn(results) };
 }

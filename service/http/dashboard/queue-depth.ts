@@ -133,7 +133,7 @@ async function readDepth(node: RunningNode, namespace: string | undefined): Prom
     const backlog = lengths && (await readBacklog(node));
     return lengths && backlog && { waiting: lengths.waiting, due: backlog.due, running: lengths.given };
   }
-  const [result] = await readCoordinator(node, [countKeys(KEYS.openExecutions + qualified(namespace, ''))]);
+  const [result] = await readCoordinator(node, [countKeys(KEYS.openRuns + qualified(namespace, ''))]);
   const waiting = countIn(result);
   return waiting === undefined ? undefined : { waiting, running: null };
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { findNotPlain, type Plain } from '../../../runtime/schema/data.js';
-import { isFullTaskId, runIdOf, type TaskDefinition } from '../../../scheduler/model/index.js';
+import { isFullTaskId, rootRunIdOf, type TaskDefinition } from '../../../scheduler/model/index.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { resultOf } from '../../definitions/declared-schedules.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
@@ -18,7 +18,8 @@ export function runRoute(client: () => SchedulerClient): DescribedRoute {
     json: z.strictObject({ input: z.unknown().optional().describe("Replaces the function's input.") }),
     response: acceptedResponse,
     async handle({ named: { id = '' } }, { submission = randomUUID() }, { input }) {
-      if (runIdOf(id) !== id) return plainText(400, `${id} is a workflow step; use its workflow run, ${runIdOf(id)}`);
+      if (rootRunIdOf(id) !== id)
+        return plainText(400, `${id} is a workflow step; use its workflow run, ${rootRunIdOf(id)}`);
       const found = await findDefinition(client(), id);
       if ('status' in found) return found;
       const task = input === undefined ? found : withInput(found, input);

@@ -1,5 +1,5 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
-import { withInput, type Execution } from '../../../scheduler/model/index.js';
+import { withInput, type RunRecord } from '../../../scheduler/model/index.js';
 import { RELEASE } from '../../../runtime/node/transport/handshake.js';
 import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
@@ -164,7 +164,7 @@ export class RequestConnection extends LineConnection {
         this.release(weight);
         results.unlisten(executionId, listener);
       },
-      ended: (run: Execution | null): void => {
+      ended: (run: RunRecord | null): void => {
         listener.stop();
         if (weight === 0 && this.readableLength > MAX_UNREAD_BYTES)
           this.defer(() => this.#awaitResult(request, RECORD_WEIGHT));
@@ -222,8 +222,8 @@ function isSubmission(request: StreamRequest): request is RequestOf<'submit' | '
 }
 
 /** A run that succeeded and has no steps is reported without its record. No caller needs the input. */
-function resultOf(execution: Execution | null): object {
-  if (execution?.state === 'SUCCEEDED' && execution.steps === undefined)
-    return { type: 'succeeded', result: execution.result, resultTypes: execution.resultTypes };
-  return { type: 'shown', execution: execution && { ...execution, task: withInput(execution.task, { value: null }) } };
+function resultOf(run: RunRecord | null): object {
+  if (run?.state === 'SUCCEEDED' && run.steps === undefined)
+    return { type: 'succeeded', result: run.result, resultTypes: run.resultTypes };
+  return { type: 'shown', execution: run && { ...run, task: withInput(run.task, { value: null }) } };
 }

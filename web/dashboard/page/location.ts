@@ -22,7 +22,7 @@ function segment(text: string): string {
   return encodeURIComponent(text).replace(/%(3D|40|3A|2B)/g, decodeURIComponent);
 }
 
-export const runHref = (executionId: string): string => href(`runs/${segment(executionId)}`);
+export const runHref = (runId: string): string => href(`runs/${segment(runId)}`);
 
 /** A workflow step's task id is `workflow+step`. It links to the workflow. */
 export function taskHref(task: string, query: Query = {}): string {

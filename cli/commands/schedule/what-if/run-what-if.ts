@@ -1,6 +1,6 @@
 import { createCalendar } from '../../../../runtime/node/index.js';
-import type { Execution, TaskDefinition } from '../../../../scheduler/index.js';
-import { inNamespace } from '../../../../scheduler/model/index.js';
+import type { TaskDefinition } from '../../../../scheduler/index.js';
+import { inNamespace, type RunRecord } from '../../../../scheduler/model/index.js';
 import { readConfig } from '../../../../service/config/config.js';
 import { membersOf } from '../../../../service/config/topology.js';
 import { readDefinitionsFile } from '../../../../service/definitions/definitions-file.js';
@@ -29,7 +29,7 @@ export async function runWhatIf(file: string | undefined, given: WhatIfFlags): P
   const saved = flags.history && readHistories(flags.history);
   const printForecast = (
     tasks: readonly TaskDefinition[],
-    history: readonly Execution[],
+    history: readonly RunRecord[],
     namespace?: string,
     paused: ReadonlySet<string> = new Set(),
   ): number => {

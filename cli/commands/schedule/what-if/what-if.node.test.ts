@@ -2,8 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import type { Attempt, Execution } from '../../../../scheduler/index.js';
-import { newExecution } from '../../../../scheduler/model/execution/execution.js';
+import type { Attempt } from '../../../../scheduler/index.js';
+import type { RunRecord } from '../../../../scheduler/model/index.js';
+import { newRun } from '../../../../scheduler/model/run/run.js';
 import { tasksFrom } from '../../../../service/definitions/definitions.fixture.js';
 import { runHere, type EndedCommand } from '../../../command-line.fixture.js';
 import type { WhatIf } from '../../../../testing/simulate/what-if.js';
@@ -16,7 +17,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const hourly = (id: string, more = ''): string =>
   `id: ${id}, schedule: { cron: '@hourly' }, run: { shell: x }, timeout: 3h, ${more}`;
 
-function recorded(id: string, ...attempts: readonly (readonly [Attempt['outcome'], minutes: number])[]): Execution {
+function recorded(id: string, ...attempts: readonly (readonly [Attempt['outcome'], minutes: number])[]): RunRecord {
   const task = { ...tasksFrom(hourly('any'))[0]!, id };
   const history = attempts.map(([outcome, minutes], n) => ({
     attempt: n + 1,
@@ -26,7 +27,7 @@ function recorded(id: string, ...attempts: readonly (readonly [Attempt['outcome'
     outcome,
     detail: '',
   }));
-  const made = newExecution({
+  const made = newRun({
     executionId: `${id}@${attempts.join()}`,
     task,
     generation: 1,
@@ -44,7 +45,7 @@ function call(tasks: readonly string[], done: readonly unknown[], flags: string)
   return runHere(folder, 'schedule', 'what-if', ...given.trim().split(' '));
 }
 
-async function ask(tasks: readonly string[], done: readonly Execution[], flags = ''): Promise<WhatIf> {
+async function ask(tasks: readonly string[], done: readonly RunRecord[], flags = ''): Promise<WhatIf> {
   const { stdout, stderr } = await call(tasks, done, `--json ${flags}`);
   expect(stderr).toBe('');
   return JSON.parse(stdout) as WhatIf;

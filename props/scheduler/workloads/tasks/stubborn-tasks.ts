@@ -1,10 +1,9 @@
 import type { Random } from '../../../../runtime/ports.js';
-import type { AttemptResult, Step } from '../../../../scheduler/model/index.js';
+import { type AttemptResult, type Step, submittedRunId } from '../../../../scheduler/model/index.js';
 import {
   DEFAULT_LEASE_MS,
   DEFAULT_RETRY,
   DEFAULT_SIMULATE,
-  submittedExecutionId,
   type TaskDefinition,
   type WorkInput,
 } from '../../../../scheduler/index.js';
@@ -46,7 +45,7 @@ export const SNOOZING: TaskDefinition = Object.freeze(taskOf(SNOOZING_TASK, { re
 export function drawStubbornWork(random: Random, client: string, faultMs: number): readonly WorkItem[] {
   const to = `${client}/client`;
   const submit = (task: TaskDefinition, submissionId: string, atMs: number, isCancelled: boolean): WorkItem[] => {
-    const cancel = { type: 'cancel-execution', executionId: submittedExecutionId(task.id, submissionId) };
+    const cancel = { type: 'cancel-execution', executionId: submittedRunId(task.id, submissionId) };
     return [
       { atMs, to, message: { type: 'submit-task', submissionId, task } },
       ...(isCancelled ? [{ atMs: atMs + random.between(100, 1_500), to, message: cancel }] : []),

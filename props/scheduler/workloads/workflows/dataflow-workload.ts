@@ -1,5 +1,6 @@
 import type { Random } from '../../../../runtime/ports.js';
-import { submittedExecutionId, type SchedulerRequest, type TaskDefinition } from '../../../../scheduler/index.js';
+import type { SchedulerRequest, TaskDefinition } from '../../../../scheduler/index.js';
+import { submittedRunId } from '../../../../scheduler/model/index.js';
 import { pickOne } from '../../../../sim/faults/draws.js';
 import type { WorkItem } from '../../../../sim/index.js';
 import { requester, TRACEPARENT, type Cluster } from '../client-workload.js';
@@ -37,7 +38,7 @@ export function drawDataflow(random: Random, cluster: Cluster): readonly WorkIte
     ),
   );
   const retries = pickSome(random, Object.entries(RETRY_CASES), 4).flatMap(([id, { steps, fixed, retried }]) => {
-    const executionId = submittedExecutionId(id, CASE_SUBMISSION);
+    const executionId = submittedRunId(id, CASE_SUBMISSION);
     const retry = {
       type: 'retry-run',
       executionId,
@@ -73,12 +74,12 @@ export function drawDataflow(random: Random, cluster: Cluster): readonly WorkIte
 function drawReplays(random: Random, cluster: Cluster): readonly WorkItem[] {
   const ask = requester(random, cluster);
   const plain = { ...task(REPLAYED, { schedule: { kind: 'now' } }), executor: scripted({}) };
-  const executionId = submittedExecutionId(REPLAYED, 's0');
+  const executionId = submittedRunId(REPLAYED, 's0');
   const retry = { type: 'retry-run', executionId, submissionId: 'retry-refused' } as const;
   const shell = { kind: 'shell', command: 'true' } as const;
   const versions = [{ name: 'v2', weight: 50, executor: pickOne(random, [shell, plain.executor]) }];
   const refused: readonly SchedulerRequest[] = [
-    { ...retry, executionId: `${submittedExecutionId('retried-chain', CASE_SUBMISSION)}+a` },
+    { ...retry, executionId: `${submittedRunId('retried-chain', CASE_SUBMISSION)}+a` },
     { ...retry, task: { ...plain, id: 'another' } },
     { ...retry, task: workflowTask(REPLAYED, [step('a', [])]) },
     { ...retry, task: { ...plain, timeoutMs: 0 } },
@@ -103,7 +104,7 @@ function drawEndless(random: Random, cluster: Cluster): readonly WorkItem[] {
   const ask = requester(random, cluster);
   return ['endless-1', 'endless-2'].flatMap((id) => {
     const definition = workflowTask(id, [step('a', [], ENDLESS), step('b', [], ENDLESS)]);
-    const cancel = { type: 'cancel', executionId: submittedExecutionId(id, 's0') } as const;
+    const cancel = { type: 'cancel', executionId: submittedRunId(id, 's0') } as const;
     const atMs = random.between(1_000, cluster.faultMs - 4_000);
     return [
       ask(atMs, { type: 'submit', submissionId: 's0', task: definition }),
@@ -127,7 +128,7 @@ function drawCancelled(random: Random, cluster: Cluster): readonly WorkItem[] {
     const inner = [subWorkflow('inner', [], steps, { timeoutMs })];
     const atMs = random.between(1_000, cluster.faultMs - 3_000);
     const definition = id === 'cut-short' ? workflowTask(id, inner) : { ...workflowTask(id, steps), timeoutMs };
-    const cancel = { type: 'cancel', executionId: submittedExecutionId(id, 's0') } as const;
+    const cancel = { type: 'cancel', executionId: submittedRunId(id, 's0') } as const;
     const cancels = id === 'cut-short' ? [] : [0, 1].map(() => ask(atMs + random.between(0, 2_000), cancel));
     return [ask(atMs, { type: 'submit', submissionId: 's0', task: definition }), ...cancels];
   });

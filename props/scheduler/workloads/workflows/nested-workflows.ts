@@ -7,13 +7,9 @@ import {
   workflowOf,
   type FanOut,
   type Step,
+  submittedRunId,
 } from '../../../../scheduler/model/index.js';
-import {
-  DEFAULT_RETRY,
-  DEFAULT_SIMULATE,
-  submittedExecutionId,
-  type TaskDefinition,
-} from '../../../../scheduler/index.js';
+import { DEFAULT_RETRY, DEFAULT_SIMULATE, type TaskDefinition } from '../../../../scheduler/index.js';
 import type { WorkItem } from '../../../../sim/setup.js';
 import { oneIn } from '../draws.js';
 
@@ -60,7 +56,7 @@ export function drawNestedWorkflows(random: Random, clients: readonly string[], 
     const to = `${clients[random.between(0, clients.length - 1)] ?? ''}/client`;
     const submission = { atMs, to, message: { type: 'submit-task', submissionId: `${id}-1`, task } };
     if (!oneIn(random, 4)) return [submission];
-    const message = { type: 'cancel-execution', executionId: submittedExecutionId(id, `${id}-1`) };
+    const message = { type: 'cancel-execution', executionId: submittedRunId(id, `${id}-1`) };
     return [submission, { atMs: atMs + random.between(0, 2_000), to, message }];
   });
 }

@@ -12,8 +12,8 @@ export interface RetryCase extends DataflowCase {
  * True if a run or step was created by a `retry-run` request. Its definition may then differ from the one that was
  * originally submitted.
  */
-export function isRetriedRun(executionId: string): boolean {
-  return /=(retry|undoing)-/.test(executionId);
+export function isRetriedRun(runId: string): boolean {
+  return /=(retry|undoing)-/.test(runId);
 }
 
 const BROKEN = 3;

@@ -1,12 +1,6 @@
 import type { Random } from '../../../../runtime/ports.js';
-import { STEP_CONDITIONS, type Step } from '../../../../scheduler/model/index.js';
-import {
-  DEFAULT_RETRY,
-  DEFAULT_SIMULATE,
-  submittedExecutionId,
-  type Schedule,
-  type TaskDefinition,
-} from '../../../../scheduler/index.js';
+import { STEP_CONDITIONS, type Step, submittedRunId } from '../../../../scheduler/model/index.js';
+import { DEFAULT_RETRY, DEFAULT_SIMULATE, type Schedule, type TaskDefinition } from '../../../../scheduler/index.js';
 import type { WorkItem } from '../../../../sim/setup.js';
 
 const WORKFLOWS = 3;
@@ -57,7 +51,7 @@ function drawWorkflow(random: Random, id: string, clients: readonly string[], fa
   const to = `${clients[random.between(0, clients.length - 1)] ?? ''}/client`;
   const submission = { atMs, to, message: { type: 'submit-task', submissionId: 's1', task } };
   if (task.schedule.kind === 'cron' || random.between(0, 2) > 0) return [submission];
-  const message = { type: 'cancel-execution', executionId: submittedExecutionId(id, 's1') };
+  const message = { type: 'cancel-execution', executionId: submittedRunId(id, 's1') };
   return [submission, { atMs: atMs + random.between(0, 3_000), to, message }];
 }
 

@@ -1,6 +1,6 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { Execution, ExecutionState } from '../../../../scheduler/index.js';
+import type { RunRecord, RunState } from '../../../../scheduler/model/index.js';
 import type { Series, TaskStatsList } from '../../../../service/http/api/history-routes.js';
 import type { NodeOverview } from '../../../../service/http/api/node-overview.js';
 import type { TaskList } from '../../../../service/http/api/response-schemas.js';
@@ -30,13 +30,13 @@ export function useRuns(query: Query, lastMs?: number): ApiQuery<TaskList> {
   return useApi('tasks', query, { lastMs });
 }
 
-export function isOpen(state: ExecutionState): boolean {
+export function isOpen(state: RunState): boolean {
   return state === 'PENDING' || state === 'RUNNING';
 }
 
-export function useRun(executionId: string, enabled = true): ApiQuery<Execution> {
-  return useApi<Execution>(
-    path`tasks/${executionId}`,
+export function useRun(runId: string, enabled = true): ApiQuery<RunRecord> {
+  return useApi<RunRecord>(
+    path`tasks/${runId}`,
     {},
     { enabled, load: getReusingValues, everyMs: (run) => (run === undefined ? 3_000 : isOpen(run.state) && 1_000) },
   );

@@ -79,7 +79,7 @@ type BulkProps = {
   readonly verb: 'retry' | 'cancel';
   readonly executionIds: readonly string[];
   /** Called with the runs for which the action succeeded. */
-  readonly onDone: (executionIds: readonly string[]) => void;
+  readonly onDone: (runIds: readonly string[]) => void;
 };
 
 export function BulkAction({ verb, executionIds, onDone }: BulkProps): VNode | null {

@@ -1,6 +1,6 @@
 import { Send } from 'lucide-preact';
 import type { VNode } from 'preact';
-import type { Execution } from '../../../../scheduler/index.js';
+import type { RunRecord } from '../../../../scheduler/model/index.js';
 import type { OmittedValue } from '../../../../service/http/api/brief-reply.js';
 import type { StepList } from '../../../../service/http/api/durable-routes.js';
 import { path, post, useApi, useRefetchAfterChange, type ApiQuery } from '../api/client.js';
@@ -20,10 +20,10 @@ const LARGE_JOURNAL_LENGTH = 1_000_000;
 const KINDS = { step: '', sleep: 'Sleep', signal: 'Signal', call: 'Child run', undo: 'Compensation' };
 
 type Step = StepList['steps'][number];
-type Props = { readonly run: Execution };
+type Props = { readonly run: RunRecord };
 
 /** A page of a durable run's steps and its buffered signals. */
-export function useDurableSteps({ executionId, state, task }: Execution): ApiQuery<StepList> {
+export function useDurableSteps({ executionId, state, task }: RunRecord): ApiQuery<StepList> {
   const query = { after: useLocation().query['after'], limit: PAGE_STEPS };
   // The node reads the run's whole journal for each request.
   const everyMs = (list: StepList | undefined): number | false =>

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/preact-query';
 import { Fragment, type VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Execution } from '../../../../scheduler/index.js';
+import type { RunRecord } from '../../../../scheduler/model/index.js';
 import type { LogLine, LogPage } from '../../../../service/run-logs/lines.js';
 import { get, path, queryClient, type ApiError, type ApiQuery } from '../api/client.js';
 import { TextFilter } from '../components/filters.js';
@@ -16,17 +16,17 @@ const KEPT_LINES = 100_000;
 const RENDERED_LINES = 1_000;
 
 /** Reads a run's log, and follows it until the run has ended. */
-function useLog(executionId: string): ApiQuery<LogPage> {
-  const queryKey = ['logs', executionId];
+function useLog(runId: string): ApiQuery<LogPage> {
+  const queryKey = ['logs', runId];
   return useQuery<LogPage, ApiError>({
     queryKey,
     async queryFn() {
       const known = queryClient.getQueryData<LogPage>(queryKey);
       // If a member was unreachable, its lines may come before the cursor.
       const base = known?.unreachable.length === 0 || known?.hasMore ? known : undefined;
-      let log = await withNextPage(executionId, base);
+      let log = await withNextPage(runId, base);
       // Rendering after every page would make a long log slow to open.
-      for (let pages = 1; log.hasMore && pages < PAGES_PER_RENDER; pages++) log = await withNextPage(executionId, log);
+      for (let pages = 1; log.hasMore && pages < PAGES_PER_RENDER; pages++) log = await withNextPage(runId, log);
       return log;
     },
     refetchInterval({ state: { data } }) {
@@ -37,8 +37,8 @@ function useLog(executionId: string): ApiQuery<LogPage> {
   });
 }
 
-async function withNextPage(executionId: string, log: LogPage | undefined): Promise<LogPage> {
-  const page = await get<LogPage>(path`tasks/${executionId}/logs`, { after: log?.next, limit: PAGE_LINES });
+async function withNextPage(runId: string, log: LogPage | undefined): Promise<LogPage> {
+  const page = await get<LogPage>(path`tasks/${runId}/logs`, { after: log?.next, limit: PAGE_LINES });
   return { ...page, lines: appended(log?.lines ?? [], page.lines) };
 }
 
@@ -70,7 +70,7 @@ function sourceOf({ executionId, attempt }: LogLine): string {
   return `${steps.length === 0 ? 'Attempt' : `${steps.join(' › ')}, attempt`} ${attempt}`;
 }
 
-export function Logs({ run }: { readonly run: Execution }): VNode {
+export function Logs({ run }: { readonly run: RunRecord }): VNode {
   const log = useLog(run.executionId);
   const { lines = [], isFinished = true, unreachable = [] } = log.data ?? {};
   // A run from before the node stored logs has only the end of its output, in its last attempt.

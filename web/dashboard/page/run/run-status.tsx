@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Execution } from '../../../../scheduler/index.js';
+import type { RunRecord } from '../../../../scheduler/model/index.js';
 import { path, useApi, useRefetchAfterChange } from '../api/client.js';
 import { Code, Collapsed, Notice } from '../components/layout.js';
 import { useNow } from '../components/time.js';
@@ -14,7 +14,7 @@ const COMPENSATIONS = {
   UNDO_FAILED: 'A compensation failed, so some effects remain. Retry the run to resume the compensation.',
 };
 
-type Props = { readonly run: Execution };
+type Props = { readonly run: RunRecord };
 
 export function WhyFailed({ run: { state, history, undo } }: Props): VNode | null {
   if (state !== 'FAILED' && undo === undefined) return null;

@@ -1,6 +1,6 @@
 import { Ban, RotateCcw } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
-import type { Execution } from '../../../../scheduler/index.js';
+import type { RunRecord } from '../../../../scheduler/model/index.js';
 import { path, post } from '../api/client.js';
 import { isOpen, useRun } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
@@ -18,7 +18,7 @@ import { stepTreeOf, trailTo } from './step-tree.js';
 import { attemptSpans, stepSpans, Timeline } from './timeline.js';
 import { WorkflowCard } from './workflow-card.js';
 
-type Props = { readonly run: Execution };
+type Props = { readonly run: RunRecord };
 
 export function RunView({ id }: { readonly id: string }): VNode {
   const query = useRun(id);
@@ -74,7 +74,7 @@ function Details({ run }: Props): VNode {
   );
 }
 
-function factsOf(run: Execution, isWorkflow: boolean): Record<string, ComponentChildren> {
+function factsOf(run: RunRecord, isWorkflow: boolean): Record<string, ComponentChildren> {
   const { task, state, createdMs, finishedMs, nominalMs, attempt, claim, history, steps = [] } = run;
   // A durable run has a new claim each time it resumes, so its duration counts from its creation.
   const startedMs = task.durable

@@ -1,5 +1,4 @@
-import type { Execution } from '../../../../scheduler/index.js';
-import type { Branch, Step, StepRun } from '../../../../scheduler/model/index.js';
+import type { Branch, Step, StepRun, RunRecord } from '../../../../scheduler/model/index.js';
 
 /** A step or a fan-out element of a workflow run. */
 export type StepNode = {
@@ -15,7 +14,7 @@ export type StepNode = {
   readonly elements: readonly StepNode[];
 };
 
-export function stepTreeOf({ executionId, task: { executor }, steps = [] }: Execution): readonly StepNode[] {
+export function stepTreeOf({ executionId, task: { executor }, steps = [] }: RunRecord): readonly StepNode[] {
   return nodesOf(executionId, '', steps, executor.kind === 'workflow' ? executor.steps : []);
 }
 

@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
-import type { Execution } from '../../../../scheduler/index.js';
+import type { RunRecord } from '../../../../scheduler/model/index.js';
 import { isOpen } from '../api/queries.js';
 import { Card, Code, Collapsed } from '../components/layout.js';
 import { StateIcon, toneOf } from '../components/state.js';
@@ -24,7 +24,7 @@ export type Span = {
   readonly details?: ComponentChildren;
 };
 
-export function attemptSpans(run: Execution): readonly Span[] {
+export function attemptSpans(run: RunRecord): readonly Span[] {
   const { history, claim, state, attempt, createdMs, versions } = run;
   const spans: Span[] = [];
   const add = (number: number, worker: string, span: Omit<Span, 'label' | 'note'>, reason = ''): void => {
@@ -78,7 +78,7 @@ export function stepSpans(nodes: readonly StepNode[], depth = 0): readonly Span[
 }
 
 type Props = {
-  readonly run: Execution;
+  readonly run: RunRecord;
   readonly spans: readonly Span[];
   readonly title?: string;
   readonly children?: ComponentChildren;

@@ -139,9 +139,9 @@ export async function monitoring(scheduler: Scheduler): Promise<void> {
     .on('error', () => undefined)
     .on('line', (line) => {
       if (!line.startsWith('data:')) return;
-      const { type, execution } = JSON.parse(line.slice('data:'.length)) as Change;
+      const { type, execution: run } = JSON.parse(line.slice('data:'.length)) as Change;
       if (type === 'ready') ready.open();
-      if (execution) states.set(execution.executionId, execution.state);
+      if (run) states.set(run.executionId, run.state);
     });
   await ready.opened;
   const ended = await task.submitMany(upTo(5));

@@ -4,7 +4,7 @@ import { createServer, type ClientRequest } from 'node:http';
 import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Execution } from '../../../../../scheduler/index.js';
+import type { RunRecord } from '../../../../../scheduler/model/index.js';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
 import { TARGET_PORTS } from '../../environment.js';
@@ -82,7 +82,7 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
       gapsMs,
     );
   }
-  const { history } = await api<Execution>(`GET tasks/${ids[cases.length - 1]}`);
+  const { history } = await api<RunRecord>(`GET tasks/${ids[cases.length - 1]}`);
   const { startedMs, endedMs } = itemAt(history, 0);
   expectMs('an attempt without a response', endedMs - startedMs, 1_000);
   unsubscribe(REQUEST_CHANNEL, watchForAbort);

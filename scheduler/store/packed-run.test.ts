@@ -5,15 +5,15 @@ import { isPlain, type Plain } from '../../runtime/schema/data.js';
 import { randomStream } from '../../runtime/random.js';
 import { DEFAULT_TASKS } from '../../props/scheduler/index.js';
 import { limitOf } from '../dispatcher/limits/limits.js';
-import { execution as executionOf } from '../single-node.fixture.js';
-import { withEffect } from '../model/execution/attempt-effect.js';
-import { attemptFailed, claimed, isTerminal, newExecution, succeeded } from '../model/execution/execution.js';
+import { exampleRun as runOf } from '../single-node.fixture.js';
+import { withEffect } from '../model/run/attempt-effect.js';
+import { attemptFailed, claimed, isTerminal, newRun, succeeded } from '../model/run/run.js';
 import { doneKey, openKey } from './keys.js';
 import { put } from './operations.js';
-import { namesOnlyLimit, packExecution } from './packed-execution.js';
+import { namesOnlyLimit, packRun } from './packed-run.js';
 import { claimOf, decodePlaced, moveOn, placeIn, placeOf, putInPlace } from './places.js';
-import type { Execution } from '../model/execution/records.js';
-import { executionIn } from './stored-execution.js';
+import type { RunRecord } from '../model/run/records.js';
+import { runIn } from './stored-run.js';
 
 const entryOf = (key: string, value: Plain): KeyValue => {
   return { key, value, createRevision: 1, modRevision: 1, version: 1, leaseId: '' };
@@ -53,10 +53,10 @@ const created = fc
     createdMs: timeMs,
     notBeforeMs: timeMs,
   })
-  .map(newExecution);
+  .map(newRun);
 
 /** The records of a run that was stored before runs were packed. */
-function unpacked(run: Execution, writes: number, position: number): readonly Operation[] {
+function unpacked(run: RunRecord, writes: number, position: number): readonly Operation[] {
   if (isTerminal(run.state)) return [put(doneKey(run.executionId), run)];
   const at = placeOf(run);
   return [put(at, { execution: run, writes, position }), put(openKey(run.executionId), { at })];
@@ -68,7 +68,7 @@ it('a run round-trips in every state, packed or not', () => {
       const claim = claimOf({ worker: 'n1', session: 's', token: 3 }, atMs);
       const plain = attemptFailed(claimed(first, claim), 'failed', atMs + 1, 'why\n"so"', randomStream('test'));
       const failed = atMs % 3 > 0 ? withEffect(plain, atMs % 2 === 0) : plain;
-      const states: Execution[] = [first, claimed(first, claim), failed];
+      const states: RunRecord[] = [first, claimed(first, claim), failed];
       if (failed.state === 'PENDING')
         states.push(claimed(failed, claim), succeeded(claimed(failed, claim), atMs, result));
       let [record, indexEntry] = entriesOf(form === 'packed' ? putInPlace(first, 1, 7) : unpacked(first, 1, 7));
@@ -80,7 +80,7 @@ it('a run round-trips in every state, packed or not', () => {
         [record, indexEntry] = entriesOf(moveOn(placed, next, 7).then);
         if (form === 'fields') [record, indexEntry] = entriesOf(unpacked(next, index + 2, 7));
       }
-      expect(executionIn(record!)?.value).toEqual(states.at(-1));
+      expect(runIn(record!)?.value).toEqual(states.at(-1));
     }),
   );
 });
@@ -88,9 +88,9 @@ it('a run round-trips in every state, packed or not', () => {
 it('the packed format never changes', () => {
   const text =
     '[["mail",null,["send",7],null],"SUCCEEDED",1000,0,1,null,[[1,"n1",2,5,"succeeded",""]],"ok",5,null,0,0]';
-  const read = executionIn(entryOf(doneKey('mail=1'), text))!.value;
+  const read = runIn(entryOf(doneKey('mail=1'), text))!.value;
   expect(read).toEqual({
-    ...executionOf('mail=1', 'SUCCEEDED', 1000, 1005),
+    ...runOf('mail=1', 'SUCCEEDED', 1000, 1005),
     task: {
       id: 'mail',
       description: '',
@@ -106,16 +106,16 @@ it('the packed format never changes', () => {
     history: [{ attempt: 1, worker: 'n1', startedMs: 1002, endedMs: 1005, outcome: 'succeeded', detail: '' }],
     result: 'ok',
   });
-  expect(packExecution(read)).toBe(text);
+  expect(packRun(read)).toBe(text);
 });
 
 it('does not decode an arbitrary string as a run', () => {
-  const whole = packExecution(executionOf('mail=1', 'PENDING', 1))!;
+  const whole = packRun(runOf('mail=1', 'PENDING', 1))!;
   const cut = fc.nat(whole.length - 1).map((length) => whole.slice(0, length));
   fc.assert(
     fc.property(fc.oneof(fc.string(), fc.json(), cut), (text) => {
       const entry = entryOf(doneKey('mail=1'), text);
-      expect([executionIn(entry), decodePlaced(entry), placeIn(entry)]).toEqual([undefined, undefined, undefined]);
+      expect([runIn(entry), decodePlaced(entry), placeIn(entry)]).toEqual([undefined, undefined, undefined]);
     }),
   );
 });
@@ -125,9 +125,9 @@ it('does not mistake a key in the input for the limit key', () => {
   const limit = fc.record({ key, atOnce: fc.constant(2) }, { noNullPrototype: true });
   const input = fc.option(fc.record({ limit }, { noNullPrototype: true }));
   const holds = fc.property(limit, input, key, (own, given, asked) => {
-    const plain = executionOf('mail=1', 'PENDING', 1);
+    const plain = runOf('mail=1', 'PENDING', 1);
     const task = { ...plain.task, limit: own, executor: { kind: 'function', name: 'send', input: given } } as const;
-    expect(namesOnlyLimit(packExecution({ ...plain, task })!, asked)).toBe(given === null && own.key === asked);
+    expect(namesOnlyLimit(packRun({ ...plain, task })!, asked)).toBe(given === null && own.key === asked);
   });
   fc.assert(holds);
 });

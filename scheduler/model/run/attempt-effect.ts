@@ -1,4 +1,4 @@
-import { withLastAttempt, type Attempt, type Execution } from './records.js';
+import { withLastAttempt, type Attempt, type RunRecord } from './records.js';
 
 /*
  * Records whether an unsuccessful attempt may have had its side effect. If so, a saga compensates the step. The
@@ -22,13 +22,13 @@ export function wasGivenBack(attempt: Attempt): boolean {
 }
 
 /** Whether a waiting run has been started before. Snoozes are checked separately, as they are not in the history. */
-export function hasStarted({ snooze, history }: Execution): boolean {
+export function hasStarted({ snooze, history }: RunRecord): boolean {
   return snooze !== undefined || !history.every(wasGivenBack);
 }
 
 /** Records whether the last failed attempt may have had its side effect. */
-export function withEffect(execution: Execution, isUncertain: boolean): Execution {
-  return withLastAttempt(execution, { mayHaveHappened: isUncertain });
+export function withEffect(run: RunRecord, isUncertain: boolean): RunRecord {
+  return withLastAttempt(run, { mayHaveHappened: isUncertain });
 }
 
 function readLegacyDetail({ outcome, detail }: Attempt): boolean {

@@ -1,18 +1,18 @@
 import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { cancelled } from '../model/execution/execution.js';
+import { cancelled } from '../model/run/run.js';
 import { expiringKeyIn, readSuccessor } from '../store/expiring-key.js';
-import { findExecution, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-execution.js';
+import { findRun, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-run.js';
 import { isOrderQueue, orderLockOf, queueOf } from '../store/keys.js';
-import { cancelExecution, foundIn } from '../store/operations.js';
+import { cancelRun, foundIn } from '../store/operations.js';
 import { decodePlaced } from '../store/places.js';
-import type { Execution } from '../model/execution/records.js';
-import { executionIn } from '../store/stored-execution.js';
+import type { RunRecord } from '../model/run/records.js';
+import { runIn } from '../store/stored-run.js';
 import type { ApiContext, ApiState } from './state.js';
 import { progressIn, readProgress, withProgress } from '../store/progress.js';
 import { askToRetry, fail, respond } from '../requests/responses.js';
 import type { RequestOf } from '../requests/messages.js';
-import type { ExecutionContinuation } from './continuations.js';
+import type { RunContinuation } from './continuations.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
 import { attachInput, inputAmong, readInput } from '../store/inputs.js';
 import { expandedRun } from '../model/values/opaque.js';
@@ -29,7 +29,7 @@ export function cancel(context: ApiContext, state: ApiState, { executionId, forc
   readRun(context, state, force === true ? { ...request, force } : request);
 }
 
-function readRun(context: ApiContext, state: ApiState, request: ExecutionContinuation, at?: string): void {
+function readRun(context: ApiContext, state: ApiState, request: RunContinuation, at?: string): void {
   const reads = [...lookupOperations(request.executionId, at)];
   if (request.kind === 'show' && at !== undefined) {
     reads.push(readProgress(request.executionId));
@@ -39,11 +39,11 @@ function readRun(context: ApiContext, state: ApiState, request: ExecutionContinu
   readStore(context, state.store, reads, request);
 }
 
-export function runSettled(context: ApiContext, state: ApiState, settled: Completed<ExecutionContinuation>): void {
+export function runSettled(context: ApiContext, state: ApiState, settled: Completed<RunContinuation>): void {
   const { kind, continuation: request } = settled;
   const results = settled.results.slice(1);
   const { executionId, triesLeft } = request;
-  const again: ExecutionContinuation = { ...request, triesLeft: triesLeft - 1 };
+  const again: RunContinuation = { ...request, triesLeft: triesLeft - 1 };
   if (request.kind === 'cancelled') {
     const { isRequested } = request;
     if (kind === 'done')
@@ -54,7 +54,7 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
       });
     return readRun(context, state, { ...again, kind: 'cancel' });
   }
-  const found = findExecution(results);
+  const found = findRun(results);
   if (found.movedTo !== undefined && triesLeft > 0) return readRun(context, state, again, found.movedTo);
   const retry = request.kind === 'cancel' && found.open === undefined && expiringKeyIn(foundIn(settled.results[0]!));
   if (retry) return readRun(context, state, { ...request, executionId: retry.executionId });
@@ -63,13 +63,13 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
   if (keepsMoving) return askToRetry(context, request);
   const [, , , progress, lock] = results.map(foundIn);
   const run = found.execution && expandedRun(attachInput(found.execution, inputAmong(settled.results)));
-  const execution = run && withProgress(run, progressIn(progress));
+  const shown = run && withProgress(run, progressIn(progress));
   const waitsFor = found.placed && typeof lock?.value === 'string' && { waitsFor: lock.value };
-  respond(context, request, { type: 'shown', execution: execution ?? null, ...waitsFor });
+  respond(context, request, { type: 'shown', execution: shown ?? null, ...waitsFor });
 }
 
 /** Cancels the `found` run, or responds with the reason why it cannot be cancelled. */
-function cancelFound(context: ApiContext, state: ApiState, request: ExecutionContinuation, found: Found): void {
+function cancelFound(context: ApiContext, state: ApiState, request: RunContinuation, found: Found): void {
   const { executionId, triesLeft, force = false } = request;
   const transaction = triesLeft > 0 ? cancellation(context, state, found, force) : undefined;
   if (transaction !== undefined) {
@@ -101,10 +101,10 @@ export function cancellation(
   const { open, done, placed } = found;
   if (open === undefined || done !== undefined) return undefined;
   const reason = `cancelled through ${context.node}`;
-  const after = (before: Execution): Execution => cancelled(before, clusterMs(context, state), reason);
+  const after = (before: RunRecord): RunRecord => cancelled(before, clusterMs(context, state), reason);
   const inPlace = placed === undefined ? undefined : decodePlaced(placed);
   if (inPlace?.value.execution.undo !== undefined) return undefined;
   if (inPlace !== undefined) return cancelPlaced(state, inPlace, after(inPlace.value.execution), { reason, force });
-  const claimable = executionIn(open);
-  return claimable === undefined ? undefined : cancelExecution(claimable, after(claimable.value));
+  const claimable = runIn(open);
+  return claimable === undefined ? undefined : cancelRun(claimable, after(claimable.value));
 }

@@ -1,7 +1,7 @@
 import { packedText, plainEqual } from '../../protocols/store/index.js';
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
-import type { Attempt, Execution } from '../model/execution/records.js';
+import type { Attempt, RunRecord } from '../model/run/records.js';
 import { functionCall } from '../model/values/function-call.js';
 import { storedValue } from '../model/values/value-types.js';
 import { formOf, inputOf } from '../model/values/opaque.js';
@@ -23,14 +23,14 @@ const USUAL_TASK: PlainObject = Object.freeze({
   dedupeKey: '',
   simulate: Object.freeze({ minDurationMs: 50, maxDurationMs: 500, exitCode: 0, failFirst: 0, effect: true }),
 });
-const USUAL_EXECUTION: PlainObject = Object.freeze({ generation: 0, nominalMs: 0 });
+const USUAL_RUN: PlainObject = Object.freeze({ generation: 0, nominalMs: 0 });
 const NO_FIELDS: PlainObject = Object.freeze({});
 
 function isTaskColumn(name: string): boolean {
   return name === 'id' || name === 'schedule' || name === 'executor';
 }
 
-function isExecutionColumn(name: string): boolean {
+function isRunColumn(name: string): boolean {
   const isTime = name === 'createdMs' || name === 'notBeforeMs' || name === 'finishedMs';
   const isOfAttempts = name === 'attempt' || name === 'claim' || name === 'history' || name === 'result';
   return isTime || isOfAttempts || name === 'executionId' || name === 'task' || name === 'state';
@@ -81,24 +81,24 @@ const RESULT_COLUMN = 7;
 const LENGTH_MAX = 320 * 1024;
 
 /** Packs a run, or returns undefined if it has binary data or is too long. See `Placed` for `writes` and `position`. */
-export function packExecution(execution: Execution, writes = 0, position = 0): string | undefined {
-  const { claim, createdMs, finishedMs } = execution;
-  const input = inputOf(execution.task);
+export function packRun(run: RunRecord, writes = 0, position = 0): string | undefined {
+  const { claim, createdMs, finishedMs } = run;
+  const input = inputOf(run.task);
   const inputText = rawTextOf(input?.value, input?.types);
-  const resultText = rawTextOf(execution.result, execution.resultTypes);
-  const task = taskRow(execution.task);
+  const resultText = rawTextOf(run.result, run.resultTypes);
+  const task = taskRow(run.task);
   if (inputText !== undefined && Array.isArray(task[2])) task[2][1] = null;
   const row: Row = [
     task,
-    execution.state,
+    run.state,
     createdMs,
-    execution.notBeforeMs - createdMs,
-    execution.attempt,
+    run.notBeforeMs - createdMs,
+    run.attempt,
     claim && [claim.worker, claim.session, claim.leaseId, claim.claimedMs - createdMs, claim.dispatcherToken ?? null],
-    execution.history.map((attempt) => attemptRow(attempt, createdMs)),
-    resultText === undefined ? execution.result : null,
+    run.history.map((attempt) => attemptRow(attempt, createdMs)),
+    resultText === undefined ? run.result : null,
     finishedMs === 0 ? null : finishedMs - createdMs,
-    unusualFields(execution, isExecutionColumn, USUAL_EXECUTION),
+    unusualFields(run, isRunColumn, USUAL_RUN),
     writes,
     position,
   ];
@@ -123,10 +123,10 @@ function rowOf(text: string): Row {
 }
 
 /** Unpacks a string into the shape of `Placed`, without validating it. Undefined if the string is not a packed run. */
-export function unpackExecution(executionId: string, text: string): { readonly execution: unknown } | undefined {
+export function unpackRun(runId: string, text: string): { readonly execution: unknown } | undefined {
   if (!text.startsWith('[')) return undefined;
   try {
-    return placedOf(executionId, rowOf(text));
+    return placedOf(runId, rowOf(text));
   } catch {
     return undefined;
   }
@@ -204,11 +204,11 @@ function unusualFields(
 function placedOf(executionId: string, row: Row): { execution: unknown; writes: number; position: number } {
   const [task, state, createdMs, notBeforeMs, attempt, claim, history, result, finishedMs, unusual, writes, position] =
     row;
-  const execution = {
+  const run = {
     executionId,
     task: taskOf(task),
-    generation: USUAL_EXECUTION.generation,
-    nominalMs: USUAL_EXECUTION.nominalMs,
+    generation: USUAL_RUN.generation,
+    nominalMs: USUAL_RUN.nominalMs,
     createdMs,
     notBeforeMs: createdMs + notBeforeMs,
     state,
@@ -218,7 +218,7 @@ function placedOf(executionId: string, row: Row): { execution: unknown; writes: 
     result,
     finishedMs: finishedMs === null ? 0 : createdMs + finishedMs,
   };
-  return { execution: Object.assign(execution, unusual), writes, position };
+  return { execution: Object.assign(run, unusual), writes, position };
 }
 
 function taskOf([id, when, work, unusual]: TaskRow): unknown {

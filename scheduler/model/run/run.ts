@@ -9,13 +9,13 @@ import { isSnoozing } from './snooze.js';
 import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
 import { shortened, type StepRun } from '../workflow/steps.js';
 import { isAnyToUndo } from '../workflow/tree.js';
-import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
+import type { Attempt, AttemptOutcome, Claim, RunRecord, RunState } from './records.js';
 import { GIVEN_BACK } from './attempt-effect.js';
 import { attemptsSpent, hasHandOversLeft, isHandOverFree } from './hand-over.js';
 import { typedResult, type ValueTypes } from '../values/value-types.js';
 
 /** The allowed state transitions of a run. RUNNING to PENDING is a retry. */
-const TRANSITIONS: Readonly<Record<ExecutionState, readonly ExecutionState[]>> = Object.freeze({
+const TRANSITIONS: Readonly<Record<RunState, readonly RunState[]>> = Object.freeze({
   PENDING: ['RUNNING', 'CANCELLED'],
   RUNNING: ['PENDING', 'SUCCEEDED', 'FAILED', 'CANCELLED'],
   SUCCEEDED: [],
@@ -23,15 +23,15 @@ const TRANSITIONS: Readonly<Record<ExecutionState, readonly ExecutionState[]>> =
   CANCELLED: [],
 });
 
-export function mayFollow(from: ExecutionState, to: ExecutionState): boolean {
+export function mayFollow(from: RunState, to: RunState): boolean {
   return TRANSITIONS[from].includes(to);
 }
 
-export function isTerminal(state: ExecutionState): boolean {
+export function isTerminal(state: RunState): boolean {
   return TRANSITIONS[state].length === 0;
 }
 
-export interface NewExecution {
+export interface NewRun {
   readonly executionId: string;
   readonly task: TaskDefinition;
   readonly generation: number;
@@ -40,7 +40,7 @@ export interface NewExecution {
   readonly notBeforeMs: number;
 }
 
-export function newExecution(fields: NewExecution): Execution {
+export function newRun(fields: NewRun): RunRecord {
   const { executionId, task, generation, nominalMs, createdMs, notBeforeMs } = fields;
   // Lists each field, because V8 is about 100 times slower at spreading an object and then adding fields.
   return {
@@ -60,51 +60,51 @@ export function newExecution(fields: NewExecution): Execution {
 }
 
 /** Starts the next attempt on the worker in `claim`. */
-export function claimed(execution: Execution, claim: Claim): Execution {
-  assertMayFollow(execution, 'RUNNING');
-  if (execution.deadlineMs !== undefined) execution = withTimeLeft(execution, execution.deadlineMs - claim.claimedMs);
-  return { ...execution, state: 'RUNNING', attempt: execution.attempt + 1, claim };
+export function claimed(run: RunRecord, claim: Claim): RunRecord {
+  assertMayFollow(run, 'RUNNING');
+  if (run.deadlineMs !== undefined) run = withTimeLeft(run, run.deadlineMs - claim.claimedMs);
+  return { ...run, state: 'RUNNING', attempt: run.attempt + 1, claim };
 }
 
 /** Caps the attempt's timeout, so that the worker stops it at the deadline even if no cancellation arrives. */
-export function withTimeLeft(execution: Execution, leftMs: number): Execution {
-  const { task } = execution;
-  return { ...execution, task: { ...task, timeoutMs: Math.max(1, Math.min(task.timeoutMs, leftMs)) } };
+export function withTimeLeft(run: RunRecord, leftMs: number): RunRecord {
+  const { task } = run;
+  return { ...run, task: { ...task, timeoutMs: Math.max(1, Math.min(task.timeoutMs, leftMs)) } };
 }
 
-export function succeeded(execution: Execution, atMs: number, value: Plain, types?: ValueTypes): Execution {
+export function succeeded(run: RunRecord, atMs: number, value: Plain, types?: ValueTypes): RunRecord {
   const { storedDepth } = LIMITS;
   const result = isPlain(value, storedDepth)
     ? typedResult(value, types)
     : { result: { notKept: `the result is nested more than ${storedDepth} levels deep` } };
-  return { ...ended(execution, 'SUCCEEDED', 'succeeded', atMs, ''), ...result };
+  return { ...ended(run, 'SUCCEEDED', 'succeeded', atMs, ''), ...result };
 }
 
 /**
  * Ends an unsuccessful attempt. The run returns to PENDING with a backoff, or becomes FAILED if it cannot be retried.
  */
 export function attemptFailed(
-  execution: Execution,
+  run: RunRecord,
   outcome: Exclude<AttemptOutcome, 'succeeded' | 'cancelled'>,
   atMs: number,
   detail: string,
   random: Random,
   advice: RetryAdvice = {},
-): Execution {
-  const isFree = outcome === 'handed-over' && isHandOverFree(execution);
-  const { retry, durable } = execution.task;
+): RunRecord {
+  const isFree = outcome === 'handed-over' && isHandOverFree(run);
+  const { retry, durable } = run.task;
   let delayMs: number | undefined = 0;
   // The backoff slows down a durable run that crashes every worker that it gets.
-  if (outcome === 'lost' && durable === true && hasHandOversLeft(execution))
-    delayMs = retryDelayMs(retry, execution.attempt, random);
-  else if (!isFree) delayMs = untilRetryMs(retry, attemptsSpent(execution), advice, random);
-  if (delayMs === undefined) return ended(execution, 'FAILED', outcome, atMs, detail);
-  if (atMs + delayMs >= (execution.deadlineMs ?? Infinity)) return ended(execution, 'FAILED', outcome, atMs, detail);
-  return { ...ended(execution, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
+  if (outcome === 'lost' && durable === true && hasHandOversLeft(run))
+    delayMs = retryDelayMs(retry, run.attempt, random);
+  else if (!isFree) delayMs = untilRetryMs(retry, attemptsSpent(run), advice, random);
+  if (delayMs === undefined) return ended(run, 'FAILED', outcome, atMs, detail);
+  if (atMs + delayMs >= (run.deadlineMs ?? Infinity)) return ended(run, 'FAILED', outcome, atMs, detail);
+  return { ...ended(run, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
 }
 
-export function workerLost(execution: Execution, atMs: number, random: Random): Execution {
-  return attemptFailed(execution, 'lost', atMs, workerGone(execution), random);
+export function workerLost(run: RunRecord, atMs: number, random: Random): RunRecord {
+  return attemptFailed(run, 'lost', atMs, workerGone(run), random);
 }
 
 const LEASE_REMEDY = '`leaseMs` or run the handler with `inThread()`';
@@ -113,7 +113,7 @@ const LEASE_REMEDY = '`leaseMs` or run the handler with `inThread()`';
  * The failure message when a worker finds its own lease expired. `sinceCheckMs` is the time since it last checked the
  * lease.
  */
-export function leaseNotRenewed({ attempt, task: { leaseMs } }: Execution, sinceCheckMs: number): string {
+export function leaseNotRenewed({ attempt, task: { leaseMs } }: RunRecord, sinceCheckMs: number): string {
   // A responsive worker checks its lease at least three times per TTL.
   const wasBlocked = sinceCheckMs > Math.min(leaseMs, DEFAULT_LEASE_MS) / 2;
   const seconds = (sinceCheckMs / 1000).toFixed(1);
@@ -124,7 +124,7 @@ export function leaseNotRenewed({ attempt, task: { leaseMs } }: Execution, since
 }
 
 /** The failure message when another node notices that a worker is gone. That node does not know the exact cause. */
-function workerGone({ attempt, claim, task: { leaseMs } }: Execution): string {
+function workerGone({ attempt, claim, task: { leaseMs } }: RunRecord): string {
   const worker = claim?.worker ?? 'unknown';
   // The lease of a remote worker comes from its session, and not from the task.
   if (isRemoteWorker(worker)) {
@@ -142,24 +142,22 @@ function workerGone({ attempt, claim, task: { leaseMs } }: Execution): string {
 /**
  * Requeues an attempt that never started. The run keeps its due time, and runs even if `maxAttempts` is 1.
  */
-export function givenBack(execution: Execution, atMs: number, random: Random): Execution {
-  if (!hasHandOversLeft(execution)) return attemptFailed(execution, 'handed-over', atMs, GIVEN_BACK, random);
-  return { ...ended(execution, 'PENDING', 'handed-over', atMs, GIVEN_BACK), finishedMs: 0 };
+export function givenBack(run: RunRecord, atMs: number, random: Random): RunRecord {
+  if (!hasHandOversLeft(run)) return attemptFailed(run, 'handed-over', atMs, GIVEN_BACK, random);
+  return { ...ended(run, 'PENDING', 'handed-over', atMs, GIVEN_BACK), finishedMs: 0 };
 }
 
 /** Cancels a run. A running attempt may already have had its side effect. A saga first runs its compensations. */
-export function cancelled(execution: Execution, atMs: number, detail: string): Execution {
-  if (execution.state === 'RUNNING') {
-    return (
-      startCompensation(execution, 'cancelled', detail) ?? ended(execution, 'CANCELLED', 'cancelled', atMs, detail)
-    );
+export function cancelled(run: RunRecord, atMs: number, detail: string): RunRecord {
+  if (run.state === 'RUNNING') {
+    return startCompensation(run, 'cancelled', detail) ?? ended(run, 'CANCELLED', 'cancelled', atMs, detail);
   }
-  assertMayFollow(execution, 'CANCELLED');
-  return { ...execution, state: 'CANCELLED', finishedMs: atMs };
+  assertMayFollow(run, 'CANCELLED');
+  return { ...run, state: 'CANCELLED', finishedMs: atMs };
 }
 
 /** Starts compensating an unsuccessful workflow run. Returns undefined if there is nothing to compensate. */
-export function startCompensation(run: Execution, outcome: AttemptOutcome, detail: string): Execution | undefined {
+export function startCompensation(run: RunRecord, outcome: AttemptOutcome, detail: string): RunRecord | undefined {
   if (run.undo !== undefined) return run;
   const { executor } = run.task;
   if (executor.kind !== 'workflow') return undefined;
@@ -176,47 +174,38 @@ function mayHaveHadEffect({ state, isUncertain }: StepRun): boolean {
  * Ends a run once its compensations have finished. The run keeps the outcome that caused them. `problem` is set if a
  * compensation failed.
  */
-export function undone(run: Execution, atMs: number, problem: string | undefined): Execution {
+export function undone(run: RunRecord, atMs: number, problem: string | undefined): RunRecord {
   const { undo } = run;
   assert(undo !== undefined, `${run.executionId} is not being compensated`);
   const state = problem === undefined ? 'UNDONE' : 'UNDO_FAILED';
   const detail = `${undo.detail}; ${problem ?? 'the completed steps were compensated'}`;
-  const after: Execution = { ...run, undo: { ...undo, state } };
+  const after: RunRecord = { ...run, undo: { ...undo, state } };
   return ended(after, undo.outcome === 'cancelled' ? 'CANCELLED' : 'FAILED', undo.outcome, atMs, detail);
 }
 
-function assertMayFollow(execution: Execution, state: ExecutionState): void {
-  if (mayFollow(execution.state, state)) return;
-  assert(false, `${execution.executionId}: invalid transition from ${execution.state} to ${state}`);
+function assertMayFollow(run: RunRecord, state: RunState): void {
+  if (mayFollow(run.state, state)) return;
+  assert(false, `${run.executionId}: invalid transition from ${run.state} to ${state}`);
 }
 
-function ended(
-  execution: Execution,
-  state: ExecutionState,
-  outcome: AttemptOutcome,
-  endedMs: number,
-  detail: string,
-): Execution {
-  const { claim, attempt } = execution;
-  assert(claim !== null, `${execution.executionId}: cannot end an attempt that has no claim`);
+function ended(run: RunRecord, state: RunState, outcome: AttemptOutcome, endedMs: number, detail: string): RunRecord {
+  const { claim, attempt } = run;
+  assert(claim !== null, `${run.executionId}: cannot end an attempt that has no claim`);
   const { worker, claimedMs: startedMs } = claim;
   const last: Attempt = { attempt, worker, startedMs, endedMs, outcome, detail: shortened(detail, DETAIL_LENGTH) };
-  const history = withinLength([...execution.history, last]);
-  assert(
-    history.length === attempt,
-    `${execution.executionId}: ${history.length} history entries for ${attempt} attempts`,
-  );
-  assertMayFollow(execution, state);
-  return { ...execution, state, claim: null, history, finishedMs: endedMs };
+  const history = withinLength([...run.history, last]);
+  assert(history.length === attempt, `${run.executionId}: ${history.length} history entries for ${attempt} attempts`);
+  assertMayFollow(run, state);
+  return { ...run, state, claim: null, history, finishedMs: endedMs };
 }
 
 /**
  * Shrinks a record that the store rejected as too large, by dropping its result, its progress and most of its details.
  */
-export function withoutDetails({ progress: _progress, resultTypes: _resultTypes, ...execution }: Execution): Execution {
-  const history = execution.history.map((attempt) => ({ ...attempt, detail: shortened(reasonOf(attempt), 50) }));
+export function withoutDetails({ progress: _progress, resultTypes: _resultTypes, ...run }: RunRecord): RunRecord {
+  const history = run.history.map((attempt) => ({ ...attempt, detail: shortened(reasonOf(attempt), 50) }));
   const notKept = "the result does not fit into the run's record together with the task";
-  return { ...execution, history, result: execution.result === null ? null : { notKept } };
+  return { ...run, history, result: run.result === null ? null : { notKept } };
 }
 
 /** The maximum length of an attempt's detail: one line with the reason, then the end of the attempt's output. */
@@ -246,7 +235,7 @@ export function reasonOf({ detail }: Attempt): string {
 /**
  * Whether the attempt's outcome is already stored. `found` is the stored record, and `after` is the record to write.
  */
-export function isSameEnd(found: Execution, after: Execution): boolean {
+export function isSameEnd(found: RunRecord, after: RunRecord): boolean {
   if (isSnoozing(after))
     return found.snooze?.count === after.snooze?.count && found.snooze?.atMs === after.snooze?.atMs;
   const written = found.history.at(after.attempt - 1);
@@ -259,7 +248,7 @@ export function isSameEnd(found: Execution, after: Execution): boolean {
   );
 }
 
-export function lastOutcome(after: Execution): AttemptOutcome {
+export function lastOutcome(after: RunRecord): AttemptOutcome {
   const last = after.history.at(-1);
   assert(last !== undefined, `${after.executionId} was reported without an attempt`);
   return last.outcome;

@@ -1,6 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import { LIMITS } from '../limits.js';
-import type { Execution } from './records.js';
+import type { RunRecord } from './records.js';
 
 /*
  * A snooze lets a handler postpone its run without using up an attempt. The run restarts later with the same attempt
@@ -8,11 +8,11 @@ import type { Execution } from './records.js';
  */
 
 /** Puts a running attempt back to PENDING, to run again in `delayMs`. */
-export function snoozed(execution: Execution, atMs: number, delayMs: number): Execution {
-  const { executionId, state, attempt, versions, snooze } = execution;
+export function snoozed(run: RunRecord, atMs: number, delayMs: number): RunRecord {
+  const { executionId, state, attempt, versions, snooze } = run;
   assert(state === 'RUNNING', `${executionId} cannot snooze while it is ${state}`);
   return {
-    ...execution,
+    ...run,
     state: 'PENDING',
     attempt: attempt - 1,
     claim: null,
@@ -22,11 +22,11 @@ export function snoozed(execution: Execution, atMs: number, delayMs: number): Ex
   };
 }
 
-export function isSnoozing({ state, attempt, snooze }: Execution): boolean {
+export function isSnoozing({ state, attempt, snooze }: RunRecord): boolean {
   return state === 'PENDING' && snooze?.attempt === attempt + 1;
 }
 
 /** Adds the snooze count to an event. Together with the attempt number, it identifies one start of a run. */
-export function withSnoozes<Fields extends object>(fields: Fields, { snooze }: Execution): Fields {
+export function withSnoozes<Fields extends object>(fields: Fields, { snooze }: RunRecord): Fields {
   return snooze === undefined ? fields : { ...fields, snoozes: snooze.count };
 }

@@ -1,8 +1,8 @@
 import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
-import { foundIn, readExecution } from './operations.js';
+import { foundIn, readRun } from './operations.js';
 import { decodePlaced, placeIn } from './places.js';
-import type { Execution } from '../model/execution/records.js';
-import { executionIn } from './stored-execution.js';
+import type { RunRecord } from '../model/run/records.js';
+import { runIn } from './stored-run.js';
 
 /** The maximum number of lookups for one run. Several may be needed, because a run can change keys between reads. */
 export const LOOKUPS_MAX = 10;
@@ -14,23 +14,22 @@ export interface Found {
   readonly open: KeyValue | undefined;
   readonly done: KeyValue | undefined;
   readonly placed: KeyValue | undefined;
-  readonly execution: Execution | undefined;
+  readonly execution: RunRecord | undefined;
   /** Set if the run has moved to a different key from the one that was read. */
   readonly movedTo: string | undefined;
 }
 
 /** Builds the reads that look up a run by id. If `place` is given, that key is read too. */
-export function lookupOperations(executionId: string, place?: string): readonly Operation[] {
-  return [...readExecution(executionId), ...(place === undefined ? [] : [{ kind: 'get', key: place } as const])];
+export function lookupOperations(runId: string, place?: string): readonly Operation[] {
+  return [...readRun(runId), ...(place === undefined ? [] : [{ kind: 'get', key: place } as const])];
 }
 
 /** Interprets the results of a lookup. A run that has both an `open/` and a `done/` entry counts as finished. */
-export function findExecution(results: readonly OperationResult[]): Found {
+export function findRun(results: readonly OperationResult[]): Found {
   const [open, done, atPlace] = results.map(foundIn);
   const place = open === undefined || done !== undefined ? undefined : placeIn(open);
   const placed = place === undefined ? undefined : atPlace;
   const underId = done ?? open;
-  const execution =
-    placed === undefined ? underId && executionIn(underId)?.value : decodePlaced(placed)?.value.execution;
+  const execution = placed === undefined ? underId && runIn(underId)?.value : decodePlaced(placed)?.value.execution;
   return { open, done, placed, execution, movedTo: placed?.modRevision === open?.modRevision ? undefined : place };
 }

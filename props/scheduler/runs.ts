@@ -83,7 +83,7 @@ function describe({ state, attempt, revision }: ExecutionChanged): string {
 }
 
 /** A run reaches a terminal state only once. */
-export function executionEndsOnce(): Monitor {
+export function runEndsOnce(): Monitor {
   const ends = new Map<string, ExecutionChanged>();
   return watching(['execution-changed'], (fact) => {
     if (!isTerminal(fact.state) || isKeyAlone(fact)) return undefined;
@@ -133,9 +133,9 @@ interface ClaimSeen {
   readonly node: string;
 }
 
-function claimedTwice(executionId: string, first: ClaimSeen, second: ClaimSeen): string {
+function claimedTwice(runId: string, first: ClaimSeen, second: ClaimSeen): string {
   const describeClaim = ({ node, attempt, token }: ClaimSeen): string => `${node} (attempt ${attempt}, token ${token})`;
-  return `${executionId} was claimed by ${describeClaim(first)} and by ${describeClaim(second)}`;
+  return `${runId} was claimed by ${describeClaim(first)} and by ${describeClaim(second)}`;
 }
 
 /**

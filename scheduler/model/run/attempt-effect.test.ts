@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { flowOf } from '../../../service/node/driven-run.fixture.js';
-import { execution } from '../../single-node.fixture.js';
+import { exampleRun } from '../../single-node.fixture.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 import type { WorkInput } from '../executors/work.js';
 import { GIVEN_BACK, mayHaveHappened, wasGivenBack, withEffect } from './attempt-effect.js';
@@ -41,7 +41,7 @@ test("the executor's report is preserved for any error message", () => {
   fc.assert(
     fc.property(details, fc.boolean(), (parts, isUncertain) => {
       const history = [attemptOf('failed', parts.join(''))];
-      const step = { ...execution('a=1', 'FAILED', 1), canBeUndone: true, history };
+      const step = { ...exampleRun('a=1', 'FAILED', 1), canBeUndone: true, history };
       const stored = withEffect(step, isUncertain).history[0]!;
       expect([mayHaveHappened(stored), 'mayHaveHappened' in stored]).toEqual([isUncertain, true]);
     }),

@@ -1,4 +1,4 @@
-import type { Execution } from './records.js';
+import type { RunRecord } from './records.js';
 import { isSnoozing } from './snooze.js';
 
 /**
@@ -9,7 +9,7 @@ import { isSnoozing } from './snooze.js';
 const HAND_OVERS_MAX = 100;
 
 /** A durable run loses no work with its worker, so its lost attempts count as hand-overs. */
-function handOversOf({ history, task }: Execution): number {
+function handOversOf({ history, task }: RunRecord): number {
   const free = history.filter(
     ({ outcome }) => outcome === 'handed-over' || (outcome === 'lost' && task.durable === true),
   );
@@ -17,32 +17,32 @@ function handOversOf({ history, task }: Execution): number {
 }
 
 /** The number of attempts that count against `maxAttempts`, including a running one. */
-export function attemptsSpent(execution: Execution): number {
-  return execution.attempt - handOversOf(execution);
+export function attemptsSpent(run: RunRecord): number {
+  return run.attempt - handOversOf(run);
 }
 
-export function hasHandOversLeft(execution: Execution): boolean {
-  return handOversOf(execution) < HAND_OVERS_MAX;
+export function hasHandOversLeft(run: RunRecord): boolean {
+  return handOversOf(run) < HAND_OVERS_MAX;
 }
 
 /**
  * Whether an attempt interrupted by a worker shutdown is exempt from `maxAttempts`. If not, it fails as `handed-over`.
  */
-export function isHandOverFree(execution: Execution): boolean {
-  const { maxAttempts, never } = execution.task.retry;
+export function isHandOverFree(run: RunRecord): boolean {
+  const { maxAttempts, never } = run.task.retry;
   // `maxAttempts: 1` means that the task must never start twice.
-  return maxAttempts > 1 && hasHandOversLeft(execution) && never?.includes('handed-over') !== true;
+  return maxAttempts > 1 && hasHandOversLeft(run) && never?.includes('handed-over') !== true;
 }
 
 /** Whether a waiting run's next attempt is a retry. A restart after a shutdown or a handler's snooze is not. */
-export function awaitsRetry(execution: Execution): boolean {
-  const { attempt, history } = execution;
-  if (isSnoozing(execution)) return execution.lastStep === 'failed';
+export function awaitsRetry(run: RunRecord): boolean {
+  const { attempt, history } = run;
+  if (isSnoozing(run)) return run.lastStep === 'failed';
   return attempt > 0 && history.at(-1)?.outcome !== 'handed-over';
 }
 
 /** Adds `handOvers` to an event: the number of attempts that were requeued without counting against `maxAttempts`. */
-export function withHandOvers<Fields extends object>(fields: Fields, execution: Execution): Fields {
-  const handOvers = handOversOf(execution);
+export function withHandOvers<Fields extends object>(fields: Fields, run: RunRecord): Fields {
+  const handOvers = handOversOf(run);
   return handOvers === 0 ? fields : { ...fields, handOvers };
 }

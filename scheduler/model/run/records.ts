@@ -38,8 +38,8 @@ export const progressType = t.object({
 export type Progress = Infer<typeof progressType>;
 
 export const EXECUTION_STATES = ['PENDING', 'RUNNING', 'SUCCEEDED', 'FAILED', 'CANCELLED'] as const;
-export const executionStateType = t.oneOf(...EXECUTION_STATES);
-export type ExecutionState = (typeof EXECUTION_STATES)[number];
+export const runStateType = t.oneOf(...EXECUTION_STATES);
+export type RunState = (typeof EXECUTION_STATES)[number];
 
 /**
  * The worker that holds the running attempt. `session` changes whenever the worker restarts, so a worker can recognise
@@ -94,7 +94,7 @@ export const contextFields = {
 };
 
 /** One run of a task, with all its attempts. Times are epoch milliseconds, by the clock of the node that wrote them. */
-export const executionType = t.object({
+export const runRecordType = t.object({
   executionId: t.string,
   /** The definition at the time the run was created. Later changes to the task do not affect it. */
   task: taskDefinitionType,
@@ -102,7 +102,7 @@ export const executionType = t.object({
   generation: t.int,
   /** The scheduled time of the tick that created the run, or 0 for a submitted run. */
   nominalMs: t.int,
-  state: executionStateType,
+  state: runStateType,
   createdMs: t.int,
   /** The earliest time at which the next attempt can start. */
   notBeforeMs: t.int,
@@ -173,12 +173,12 @@ export const executionType = t.object({
   /** For a receipt, which has no history: why the run or its compensation failed. */
   reason: t.optional(t.string),
 });
-export type Execution = Infer<typeof executionType>;
+export type RunRecord = Infer<typeof runRecordType>;
 
 /** Sets fields on the run's last finished attempt. The packed encoding stores optional fields automatically. */
-export function withLastAttempt(execution: Execution, fields: Partial<Attempt>): Execution {
-  const { history } = execution;
-  return { ...execution, history: history.with(-1, { ...history.at(-1)!, ...fields }) };
+export function withLastAttempt(run: RunRecord, fields: Partial<Attempt>): RunRecord {
+  const { history } = run;
+  return { ...run, history: history.with(-1, { ...history.at(-1)!, ...fields }) };
 }
 
 export const tickOutcomeType = t.oneOf('ran', 'skipped-overlap', 'skipped-misfire', 'coalesced', 'superseded');
@@ -237,7 +237,7 @@ export const cursorType = t.object({
 export type Cursor = Infer<typeof cursorType>;
 
 const successFields = { executionId: t.string, endedMs: t.int };
-export const scheduleResultType = t.object({ ...successFields, state: executionStateType, reason: t.string });
+export const scheduleResultType = t.object({ ...successFields, state: runStateType, reason: t.string });
 
 export const scheduleResultsFields = {
   /** The schedule's run that ended last. Runs that were cancelled before they started do not count. */

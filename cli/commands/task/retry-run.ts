@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import type { Execution, TaskDefinition } from '../../../scheduler/index.js';
+import type { TaskDefinition } from '../../../scheduler/index.js';
+import type { RunRecord } from '../../../scheduler/model/index.js';
 import { ControlError } from '../../../service/control/control-client.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { TaskFlags } from '../../client/flags.js';
@@ -18,7 +19,7 @@ export interface RetryFlags extends TaskFlags {
 }
 
 /** Returns the exit code. */
-export async function retryExecution(runId: string, { with: file, input, ...flags }: RetryFlags): Promise<number> {
+export async function retryRun(runId: string, { with: file, input, ...flags }: RetryFlags): Promise<number> {
   const corrected = file === undefined ? {} : { task: taskInFile('--with', file, runId) };
   const changed = input === undefined ? {} : { input: jsonOption('--input', input) };
   return withNode(flags, async (client, output) => {
@@ -60,7 +61,7 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
   });
 }
 
-async function fetchEarlierRetry(client: NodeClient, executionId: string): Promise<Execution | null> {
+async function fetchEarlierRetry(client: NodeClient, executionId: string): Promise<RunRecord | null> {
   try {
     const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
     return execution && (await fetchRetry(client, execution));
@@ -76,8 +77,8 @@ async function fetchKeptSteps(
   executionId: string,
   corrected: TaskDefinition,
 ): Promise<readonly string[]> {
-  const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
+  const { execution: run } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
   // Retrying a workflow whose compensation failed only resumes the compensation. No step is rerun in that case, so
   // there is no need to warn about changed steps.
-  return execution === null || execution.undo?.state === 'UNDO_FAILED' ? [] : keptDespiteChanges(execution, corrected);
+  return run === null || run.undo?.state === 'UNDO_FAILED' ? [] : keptDespiteChanges(run, corrected);
 }

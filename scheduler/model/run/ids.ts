@@ -4,33 +4,33 @@ import { LIMITS } from '../limits.js';
  * Run ids are derived, never random, so creating the same run twice hits the same key. The separators (`@`, `=`, `~`,
  * `+`) cannot occur in task ids, so different kinds of id never collide.
  */
-export function tickExecutionId(taskId: string, nominalMs: number, generation: number): string {
+export function tickRunId(taskId: string, nominalMs: number, generation: number): string {
   return `${taskId}@${nominalMs}.${generation}`;
 }
 
 /** The scheduled time of the tick that created a run. Undefined for a submitted run. */
-export function tickMsOf(executionId: string): number | undefined {
-  const [, nominalMs] = /@(\d+)\.\d+$/.exec(executionId) ?? [];
+export function tickMsOf(runId: string): number | undefined {
+  const [, nominalMs] = /@(\d+)\.\d+$/.exec(runId) ?? [];
   return nominalMs === undefined ? undefined : Number(nominalMs);
 }
 
 /** The generation (definition version) of a run's schedule. Undefined for a submitted run or a workflow step. */
-export function tickGenerationOf(executionId: string): number | undefined {
-  const [, generation] = /^[^=~@]+@\d+\.(\d+)$/.exec(executionId) ?? [];
+export function tickGenerationOf(runId: string): number | undefined {
+  const [, generation] = /^[^=~@]+@\d+\.(\d+)$/.exec(runId) ?? [];
   return generation === undefined ? undefined : Number(generation);
 }
 
-export function submittedExecutionId(taskId: string, submissionId: string): string {
+export function submittedRunId(taskId: string, submissionId: string): string {
   return `${taskId}=${submissionId}`;
 }
 
-export function dedupedExecutionId(taskId: string, dedupeKey: string): string {
+export function dedupedRunId(taskId: string, dedupeKey: string): string {
   return `${taskId}~${dedupeKey}`;
 }
 
 /** The task id in any kind of run id. */
-export function taskIdOf(executionId: string): string {
-  const [taskId = ''] = executionId.split(/[=@~]/, 1);
+export function taskIdOf(runId: string): string {
+  const [taskId = ''] = runId.split(/[=@~]/, 1);
   return taskId;
 }
 
@@ -52,7 +52,7 @@ export function isUndoId(id: string): boolean {
   return id.endsWith(UNDO);
 }
 
-export function stepExecutionId(runId: string, stepId: string): string {
+export function stepRunId(runId: string, stepId: string): string {
   return `${runId}+${stepId}`;
 }
 
@@ -61,9 +61,9 @@ export function stepTaskId(taskId: string, stepId: string): string {
 }
 
 /** For a step, the id of its workflow run. Any other id is returned unchanged. */
-export function runIdOf(executionId: string): string {
-  const end = executionId.indexOf('+');
-  return end < 0 ? executionId : executionId.slice(0, end);
+export function rootRunIdOf(runId: string): string {
+  const end = runId.indexOf('+');
+  return end < 0 ? runId : runId.slice(0, end);
 }
 
 const DECLARED_PREFIX = 'definition-';
