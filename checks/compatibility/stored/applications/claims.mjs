@@ -33,6 +33,7 @@ async function submit(submissionId, tasks) {
   const args = ['task', 'submit', 'submitted.yaml', '--submission-id', submissionId, '--config', 'n1.yaml', '--json'];
   return JSON.parse(await until('an accepted submission', () => printed(args)));
 }
+const gatedCount = () => calls('calls.jsonl').filter(({ name }) => name === 'gated').length;
 const byTask = ({ runs }) => Object.fromEntries(Object.values(runs).map((run) => [run.task, run]));
 
 async function make() {
@@ -62,7 +63,7 @@ async function make() {
   const resting = Object.fromEntries(Object.entries(states).map(([id, state]) => [id, { state }]));
   resting.retrying = { state: 'PENDING', history: [{ outcome: 'failed' }] };
   for (const node of names) await same(`the runs at ${node}`, resting, async () => byTask(await list(node)));
-  await until('two attempts', () => calls('calls.jsonl').filter(({ name }) => name === 'gated').length >= 2);
+  await until('two attempts', () => gatedCount() >= 2);
   writeJson('saved', await list());
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
   renameSync('calls.jsonl', 'calls-before.jsonl');
@@ -78,6 +79,11 @@ async function open() {
   }
   for (const time of ['11:00', '12:00']) runs[`hourly@${at(time)}.1`] = { state: 'SUCCEEDED', result: 'tick' };
   writeFileSync('gate', '');
+  // The old leases must expire first. Polling this file costs less than polling with the command line.
+  await until('two new attempts', () => {
+    for (const node of nodes) node.requireAlive();
+    return gatedCount() >= 2;
+  });
   for (const node of names) await same(`the runs and schedules at ${node}`, { ...saved, runs }, () => list(node));
 
   const ended = byTask(await list());
