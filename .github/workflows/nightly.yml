@@ -23,6 +23,10 @@ jobs:
           - npm run test:long
           - node dist/cli/main.js mutants --regressions
           - node dist/cli/main.js mutants --simulator
+          - npm run demo -- upgrade 8316008f
+          - npm run demo -- upgrade 8316008f --coordinator etcd
+          - npm run demo -- upgrade 0a1b1c1d
+          - npm run demo -- upgrade 0a1b1c1d --coordinator etcd
     steps:
       - uses: actions/checkout@v5
         with:

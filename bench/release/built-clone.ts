@@ -15,9 +15,7 @@ export function builtClone(name: string, log: (what: string) => void): string {
   const parse = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`];
   const parsed = spawnSync('git', parse, { cwd: THIS_BUILD, encoding: 'utf8' });
   if (parsed.status !== 0) {
-    throw new Error(
-      `--against: "${name}" is neither a commit nor a folder with ${MAIN}; fetch that commit, or build that clone`,
-    );
+    throw new Error(`"${name}" is neither a commit nor a folder with ${MAIN}; fetch that commit, or build that clone`);
   }
   const commit = parsed.stdout.trim();
   const folder = join(THIS_BUILD, 'orrery-out/releases', commit);

@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Option } from 'commander';
+import { builtClone } from '../../../bench/release/built-clone.js';
 import { MAIN } from '../../../props/trials/cluster/process-group.js';
 import type { Trial } from '../../../props/trials/cluster/trial.js';
 import { TrialFailure, until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
@@ -30,13 +31,14 @@ const WAITING_MIN = 20;
 
 const command = drillCommand('upgrade')
   .description('Upgrades three nodes and two remote workers under load, and rolls a node back on the way.')
-  .argument('<clone>', 'a built clone of the release to upgrade from, 0.4.0 or later', mainOf)
+  .argument('<release>', 'a built clone or the commit of the release to upgrade from, 0.4.0 or later')
   .addOption(
     new Option('--coordinator <name>', 'the coordinator that the nodes use').choices(['raft', 'etcd']).default('raft'),
   )
   .option('--rate <n>', 'tasks per second for the remote workers', wholeNumber(1, 1000), 10)
   .parse();
-const [from] = command.processedArgs as [string];
+const [release] = command.processedArgs as [string];
+const from = mainOf(builtClone(release, console.log));
 const { coordinator, rate } = command.opts<{ readonly coordinator: 'raft' | 'etcd'; readonly rate: number }>();
 const { NEWEST_VERSION: fromVersion } = (await import(
   pathToFileURL(join(from, '../../scheduler/model/index.js')).href
