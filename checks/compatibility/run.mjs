@@ -15,7 +15,8 @@ import { buildReleasedClient } from './support/released-client.mjs';
 import { clockAt } from './support/time-travel.mjs';
 import { Skipped, Workspace } from './support/workspace.mjs';
 
-const CONCURRENCY = 2;
+/** Many checks spend seconds waiting for an election or an old lease, so two cores can serve three. */
+const CONCURRENCY = 3;
 const PROGRAM_FOLDERS = ['package', 'simulator', 'scheduler'];
 /** Such a program runs once with each argument, and must print the same each time. */
 const VARIANTS = { 'programs/scheduler/tour': ['embedded', 'remote', 'released'] };
