@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
 import { createCalendar } from '../runtime/node/calendar.js';
 import type { RaftParameters } from '../protocols/raft/index.js';
 import { tryConnectivity, type Timing } from '../props/raft/connectivity-trial.js';
 import { CONNECTIVITY_CASES, type ConnectivityCase } from '../props/raft/partial-connectivity.js';
+import { flag, parseFlags } from './flags.js';
 import { quantile } from './papers/statistics.js';
 
 /** The output of `npm run bench -- connectivity --json`, shown in docs/reference/partial-connectivity.md. */
@@ -54,38 +54,29 @@ const PROTECTIONS: Readonly<Record<string, Partial<RaftParameters>>> = {
 
 const calendar = createCalendar();
 
-/**
- * `npm run bench -- connectivity` measures how long a five-node group has no working leader. It uses simulated time, so
- * the results do not depend on the machine.
- */
-export function benchConnectivity(args: readonly string[]): void {
-  const { values } = parseArgs({
-    args: [...args],
-    options: { trials: { type: 'string', default: '40' }, json: { type: 'string' } },
-  });
-  const trials = Number(values.trials);
-  if (!Number.isSafeInteger(trials) || trials < 1)
-    throw new Error(`--trials must be a positive integer, got ${values.trials}`);
-  const document: ConnectivityDocument = {
-    version: 1,
-    trials,
-    timing: TIMING,
-    protections: Object.keys(PROTECTIONS),
-    cases: CONNECTIVITY_CASES.map((tried) => {
-      process.stderr.write(`measuring: ${tried.name}\n`);
-      const found = Object.entries(PROTECTIONS).map(
-        ([name, protections]) => [name, measure(tried, protections, trials)] as const,
-      );
-      const { name, describes, expects } = tried;
-      return { name, describes, expects, found: Object.fromEntries(found) };
-    }),
-  };
-  const text = `${JSON.stringify(document, null, 1)}\n`;
-  if (values.json === undefined) process.stdout.write(text);
-  else writeFileSync(values.json, text);
-}
+const { trials, json } = parseFlags('Measures how long a five-node group has no working leader, in simulated time.', {
+  trials: flag.number('the trials of each case', 40, 1, 1e6),
+  json: flag.text('write the results to this file instead of printing them'),
+});
+const document: ConnectivityDocument = {
+  version: 1,
+  trials,
+  timing: TIMING,
+  protections: Object.keys(PROTECTIONS),
+  cases: CONNECTIVITY_CASES.map((tried) => {
+    process.stderr.write(`measuring: ${tried.name}\n`);
+    const found = Object.entries(PROTECTIONS).map(
+      ([name, protections]) => [name, measure(tried, protections)] as const,
+    );
+    const { name, describes, expects } = tried;
+    return { name, describes, expects, found: Object.fromEntries(found) };
+  }),
+};
+const text = `${JSON.stringify(document, null, 1)}\n`;
+if (json === undefined) process.stdout.write(text);
+else writeFileSync(json, text);
 
-function measure(tried: ConnectivityCase, protections: Partial<RaftParameters>, trials: number): Figures {
+function measure(tried: ConnectivityCase, protections: Partial<RaftParameters>): Figures {
   const results = Array.from({ length: trials }, (_, n) =>
     tryConnectivity(tried, TIMING, protections, n + 1, calendar),
   );

@@ -2,8 +2,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs, promisify } from 'node:util';
-import Table from 'cli-table3';
+import { promisify } from 'node:util';
 import {
   comparisonType,
   describeOutcome,
@@ -16,55 +15,18 @@ import { findProjectRoot } from '../props/mutation/project-root.js';
 import { ScratchBuild } from '../props/mutation/scratch-build.js';
 import { findStrategy, isSeedStrategy } from '../sim/exploration/index.js';
 import type { StrategyOutcome } from './exploration-run.js';
+import { flag, parseFlags } from './flags.js';
+import { printTable } from './tables.js';
 
 const run = promisify(execFile);
 /** The exhaustive strategy is left out, because the built-in scenarios are too large for it. */
 const STRATEGIES = ['swarm', 'portfolio', 'pct', 'coverage', 'random'];
-const BUDGET_S = '60';
 /**
  * A search has a budget of CPU time, but on a shared machine it takes longer in wall time. The search process is killed
  * once its wall time exceeds this multiple of the budget, plus `GRACE_MS`.
  */
 const WALL_TIMES_CPU = 30;
 const GRACE_MS = 120_000;
-
-/**
- * `npm run bench -- exploration` runs each search strategy against each deliberately injected bug, with a budget of CPU
- * seconds on one core. The `--json` file is read at the start and saved after every search. A bug that was found is not
- * searched for again. A bug that was missed is searched for again only if the budget has grown.
- */
-export async function benchExploration(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      budget: { type: 'string', default: BUDGET_S },
-      only: { type: 'string', multiple: true },
-      strategy: { type: 'string', multiple: true, default: STRATEGIES },
-      json: { type: 'string' },
-    },
-  });
-  const budgetMs = Number(values.budget) * 1000;
-  if (!(budgetMs > 0))
-    throw new Error(`--budget must be a positive number of seconds per bug and strategy, got ${values.budget}`);
-  const unknown = values.strategy.find((name) => findStrategy(name) === undefined);
-  if (unknown !== undefined) throw new Error(`unknown --strategy ${unknown}; use one of ${STRATEGIES.join(', ')}`);
-  const root = findProjectRoot('bench exploration');
-  const { only, json } = values;
-  const corpus = readCorpus(corpusFilesUnder(root));
-  const results = new Results(corpus, json);
-  // `--only` matches part of a bug's name, or a whole scenario name.
-  const isAsked = ({ name, scenario }: PlantedBug): boolean =>
-    only === undefined || only.some((part) => name.includes(part) || scenario === part);
-  const scratch = new ScratchBuild(root);
-  try {
-    for (const strategy of values.strategy) {
-      for (const bug of corpus.filter(isAsked)) await search(scratch, results, bug, strategy, budgetMs);
-    }
-  } finally {
-    scratch.remove();
-  }
-  printComparison(results.comparison());
-}
 
 /** The results so far, saved to a file after each search. */
 class Results {
@@ -143,9 +105,8 @@ async function searchFurther(
   const done = name !== undefined && isSeedStrategy(name) ? before : undefined;
   const { runs = 0, cpuMs = 0 } = done ?? {};
   const child = join(scratch.root, 'dist/bench/exploration-run.js');
-  const wanted = ['--scenario', scenario, '--strategy', strategy, '--expects', expects];
-  const limits = ['--budget-ms', String(Math.max(1, budgetMs - cpuMs)), '--first-seed', String(runs + 1)];
-  const { stdout } = await run(process.execPath, [child, ...wanted, ...limits], {
+  const args = [scenario, strategy, expects, String(Math.max(1, budgetMs - cpuMs)), String(runs + 1)];
+  const { stdout } = await run(process.execPath, [child, ...args], {
     timeout: budgetMs * WALL_TIMES_CPU + GRACE_MS,
     encoding: 'utf8',
   });
@@ -153,16 +114,40 @@ async function searchFurther(
   return { ...outcome, runs: runs + outcome.runs, cpuMs: cpuMs + outcome.cpuMs };
 }
 
-function printComparison(comparison: ExplorationComparison): void {
-  const { strategies, bugs } = comparison;
-  const table = new Table({ head: ['bug', 'scenario', ...strategies], style: { head: [], border: [] } });
-  for (const { bug, scenario, outcomes } of bugs) {
-    table.push([bug, scenario, ...strategies.map((strategy) => describeOutcome(outcomes[strategy]))]);
+const HELP = `Runs each search strategy against each planted bug, with a budget of CPU seconds on one core. It takes an
+hour or more. The --json file is read at the start and saved after every search. A bug that was found is not searched for
+again. A bug that was missed is searched for again only if the budget has grown.`;
+
+const flags = parseFlags(HELP, {
+  budget: flag.number('the seconds for each bug and strategy', 60, 1, 1e6),
+  only: flag.repeated("part of a bug's name, or a whole scenario name"),
+  strategy: flag.someOf('the strategies', STRATEGIES),
+  json: flag.text('the file of the results'),
+});
+const root = findProjectRoot('bench exploration');
+const corpus = readCorpus(corpusFilesUnder(root));
+const results = new Results(corpus, flags.json);
+const isAsked = ({ name, scenario }: PlantedBug): boolean =>
+  flags.only?.some((part) => name.includes(part) || scenario === part) ?? true;
+const scratch = new ScratchBuild(root);
+try {
+  for (const strategy of flags.strategy) {
+    for (const bug of corpus.filter(isAsked)) await search(scratch, results, bug, strategy, 1000 * flags.budget);
   }
-  console.log('Runs and CPU seconds until each bug was found. A dash means that it was not found.');
-  console.log(table.toString());
-  const [head = [], ...rows] = describeStrategies(comparison);
-  const summary = new Table({ head: [...head], style: { head: [], border: [] } });
-  for (const row of rows) summary.push([...row]);
-  console.log(summary.toString());
+} finally {
+  scratch.remove();
 }
+
+const comparison = results.comparison();
+const { strategies, bugs } = comparison;
+console.log('Runs and CPU seconds until each bug was found. A dash means that it was not found.');
+printTable(
+  ['bug', 'scenario', ...strategies],
+  bugs.map(({ bug, scenario, outcomes }) => [
+    bug,
+    scenario,
+    ...strategies.map((one) => describeOutcome(outcomes[one])),
+  ]),
+);
+const [heads = [], ...rows] = describeStrategies(comparison);
+printTable(heads, rows);

@@ -26,10 +26,9 @@ export function runOnce(scenario: Scenario, seed: number, params?: Plain): RunRe
   );
 }
 
-/** Times one run. */
-export function measureRun(scenario: Scenario, seed: number, params?: Plain): Measured {
+export function measureRun(scenario: Scenario, seed: number): Measured {
   const startedMs = performance.now();
-  const { steps, simulatedMs } = runOnce(scenario, seed, params);
+  const { steps, simulatedMs } = runOnce(scenario, seed);
   return { runs: 1, steps, simulatedMs, wallMs: performance.now() - startedMs };
 }
 

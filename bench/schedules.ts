@@ -1,25 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
-import { processOutput, renderTable } from '../terminal/output.js';
 import { readJournal } from '../runtime/node/index.js';
 import { Scheduler } from '../tasks/index.js';
 import { submitAll } from '../tasks/submit-all.js';
-import { parseFlags, wholeNumbers } from './flags.js';
+import { flag, parseFlags } from './flags.js';
+import { printRows } from './tables.js';
+import { inTemporaryFolder } from './temporary-folder.js';
 
-const HELP = `Measures the worst case for schedules: one node with many schedules that are all due in the same second.
-
-  --schedules N,N,...  numbers of schedules (10000,100000)
-  --json               print one JSON document`;
-
-const { values } = parseFlags({
-  options: {
-    schedules: { type: 'string', default: '10000,100000' },
-    json: { type: 'boolean', default: false },
-    help: { type: 'boolean', short: 'h', default: false },
-  },
+const flags = parseFlags('Measures one node with many schedules that are all due in the same second.', {
+  schedules: flag.numbers('numbers of schedules', [10_000, 100_000], 1, 1_000_000),
+  json: flag.on('print one JSON document'),
 });
 
 /**
@@ -94,7 +84,7 @@ function lossesIn(folder: string): number {
 
 function print(all: readonly Figures[]): void {
   const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
-  const columns: Readonly<Record<string, (figures: Figures) => string>> = {
+  printRows(all, {
     schedules: ({ schedules }) => schedules.toLocaleString('en'),
     'registered s': ({ registeredMs }) => seconds(registeredMs),
     ran: ({ ran }) => ran.toLocaleString('en'),
@@ -103,26 +93,10 @@ function print(all: readonly Figures[]): void {
     'loop delay ms': ({ loopDelayMs }) => loopDelayMs.map((ms) => ms.toFixed(0)).join(' / '),
     losses: ({ losses }) => String(losses),
     MB: ({ memoryBytes }) => (memoryBytes / 1e6).toFixed(0),
-  };
-  const heads = Object.keys(columns);
-  const rows = all.map((figures) => Object.values(columns).map((cell) => cell(figures)));
-  const output = processOutput();
-  output.print(renderTable(output, heads, rows, [...heads.keys()]));
+  });
 }
 
-async function main(): Promise<void> {
-  if (values.help) return console.log(HELP);
-  const all: Figures[] = [];
-  for (const schedules of wholeNumbers('schedules', values.schedules, 1, 1_000_000)) {
-    const folder = mkdtempSync(join(tmpdir(), 'orrery-schedules-'));
-    try {
-      all.push(await measure(folder, schedules));
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
-  }
-  if (values.json) console.log(JSON.stringify(all, null, 2));
-  else print(all);
-}
-
-await main();
+const all: Figures[] = [];
+for (const schedules of flags.schedules) all.push(await inTemporaryFolder((folder) => measure(folder, schedules)));
+if (flags.json) console.log(JSON.stringify(all, null, 2));
+else print(all);

@@ -1,15 +1,14 @@
 // Compares `stateMachine` and `raftClient` with the `StateMachine` interface and plain messages below them.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startNode, type RunningNode } from '../runtime/node/index.js';
 import { stateToPlain } from '../runtime/schema/state-image.js';
 import { RecordCodec } from '../runtime/storage/format/record-codec.js';
 import { toGraph } from '../protocols/raft/state-machine/graph.js';
 import { raftClient, raftMember, stateMachine, type AnyStateMachine } from '../protocols/node/raft/index.js';
-import { processOutput, renderTable } from '../terminal/output.js';
 import { freePort } from '../test-support/free-port.js';
 import { median, medianRatio } from './medians.js';
+import { printTable } from './tables.js';
+import { inTemporaryFolder } from './temporary-folder.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 const ROUNDS = 3;
@@ -45,8 +44,7 @@ const byMessage: Call = (node) => async (n) => {
 };
 
 /** Runs three members in this process, and spreads the callers over them. */
-async function commandsPerSecond(machine: AnyStateMachine, call: Call): Promise<number> {
-  const folder = mkdtempSync(join(tmpdir(), 'orrery-state-machine-'));
+async function commandsPerSecond(folder: string, machine: AnyStateMachine, call: Call): Promise<number> {
   const addresses = await Promise.all(
     MEMBERS.map(async (id) => [id, { host: '127.0.0.1', port: await freePort() }] as const),
   );
@@ -70,7 +68,6 @@ async function commandsPerSecond(machine: AnyStateMachine, call: Call): Promise<
     return (1000 * COMMANDS) / (performance.now() - startMs);
   } finally {
     await Promise.all(nodes.map((node) => node.stop()));
-    rmSync(folder, { recursive: true });
   }
 }
 
@@ -83,7 +80,6 @@ function encodingMs(entries: number, imageOf: typeof stateToPlain): number {
 }
 
 const graphOf: typeof stateToPlain = (state) => toGraph(state, 'state');
-const output = processOutput();
 const rows: string[][] = [];
 
 async function compare(name: string, ...sides: (() => number | Promise<number>)[]): Promise<void> {
@@ -98,8 +94,8 @@ async function compare(name: string, ...sides: (() => number | Promise<number>)[
 
 await compare(
   'commands per second',
-  () => commandsPerSecond(typed, byClient),
-  () => commandsPerSecond(plain, byMessage),
+  () => inTemporaryFolder((folder) => commandsPerSecond(folder, typed, byClient)),
+  () => inTemporaryFolder((folder) => commandsPerSecond(folder, plain, byMessage)),
 );
 for (const entries of [100_000, 1_000_000])
   await compare(
@@ -107,4 +103,4 @@ for (const entries of [100_000, 1_000_000])
     () => encodingMs(entries, graphOf),
     () => encodingMs(entries, stateToPlain),
   );
-output.print(renderTable(output, ['', 'stateMachine', 'StateMachine', 'ratio'], rows));
+printTable(['', 'stateMachine', 'StateMachine', 'ratio'], rows);

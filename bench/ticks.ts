@@ -1,8 +1,9 @@
 // `npm run bench -- ticks` compares how fast Orrery's calendar and the croner library compute a schedule's next firing
 // time. The two implementations alternate in one process, so their ratio is valid even on a busy machine.
 import { Cron } from 'croner';
-import { processOutput, renderTable } from '../terminal/output.js';
 import { createCalendar } from '../runtime/node/calendar.js';
+import { median } from './medians.js';
+import { printTable } from './tables.js';
 
 const FROM_MS = Date.UTC(2026, 0, 1);
 const UNTIL_MS = Date.UTC(2036, 0, 1);
@@ -33,11 +34,6 @@ function speedOf(next: Next): number {
   return (ticks * 1000) / (performance.now() - startedAtMs);
 }
 
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
-}
-
-const output = processOutput();
 const rows = SCHEDULES.map(([expression, timeZone]) => {
   const croner = new Cron(expression, { timezone: timeZone, paused: true });
   const ours: number[] = [];
@@ -47,8 +43,8 @@ const rows = SCHEDULES.map(([expression, timeZone]) => {
     ours.push(speedOf((afterMs) => calendar.nextTick(expression, timeZone, afterMs)));
     others.push(speedOf((afterMs) => croner.nextRun(new Date(afterMs))?.getTime()));
   }
-  const [here, there] = [median(ours), median(others)];
+  const [here, there] = [median(ours)!, median(others)!];
   const figures = [here, there].map((ticks) => Math.round(ticks).toLocaleString('en-GB'));
   return [`${expression} ${timeZone}`, ...figures, `${(here / there).toFixed(1)} ×`];
 });
-output.print(renderTable(output, ['SCHEDULE', 'TICKS/S', 'CRONER', 'RATIO'], rows, [1, 2, 3]));
+printTable(['SCHEDULE', 'TICKS/S', 'CRONER', 'RATIO'], rows);

@@ -3,6 +3,7 @@
 import { checkTransactions, WORKLOADS } from '../sim/checkers/transactions/index.js';
 import { simulateTransactions } from '../sim/checkers/transactions/simulated-store.fixture.js';
 import { wholeNumbers } from './generated-history.js';
+import { usedCpuMs } from './usage.js';
 
 /** What the process writes to its standard output. */
 export interface TransactionRun {
@@ -27,12 +28,12 @@ const { operations, failed } = simulateTransactions({
   abortedEvery: 50,
   draw: wholeNumbers(),
 });
-const before = process.cpuUsage();
+const beforeMs = usedCpuMs();
 const { verdict, openOperations } = checkTransactions(workload, operations, { failed });
-const { user, system } = process.cpuUsage(before);
+const cpuMs = usedCpuMs() - beforeMs;
 if (verdict !== 'legal') throw new Error(`a generated history got the wrong verdict: ${verdict}`);
 const run: TransactionRun = {
-  cpuMs: (user + system) / 1000,
+  cpuMs,
   unknown: openOperations,
   peakMegabytes: process.resourceUsage().maxRSS / 1024,
 };

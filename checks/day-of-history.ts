@@ -2,7 +2,8 @@
  * `npm run bench -- history [--hours 24]` simulates one Raft member that runs 100 tasks per second with the default
  * history limits. Exits with 1 if the member falls behind or keeps more history than the limits allow.
  */
-import { formatNumber, processOutput, renderTable } from '../terminal/output.js';
+import { printTable } from '../bench/tables.js';
+import { formatNumber, processOutput } from '../terminal/output.js';
 import { schedulerRaftScenario } from '../props/scenarios/scheduler/basic.js';
 import { factOf } from '../props/scheduler/index.js';
 import { task } from '../props/scheduler/workloads/tasks/default-tasks.js';
@@ -19,7 +20,7 @@ import { KEYS } from '../scheduler/store/index.js';
 import { NEWEST_VERSION } from '../scheduler/model/index.js';
 import type { Monitor } from '../sim/index.js';
 import { RunInProgress } from '../sim/world/run-in-progress.js';
-import { parseFlags, wholeNumbers } from '../bench/flags.js';
+import { flag, parseFlags } from '../bench/flags.js';
 
 const PER_SECOND = 100;
 const HOUR_MS = 3_600_000;
@@ -88,8 +89,9 @@ function simulateHour(run: RunInProgress, fromMs: number): { readonly kept: numb
   return { kept, diskBytes: [...disk.snapshotBytes().values()].reduce((sum, { length }) => sum + length, 0) };
 }
 
-const { values } = parseFlags({ options: { hours: { type: 'string', default: '24' } } });
-const [hours = 0] = wholeNumbers('hours', values.hours, 1, 1000);
+const { hours } = parseFlags('Checks that history stays within its default limits.', {
+  hours: flag.number('the simulated time', 24, 1, 1000),
+});
 const output = processOutput();
 let done = 0;
 const run = startRun(START_MS + hours * HOUR_MS, {
@@ -103,5 +105,4 @@ const rows = Array.from({ length: hours }, (_, hour) => {
   if (kept > KEPT_MAX || done < (0.99 * PER_SECOND * HOUR_MS) / 1000) process.exitCode = 1;
   return [hour + 1, done, kept, Math.round(diskBytes / 1e6)].map((figure) => formatNumber(figure));
 });
-const heads = ['hour', 'tasks done', `most kept (limit ${formatNumber(KEPT_MAX)})`, 'MB on disk'];
-output.print(renderTable(output, heads, rows, [...heads.keys()]));
+printTable(['hour', 'tasks done', `most kept (limit ${formatNumber(KEPT_MAX)})`, 'MB on disk'], rows);

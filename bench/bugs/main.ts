@@ -1,29 +1,25 @@
-// `npm run bench -- bugs` counts the seeds that a hunt needs to find bugs in ordinary code.
 import { pathToFileURL } from 'node:url';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type * as Sim from '../../sim/user-index.js';
-import { processOutput, renderTable } from '../../terminal/output.js';
-import { parseFlags, wholeNumbers } from '../flags.js';
+import { flag, parseFlags } from '../flags.js';
+import { printRows } from '../tables.js';
 import { BUGS, DATABASE_BUGS, scenarioOf, type Bug } from './bugs.js';
 
 const RANGES = 5;
 const RANGE_SEEDS = 100;
 const RANGE_DISTANCE = 1_000;
 
-const { values } = parseFlags({
-  options: {
-    build: { type: 'string', default: '.' },
-    only: { type: 'string', multiple: true },
-    'first-seed': { type: 'string', default: '1' },
-    'fixed-seeds': { type: 'string', default: '300' },
-    databases: { type: 'boolean', default: false },
-    json: { type: 'boolean', default: false },
-  },
+const flags = parseFlags('Counts the seeds that a hunt needs to find bugs in ordinary code.', {
+  build: flag.text('use this built clone'),
+  only: flag.repeated('run only this bug'),
+  firstSeed: flag.number('the start of the first range of seeds', 1, 0, 1e9),
+  fixedSeeds: flag.number('the seeds for each fixed program', 300, 0, 1e6),
+  databases: flag.on('hunt the database bugs instead'),
+  json: flag.on('print one JSON document'),
 });
-const known = values.databases ? DATABASE_BUGS : BUGS;
-const firstSeed = wholeNumbers('first-seed', values['first-seed'], 0, 1e9)[0]!;
-const fixedSeeds = wholeNumbers('fixed-seeds', values['fixed-seeds'], 0, 1e6)[0]!;
-const dist = pathToFileURL(`${values.build}/dist/`);
+const { firstSeed, fixedSeeds } = flags;
+const known = flags.databases ? DATABASE_BUGS : BUGS;
+const dist = pathToFileURL(`${flags.build ?? '.'}/dist/`);
 const { runInlineAsync } = (await import(`${dist.href}sim/user-index.js`)) as typeof Sim;
 const calendar = createCalendar();
 
@@ -51,24 +47,22 @@ async function measure(bug: Bug): Promise<{ name: string; seeds: number[]; doesF
   return { name: bug.name, seeds, doesFixPass };
 }
 
-const bugs = known.filter(({ name }) => values.only?.includes(name) ?? true);
+const bugs = known.filter(({ name }) => flags.only?.includes(name) ?? true);
 if (bugs.length === 0) throw new Error(`--only must be one of ${known.map(({ name }) => name).join(', ')}`);
 const results = [];
 for (const bug of bugs) results.push(await measure(bug));
 const all = results.flatMap(({ seeds }) => seeds);
 const shown = (seeds: number): string => (seeds === Infinity ? `>${RANGE_SEEDS}` : String(seeds));
 const middle = (seeds: readonly number[]): string => shown(seeds.toSorted((a, b) => a - b)[seeds.length >> 1]!);
-if (values.json) console.log(JSON.stringify(results, undefined, 2));
+if (flags.json) console.log(JSON.stringify(results, undefined, 2));
 else {
-  const output = processOutput();
-  const rows = results.map(({ name, seeds, doesFixPass }) => [
-    name,
-    seeds.map(shown).join(' '),
-    middle(seeds),
-    doesFixPass ? 'passes' : 'FAILS',
-  ]);
-  output.print(renderTable(output, ['bug', 'seeds needed', 'median', `fix, ${fixedSeeds} seeds`], rows, [2]));
-  output.print(
+  printRows(results, {
+    bug: ({ name }) => name,
+    'seeds needed': ({ seeds }) => seeds.map(shown).join(' '),
+    median: ({ seeds }) => middle(seeds),
+    [`fix, ${fixedSeeds} seeds`]: ({ doesFixPass }) => (doesFixPass ? 'passes' : 'FAILS'),
+  });
+  console.log(
     `found in ${all.filter(Number.isFinite).length} of ${all.length} hunts; the median is ${middle(all)} seeds`,
   );
 }

@@ -1,16 +1,14 @@
-// `npm run bench -- debugger` measures the debugger in Chromium without a GPU. With `-- --built-in`, it checks each
-// built-in scenario instead. It then checks the size of the debugger file, and the run's fingerprint in the browser.
-// Exits with 1 if a target is missed.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { BUILT_IN_NAMES } from '../../props/built-in-scenarios.js';
-import { formatNumber, processOutput, renderTable } from '../../terminal/output.js';
+import { formatNumber, processOutput } from '../../terminal/output.js';
 import { launchChromium, newPage, openFile, settled } from '../../web/debugger/chromium.fixture.js';
+import { printTable } from '../tables.js';
 import { OPENED, panning, steppingBack } from './in-page.js';
-import { parseFlags } from '../flags.js';
+import { flag, parseFlags } from '../flags.js';
 
 const FRAMES = 120;
 const STEPS = 30;
@@ -22,7 +20,9 @@ const FRAME_RATE_LEAST = 59;
  */
 const ZOOMS = [1, 6, 11, 12, 13, 14, 17];
 
-const { values } = parseFlags({ options: { 'built-in': { type: 'boolean' } } });
+const { builtIn } = parseFlags('Measures the debugger in Chromium without a GPU. Exits with 1 if a target is missed.', {
+  builtIn: flag.on("instead, check the size of each built-in scenario's file, and its fingerprint in the browser"),
+});
 const output = processOutput();
 const browser = await launchChromium();
 const page = await newPage(browser);
@@ -107,8 +107,8 @@ async function measureLongRun(): Promise<void> {
 }
 
 try {
-  await (values['built-in'] === true ? measureBuiltIn() : measureLongRun());
-  output.print(renderTable(output, ['measurement (target)', 'measured', 'CPU ms each', ''], rows, [1, 2]));
+  await (builtIn ? measureBuiltIn() : measureLongRun());
+  printTable(['measurement (target)', 'measured', 'CPU ms each', ''], rows);
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true, force: true });

@@ -1,6 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Scheduler } from '../../tasks/index.js';
 import { median } from '../medians.js';
+import { usedCpuMs } from '../usage.js';
 
 const SUBMISSIONS_PER_CALL = 1_000;
 const RUNS_IN_FLIGHT = 5;
@@ -52,10 +53,9 @@ export async function measureSteps(
     const lane = async (): Promise<void> => {
       for (let n = 0; n < runsPerLane; n++) await (await task.submit(steps)).result();
     };
-    const before = process.cpuUsage();
+    const beforeMs = usedCpuMs();
     await Promise.all(Array.from({ length: RUNS_IN_FLIGHT }, lane));
-    const { user, system } = process.cpuUsage(before);
-    return (user + system) / (RUNS_IN_FLIGHT * runsPerLane * steps);
+    return (1000 * (usedCpuMs() - beforeMs)) / (RUNS_IN_FLIGHT * runsPerLane * steps);
   };
   await stepCpuUs(100, WARM_UP_RUNS);
   const all = lengths.map((): number[] => []);

@@ -1,10 +1,8 @@
-/**
- * `npm run bench -- growth [--hours 168] [--json FILE]` simulates the scheduler on Raft under a steady load and faults.
- * Exits with 1 if any part of the members' state keeps growing.
- */
 import { writeFileSync } from 'node:fs';
-import { formatDuration, formatNumber, processOutput, renderTable } from '../../terminal/output.js';
-import { parseFlags, wholeNumbers } from '../flags.js';
+import { formatDuration, formatNumber, processOutput } from '../../terminal/output.js';
+import { flag, parseFlags } from '../flags.js';
+import { printTable } from '../tables.js';
+import { usedCpuMs } from '../usage.js';
 import { runLong, STRETCH } from './long-run.js';
 import { findGrowth, seriesOf, thirdsOf } from './trend.js';
 
@@ -20,8 +18,10 @@ function plot(sizes: readonly number[]): string {
   return peaks.map((peak) => BARS[Math.round((peak / most) * (BARS.length - 1))]).join('');
 }
 
-const { values } = parseFlags({ options: { hours: { type: 'string', default: '168' }, json: { type: 'string' } } });
-const [hours = 0] = wholeNumbers('hours', values.hours, 2, 1000);
+const { hours, json } = parseFlags('Simulates the scheduler under load and faults. Fails if its state keeps growing.', {
+  hours: flag.number('the simulated time', 168, 2, 1000),
+  json: flag.text('write the samples to this file'),
+});
 const wanted = { forMs: hours * 3_600_000, submitEveryMs: 20_000, kept: 500, samples: 168, faultEverySamples: 2 };
 const output = processOutput();
 output.print(
@@ -30,7 +30,7 @@ output.print(
 );
 const { samples, effects, result } = runLong(wanted, (soFar) => {
   const count = soFar.length;
-  if (values.json !== undefined) writeFileSync(values.json, JSON.stringify(Object.fromEntries(seriesOf(soFar))));
+  if (json !== undefined) writeFileSync(json, JSON.stringify(Object.fromEntries(seriesOf(soFar))));
   const leftMs = (performance.now() / count) * (wanted.samples - count);
   if (count % SAMPLES_PER_BAR === 1) output.note(`sample ${count} of ${wanted.samples}, ETA ${formatDuration(leftMs)}`);
 });
@@ -43,13 +43,10 @@ const rows = shown.map(([name, sizes]) => [
   ...thirdsOf(sizes).map(({ least, most }) => `${formatNumber(least)}..${formatNumber(most)}`),
   growing.includes(name) ? output.colours.red('GROWS') : '',
 ]);
-output.print(
-  renderTable(output, ['what', 'over time', '2nd quarter', '3rd quarter', '4th quarter', ''], rows, [2, 3, 4]),
-);
+printTable(['what', 'over time', '2nd quarter', '3rd quarter', '4th quarter', ''], rows);
 for (const { property, message } of result.violations) output.print(`${property}: ${message}`);
-const { user, system } = process.cpuUsage();
 output.print(
   `${formatNumber(result.steps)} steps, ${formatNumber(effects)} effects, ${result.plan.faults.length} faults, ` +
-    `${formatDuration((user + system) / 1000)} of CPU time: ${growing.length} of ${formatNumber(series.size)} sizes grow`,
+    `${formatDuration(usedCpuMs())} of CPU time: ${growing.length} of ${formatNumber(series.size)} sizes grow`,
 );
 process.exitCode = growing.length === 0 && result.verdict === 'passed' ? 0 : 1;

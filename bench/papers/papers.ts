@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
+import { flag, parseFlags } from '../flags.js';
 import {
   CONFIGURATIONS,
   countFalsePositives,
@@ -46,42 +46,30 @@ const RANGES = [
   [100, 200],
 ] as const;
 
-type Section = 'swim' | 'lifeguard' | 'raft';
-const SECTIONS: readonly string[] = ['swim', 'lifeguard', 'raft'] satisfies Section[];
+const HELP = `Repeats the experiments of the Raft, SWIM and Lifeguard papers on Orrery's actors, in simulated time.`;
+const { trials, json, sections } = parseFlags(
+  HELP,
+  {
+    trials: flag.number('the trials of each experiment', 300, 20, 1e6),
+    json: flag.text('write the results to this file, and keep those of the other sections'),
+  },
+  ['swim', 'lifeguard', 'raft'],
+);
+const before =
+  json !== undefined && existsSync(json) ? (JSON.parse(readFileSync(json, 'utf8')) as PapersDocument) : undefined;
+const log = (what: string): void => void process.stderr.write(`measuring: ${what}\n`);
+const document = {
+  ...before,
+  version: 1,
+  ...(sections.includes('swim') ? { swim: measureSwim() } : {}),
+  ...(sections.includes('lifeguard') ? { lifeguard: measureLifeguard() } : {}),
+  ...(sections.includes('raft') ? { raft: measureRaft() } : {}),
+};
+const text = `${JSON.stringify(document, null, 1)}\n`;
+if (json === undefined) process.stdout.write(text);
+else writeFileSync(json, text);
 
-/**
- * `npm run bench -- papers [SECTION…]` repeats the experiments of the Raft, SWIM and Lifeguard papers on Orrery's
- * actors, in simulated time. The results of sections that are not selected are left unchanged in the output file.
- */
-export function benchPapers(args: readonly string[]): void {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    options: { trials: { type: 'string', default: '300' }, json: { type: 'string' } },
-    allowPositionals: true,
-  });
-  const trials = Number(values.trials);
-  if (!Number.isSafeInteger(trials) || trials < 20)
-    throw new Error(`--trials must be an integer of at least 20, got ${values.trials}`);
-  const unknown = positionals.find((name) => !SECTIONS.includes(name));
-  if (unknown !== undefined) throw new Error(`papers: unknown section ${unknown}; use one of ${SECTIONS.join(', ')}`);
-  const isAsked = (name: Section): boolean => positionals.length === 0 || positionals.includes(name);
-  const { json } = values;
-  const before =
-    json !== undefined && existsSync(json) ? (JSON.parse(readFileSync(json, 'utf8')) as PapersDocument) : undefined;
-  const log = (what: string): void => void process.stderr.write(`measuring: ${what}\n`);
-  const document = {
-    ...before,
-    version: 1,
-    ...(isAsked('swim') ? { swim: measureSwim(trials, log) } : {}),
-    ...(isAsked('lifeguard') ? { lifeguard: measureLifeguard(trials, log) } : {}),
-    ...(isAsked('raft') ? { raft: measureRaft(trials, log) } : {}),
-  };
-  const text = `${JSON.stringify(document, null, 1)}\n`;
-  if (json === undefined) process.stdout.write(text);
-  else writeFileSync(json, text);
-}
-
-function measureRaft(trials: number, log: (what: string) => void): readonly Downtimes[] {
+function measureRaft(): readonly Downtimes[] {
   return RANGES.map(([minMs, maxMs]) => {
     log(`Raft, figure 16: ${minMs} to ${maxMs} ms`);
     // If the timeout range is very narrow, elections take seconds. Such ranges get a tenth of the trials, as in the
@@ -90,7 +78,7 @@ function measureRaft(trials: number, log: (what: string) => void): readonly Down
   });
 }
 
-function measureSwim(trials: number, log: (what: string) => void): PapersDocument['swim'] {
+function measureSwim(): PapersDocument['swim'] {
   log(`SWIM: time to first detection, ${trials} trials`);
   const detection = measureDetection(32, trials);
   log('SWIM: probe order and message load');
@@ -101,7 +89,7 @@ function measureSwim(trials: number, log: (what: string) => void): PapersDocumen
   };
 }
 
-function measureLifeguard(trials: number, log: (what: string) => void): PapersDocument['lifeguard'] {
+function measureLifeguard(): PapersDocument['lifeguard'] {
   const members = LIFEGUARD_MEMBERS;
   const cells = CELLS.map((cell) => {
     log(`Lifeguard: ${cell.stressed} members blocked for ${cell.blockedMs} ms at a time`);

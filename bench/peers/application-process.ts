@@ -7,7 +7,7 @@ import { nowMs } from './clock.js';
 import { openDurable, STEPS_PER_RUN, type RunFunction } from './durable-libraries.js';
 import { importLibrary, type Input, type Queue, type Role } from './libraries.js';
 import { randomUUID } from 'node:crypto';
-import { orderItems } from '../order-items.js';
+import { orderItems } from './order-items.js';
 
 const UNTIMED: Input = { submittedMs: 0 };
 

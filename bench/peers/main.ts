@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
-import { parseFlags, wholeNumbers } from '../flags.js';
+import { flag, parseFlags } from '../flags.js';
 import { watchStealTime } from '../steal-time.js';
 import type { Role } from './libraries.js';
 import { measurePayloads, measureRound, measureSteps, measureSustained, type Figures } from './measure.js';
@@ -12,36 +12,20 @@ import { isInstalled, otherBuild, SYSTEMS, type System } from './systems.js';
 const STEPS_FOR_MS = 3500;
 const IDS = SYSTEMS.map(({ id }) => id);
 
-const HELP = `Compares Orrery with BullMQ, graphile-worker and DBOS. bench/peers/README.md describes the method.
-
-  --rounds N     rounds per system; the tables show medians (3)
-  --tasks N      tasks per throughput figure (20000)
-  --sustain N    seconds of sustained load; 0 skips that measurement (120)
-  --only ID,...  some of ${IDS.join(', ')}
-  --durable      only the systems that run durable functions
-  --against DIR  also measure one node of this built clone of Orrery
-  --json FILE    write the figures of every round
-  --svg FILE     write a plot of the medians`;
-
-const { values } = parseFlags({
-  options: {
-    rounds: { type: 'string', default: '3' },
-    tasks: { type: 'string', default: '20000' },
-    sustain: { type: 'string', default: '120' },
-    only: { type: 'string', default: IDS.join() },
-    durable: { type: 'boolean', default: false },
-    against: { type: 'string' },
-    json: { type: 'string' },
-    svg: { type: 'string' },
-    help: { type: 'boolean', short: 'h', default: false },
-  },
+const flags = parseFlags('Compares Orrery with BullMQ, graphile-worker and DBOS. See bench/peers/README.md.', {
+  rounds: flag.number('rounds per system; the tables show medians', 3, 1, 99),
+  tasks: flag.number('tasks per throughput figure', 20_000, 1, 100_000),
+  sustain: flag.number('seconds of sustained load; 0 skips that measurement', 120, 0, 3600),
+  only: flag.someOf('the systems to measure', IDS),
+  durable: flag.on('only the systems that run durable functions'),
+  against: flag.text('also measure one node of this built clone of Orrery'),
+  json: flag.text('write the figures of every round to this file'),
+  svg: flag.text('write a plot of the medians to this file'),
 });
 
 function chosenSystems(): readonly System[] {
-  const ids = values.only.split(',');
-  const unknown = ids.find((id) => !IDS.includes(id));
-  if (unknown !== undefined) throw new RangeError(`--only: "${unknown}" is not a system; use ${IDS.join(', ')}`);
-  return SYSTEMS.filter(({ id, isDurable }) => ids.includes(id) && (isDurable ?? !values.durable)).filter(isInstalled);
+  const { only, durable } = flags;
+  return SYSTEMS.filter(({ id, isDurable }) => only.includes(id) && (isDurable ?? !durable)).filter(isInstalled);
 }
 
 /** Measures a fresh instance of the system. A failure sets the exit code, and the other measurements continue. */
@@ -68,42 +52,35 @@ async function measure(
   }
 }
 
-async function main(): Promise<void> {
-  const [rounds = 0] = wholeNumbers('rounds', values.rounds, 1, 99);
-  const [tasks = 0] = wholeNumbers('tasks', values.tasks, 1, 100_000);
-  const [sustainSeconds = 0] = wholeNumbers('sustain', values.sustain, 0, 3600);
-  const other = values.against === undefined ? [] : [otherBuild(values.against)];
-  const results = [...chosenSystems(), ...other].map((system) => ({ ...system, rounds: [] as Figures[] }));
-  const stealSinceStart = watchStealTime();
-  const machine = { processor: cpus()[0]?.model, cores: cpus().length, node: process.version };
-  // Saving after every measurement keeps the results of an interrupted benchmark.
-  const save = (): void => {
-    const document = { ...machine, stealPercent: stealSinceStart(), tasks, sustainSeconds, results };
-    if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(document, null, 2)}\n`);
-    if (values.svg !== undefined) writeFileSync(values.svg, plotResults(results));
-  };
-  save();
-  for (let round = 1; round <= rounds; round++) {
-    for (const result of results) {
-      const figuresOf = (place: Place, roles: readonly Role[]): Promise<Figures> =>
-        result.isDurable ? measureSteps(place, roles, STEPS_FOR_MS) : measureRound(place, roles, tasks);
-      const payloads =
-        !result.isDurable &&
-        (await measure(result, `round ${round}`, (...started) => measurePayloads(...started, tasks)));
-      result.rounds.push({ ...payloads, ...(await measure(result, `round ${round}`, figuresOf)) });
-      save();
-    }
-  }
-  for (const result of results.filter(({ isSustained }) => isSustained && sustainSeconds > 0)) {
-    result.rounds.push(
-      await measure(result, 'sustained', (...started) => measureSustained(...started, tasks, sustainSeconds)),
-    );
+const { rounds, tasks, sustain: sustainSeconds } = flags;
+const other = flags.against === undefined ? [] : [otherBuild(flags.against)];
+const results = [...chosenSystems(), ...other].map((system) => ({ ...system, rounds: [] as Figures[] }));
+const stealSinceStart = watchStealTime();
+const machine = { processor: cpus()[0]?.model, cores: cpus().length, node: process.version };
+// Saving after every measurement keeps the results of an interrupted benchmark.
+const save = (): void => {
+  const document = { ...machine, stealPercent: stealSinceStart(), tasks, sustainSeconds, results };
+  if (flags.json !== undefined) writeFileSync(flags.json, `${JSON.stringify(document, null, 2)}\n`);
+  if (flags.svg !== undefined) writeFileSync(flags.svg, plotResults(results));
+};
+save();
+for (let round = 1; round <= rounds; round++) {
+  for (const result of results) {
+    const figuresOf = (place: Place, roles: readonly Role[]): Promise<Figures> =>
+      result.isDurable ? measureSteps(place, roles, STEPS_FOR_MS) : measureRound(place, roles, tasks);
+    const payloads =
+      !result.isDurable &&
+      (await measure(result, `round ${round}`, (...started) => measurePayloads(...started, tasks)));
+    result.rounds.push({ ...payloads, ...(await measure(result, `round ${round}`, figuresOf)) });
     save();
   }
-  const steal = stealSinceStart()?.toFixed(1) ?? 'unknown';
-  console.log(`${machine.processor}, ${machine.cores} cores, Node ${machine.node}, steal time ${steal} %\n`);
-  console.log(formatResults(results));
 }
-
-if (values.help) console.log(HELP);
-else await main();
+for (const result of results.filter(({ isSustained }) => isSustained && sustainSeconds > 0)) {
+  result.rounds.push(
+    await measure(result, 'sustained', (...started) => measureSustained(...started, tasks, sustainSeconds)),
+  );
+  save();
+}
+const steal = stealSinceStart()?.toFixed(1) ?? 'unknown';
+console.log(`${machine.processor}, ${machine.cores} cores, Node ${machine.node}, steal time ${steal} %\n`);
+console.log(formatResults(results));

@@ -1,32 +1,23 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import { parseFlags, wholeNumbers } from '../flags.js';
+import { flag, parseFlags } from '../flags.js';
 import { Driver, LARGE, LARGE_SHARE, SMALL, type Figures } from './measure.js';
 import { Place } from './place.js';
 import { formatResults } from './results.js';
 import { isInstalled, otherRemoteBuild, SYSTEMS, type System } from './systems.js';
 
-const HELP = `Measures a producer, a member and a remote worker with inputs of 1 kB and 50 kB, next to BullMQ. Needs Linux.
-
-  --against DIR  also measure this built clone of Orrery
-  --rounds N     rounds per size, after a warm-up; the tables show medians (5)
-  --tasks N      tasks of 1 kB per round, and a fifth as many of 50 kB (5000)`;
+const HELP = `Measures a producer, a member and a remote worker with inputs of 1 kB and 50 kB, next to BullMQ. Needs Linux.`;
 
 /** Results and the archive are written after the last task has started. */
 const SETTLE_MS = 1_500;
 
-const { values } = parseFlags({
-  options: {
-    against: { type: 'string' },
-    rounds: { type: 'string', default: '5' },
-    tasks: { type: 'string', default: '5000' },
-    help: { type: 'boolean', short: 'h', default: false },
-  },
+const { against, rounds, tasks } = parseFlags(HELP, {
+  against: flag.text('also measure this built clone of Orrery'),
+  rounds: flag.number('rounds per size, after a warm-up; the tables show medians', 5, 1, 99),
+  tasks: flag.number('tasks of 1 kB per round, and a fifth as many of 50 kB', 5000, 1, 100_000),
 });
 
 /** All systems stay up and take short turns, so that a change in the machine's load affects them equally. */
 async function compare(systems: readonly (System & { readonly place: Place })[]): Promise<void> {
-  const [rounds = 0] = wholeNumbers('rounds', values.rounds, 1, 99);
-  const [tasks = 0] = wholeNumbers('tasks', values.tasks, 1, 100_000);
   const results = [];
   for (const system of systems) {
     const { driver } = await Driver.open(system.place, await system.start(system.place));
@@ -51,15 +42,10 @@ async function compare(systems: readonly (System & { readonly place: Place })[])
   console.log(formatResults(results));
 }
 
-async function main(): Promise<void> {
-  const chosen = SYSTEMS.filter(({ id }) => id.endsWith('-remote')).filter(isInstalled);
-  if (values.against !== undefined) chosen.push(otherRemoteBuild(values.against));
-  const systems = chosen.map((system) => ({ ...system, place: new Place() }));
-  const close = (): Promise<unknown> => Promise.all(systems.map(({ place }) => place.close()));
-  const interrupt = (): void => void close().finally(() => process.exit(1));
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
-  await compare(systems).finally(close);
-}
-
-if (values.help) console.log(HELP);
-else await main();
+const chosen = SYSTEMS.filter(({ id }) => id.endsWith('-remote')).filter(isInstalled);
+if (against !== undefined) chosen.push(otherRemoteBuild(against));
+const systems = chosen.map((system) => ({ ...system, place: new Place() }));
+const close = (): Promise<unknown> => Promise.all(systems.map(({ place }) => place.close()));
+const interrupt = (): void => void close().finally(() => process.exit(1));
+process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+await compare(systems).finally(close);

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { findPostgresql } from '../../tasks/guards/servers.fixture.js';
 import { requirePeer, type Role } from './libraries.js';
@@ -123,8 +124,9 @@ export function otherRemoteBuild(clone: string): System {
   return { id: 'other-remote-build', title: 'Orrery, other build', peers: [], start };
 }
 
+/** The library's path differs between builds, so the clone's own package resolves it. */
 function libraryOf(clone: string): string {
-  return pathToFileURL(join(clone, 'dist/tasks/index.js')).href;
+  return pathToFileURL(createRequire(resolve(clone, 'package.json')).resolve('orrery/tasks')).href;
 }
 
 async function startRemote(place: Place, program?: string): Promise<readonly Role[]> {

@@ -13,7 +13,6 @@ export const READINGS = 3;
 type ShopParams = {
   readonly requests: number;
   readonly client: ClientKind;
-  readonly hasBackups: boolean;
   /** The heap is measured each time that this many seeds have run. */
   readonly sampleSeeds: number;
 };
@@ -28,8 +27,8 @@ export function shopModule(params: ShopParams): string {
   return new URL(`?${encodeURIComponent(JSON.stringify(params))}`, import.meta.url).href;
 }
 
-function sampledShop({ requests, client, hasBackups, sampleSeeds }: ShopParams): Scenario {
-  const shop = shopScenario(requests, client, hasBackups);
+function sampledShop({ requests, client, sampleSeeds }: ShopParams): Scenario {
+  const shop = shopScenario(requests, client);
   const readings: Memory[] = [];
   let seedsRun = 0;
   return {

@@ -1,8 +1,8 @@
-// `npm run bench -- processes` measures how fast the simulator runs Express servers, and whether its memory grows.
 import { BroadcastChannel } from 'node:worker_threads';
 import { hunt } from '../../sim/hunt/index.js';
-import { processOutput, renderTable } from '../../terminal/output.js';
-import { parseFlags, wholeNumbers } from '../flags.js';
+import { flag, parseFlags } from '../flags.js';
+import { printTable } from '../tables.js';
+import { usedCpuMs } from '../usage.js';
 import { MEMORY_CHANNEL, READINGS, shopModule, type Memory } from './hunted.js';
 import { CLIENT_KINDS, type ClientKind } from './shop.js';
 
@@ -24,17 +24,12 @@ interface Figures {
 }
 
 /** Runs the same hunt as `orrery hunt --workers 1 --no-verify`. The times include starting its thread and compiling. */
-async function measure(
-  requests: number,
-  client: ClientKind,
-  wantedSeeds: number,
-  hasBackups: boolean,
-): Promise<Figures> {
+async function measure(requests: number, client: ClientKind, wantedSeeds: number): Promise<Figures> {
   const sampleSeeds = Math.max(READINGS, Math.ceil(wantedSeeds / MEMORY_SAMPLES));
   // The heap is measured at the start of a seed, so the last sample needs extra seeds.
   const seeds = sampleSeeds * MEMORY_SAMPLES + READINGS;
   const reference = {
-    module: shopModule({ requests, client, hasBackups, sampleSeeds }),
+    module: shopModule({ requests, client, sampleSeeds }),
     export: 'default',
     params: {},
   };
@@ -42,7 +37,7 @@ async function measure(
   const channel = new BroadcastChannel(MEMORY_CHANNEL);
   channel.onmessage = (event) => memory.push((event as { data: Memory }).data);
   const total = { steps: 0, simulatedMs: 0 };
-  const [startedMs, startedCpu] = [performance.now(), process.cpuUsage()];
+  const [startedMs, startedCpuMs] = [performance.now(), usedCpuMs()];
   const [report] = await hunt({
     scenarios: [{ name: 'shop', reference }],
     seeds: { first: 1, last: seeds },
@@ -58,8 +53,7 @@ async function measure(
     },
   }).finally(() => channel.close());
   const wallMs = performance.now() - startedMs;
-  const { user, system } = process.cpuUsage(startedCpu);
-  const cpuMs = (user + system) / 1000;
+  const cpuMs = usedCpuMs() - startedCpuMs;
   const [failure] = report!.groups;
   if (failure !== undefined) throw new Error(`a seed failed, so the timing means nothing: ${JSON.stringify(failure)}`);
   return {
@@ -76,7 +70,7 @@ async function measure(
   };
 }
 
-function printTable(columns: readonly Figures[]): void {
+function print(columns: readonly Figures[]): void {
   const whole = (value: number): string => Math.round(value).toLocaleString('en-GB');
   const row = (name: string, cell: (figures: Figures) => string): string[] => [name, ...columns.map(cell)];
   const rows = [
@@ -90,35 +84,26 @@ function printTable(columns: readonly Figures[]): void {
     row('heap MB after each fifth', ({ memory }) => memory.map(({ heapMb }) => heapMb.toFixed(1)).join(' ')),
     row('RSS MB after each fifth', ({ memory }) => memory.map(({ rssMb }) => whole(rssMb)).join(' ')),
   ];
-  const output = processOutput();
   const header = row('', ({ requests, client }) => `${whole(requests)} REQUESTS, ${client}`);
-  const numberColumns = columns.map((_, index) => index + 1);
-  output.print(renderTable(output, header, rows, numberColumns));
+  printTable(header, rows);
 }
 
-const { values } = parseFlags({
-  options: {
-    requests: { type: 'string', default: '100,1000' },
-    client: { type: 'string' },
-    seeds: { type: 'string', default: '1000' },
-    backups: { type: 'boolean', default: false },
-    json: { type: 'boolean', default: false },
-  },
+const flags = parseFlags('Measures how fast the simulator runs Express servers, and whether its memory grows.', {
+  requests: flag.numbers('the requests in a seed', [100, 1000], 10, 100_000),
+  client: flag.someOf('how the client sends them', CLIENT_KINDS),
+  seeds: flag.number('the seeds of the first size', 1000, 1, 1_000_000),
+  json: flag.on('print one JSON document'),
 });
 if (globalThis.gc === undefined)
   throw new Error('the benchmark needs node --expose-gc; use npm run bench -- processes');
-const sizes = wholeNumbers('requests', values.requests, 10, 100_000);
-const seeds = wholeNumbers('seeds', values.seeds, 1, 1_000_000)[0]!;
-const clients = CLIENT_KINDS.filter((kind) => values.client === undefined || kind === values.client);
-if (clients.length === 0) throw new Error(`--client must be ${CLIENT_KINDS.join(' or ')}, got ${values.client}`);
 const columns: Figures[] = [];
-for (const requests of sizes) {
+for (const requests of flags.requests) {
   // Larger workloads get fewer seeds, so that each takes about as long as the first.
-  const count = Math.ceil((seeds * sizes[0]!) / requests);
-  for (const client of clients) {
+  const count = Math.ceil((flags.seeds * flags.requests[0]!) / requests);
+  for (const client of flags.client) {
     console.error(`${count} seeds of ${requests} requests with ${client}`);
-    columns.push(await measure(requests, client, count, values.backups));
+    columns.push(await measure(requests, client, count));
   }
 }
-if (values.json) console.log(JSON.stringify(columns, undefined, 2));
-else printTable(columns);
+if (flags.json) console.log(JSON.stringify(columns, undefined, 2));
+else print(columns);

@@ -10,16 +10,13 @@ export type ClientKind = (typeof CLIENT_KINDS)[number];
 /**
  * Three Express servers and a client, under the default faults. A run ends at the last response, so it has no idle time.
  * It fails if fewer than 90 % of the requests succeed, because failed requests would make it cheaper.
- * @param hasBackups Makes each server call another server for every request.
  */
-export function shopScenario(requests: number, client: ClientKind, hasBackups: boolean): Scenario {
+export function shopScenario(requests: number, client: ClientKind): Scenario {
   const servers = ['n1', 'n2', 'n3'];
-  const backupOf = (node: string): string | undefined =>
-    hasBackups ? servers[(servers.indexOf(node) + 1) % servers.length] : undefined;
   return scenario({
     name: `shop-${requests}`,
     programs: {
-      server: (node) => [nodeProcess(new URL('./server.js', import.meta.url), { env: { BACKUP: backupOf(node) } })],
+      server: () => [nodeProcess(new URL('./server.js', import.meta.url))],
       client: () => [
         nodeProcess(new URL('./client.js', import.meta.url), {
           env: { REQUESTS: requests, CLIENT: client, DURATION_MS },

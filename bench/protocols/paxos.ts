@@ -14,6 +14,7 @@ type Bug = (typeof PAXOS_BUGS)[number] | null;
 type Params = { readonly servers: readonly string[]; readonly bug: Bug };
 type Vote = { readonly ballot: number; readonly value: string };
 
+const DECREES = 8;
 const FAULT_MS = 5_000;
 const RESEND_MS = 50;
 const RESENDS = 3;
@@ -147,7 +148,7 @@ function proposals(random: Random, servers: readonly string[], decree: number): 
   }));
 }
 
-export function paxos(bug: Bug, decrees = 8): Scenario {
+export function paxos(bug: Bug): Scenario {
   return scenario({
     name: `paxos-${bug ?? 'correct'}`,
     programs: {
@@ -160,7 +161,7 @@ export function paxos(bug: Bug, decrees = 8): Scenario {
       const servers = Array.from({ length: random.between(0, 1) === 0 ? 3 : 5 }, (_, n) => `n${n + 1}`);
       return {
         nodes: servers.map((id) => ({ id, program: 'server', params: { servers, bug } })),
-        workload: Array.from({ length: decrees }, (_, decree) => proposals(random, servers, decree)).flat(),
+        workload: Array.from({ length: DECREES }, (_, decree) => proposals(random, servers, decree)).flat(),
       };
     },
     faultMs: FAULT_MS,

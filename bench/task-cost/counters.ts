@@ -1,17 +1,9 @@
-import { readFileSync } from 'node:fs';
 import type { Operation } from '../../protocols/coordinator/index.js';
-import type { Turn } from '../../runtime/actor/turn.js';
+import { Turn } from '../../runtime/actor/turn.js';
 import type { Message } from '../../runtime/schema/data.js';
 
 /** Totals since the process started, by name. */
 export type Totals = Readonly<Record<string, number>>;
-
-/** The CPU time of all threads, and the bytes written to disks and sockets. Needs Linux. */
-export function usage(): Totals {
-  const { user, system } = process.cpuUsage();
-  const written = /^wchar: (\d+)/m.exec(readFileSync('/proc/self/io', 'utf8'))?.[1];
-  return { 'CPU µs': user + system, bytes: Number(written) };
-}
 
 type Branches = Omit<Extract<Operation, { kind: 'txn' }>, 'kind'>;
 
@@ -22,10 +14,11 @@ function operationsIn({ compare, then, else: otherwise }: Branches): number {
 }
 
 /**
- * Instruments a build's `Turn` class and `JSON`, and returns the counters. Counting takes CPU time, so measure the time
+ * Instruments the `Turn` class and `JSON`, and returns the counters. Counting takes CPU time, so measure the time
  * first. A copy is one call of `JSON.stringify` or `JSON.parse`, which is how records are packed and unpacked.
  */
-export function startCounting(turns: Turn): Totals {
+export function startCounting(): Totals {
+  const turns = Turn.prototype;
   const totals = { turns: 0, requests: 0, operations: 0, copies: 0 };
   const { start, ask } = turns;
   const { parse, stringify } = JSON;

@@ -1,13 +1,12 @@
-// Measures one build under one load, in a process of its own. Arguments: DIST NODES LOAD TASKS.
+// Measures one load, in a process of its own. Arguments: NODES LOAD TASKS.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { freePort } from '../../test-support/free-port.js';
-import type * as Turns from '../../runtime/actor/turn.js';
-import type * as Library from '../../tasks/index.js';
-import { startCounting, usage, type Totals } from './counters.js';
+import { Scheduler, type SchedulerSettings, type Task } from '../../tasks/index.js';
+import { usedCpuMs, writesSoFar } from '../usage.js';
+import { startCounting, type Totals } from './counters.js';
 
 const SLOTS = 100;
 const IN_FLIGHT = 200;
@@ -15,12 +14,7 @@ const PER_CALL = 1_000;
 /** A new cluster has raised its version after this long. */
 const SETTLE_MS = 2_500;
 
-type Task = Library.Task<number, unknown>;
-
-const [, , dist = '', nodes, load = '', tasks] = process.argv;
-const importFromBuild = (path: string): Promise<unknown> => import(pathToFileURL(join(dist, path)).href);
-const { Scheduler } = (await importFromBuild('tasks/index.js')) as typeof Library;
-const { Turn } = (await importFromBuild('runtime/actor/turn.js')) as typeof Turns;
+const [, , nodes, load = '', tasks] = process.argv;
 
 async function concurrently(callers: number, count: number, call: (number: number) => Promise<unknown>): Promise<void> {
   let next = 0;
@@ -30,7 +24,7 @@ async function concurrently(callers: number, count: number, call: (number: numbe
   await Promise.all(Array.from({ length: callers }, caller));
 }
 
-const LOADS: Readonly<Record<string, (task: Task, count: number) => Promise<void>>> = {
+const LOADS: Readonly<Record<string, (task: Task<number, unknown>, count: number) => Promise<void>>> = {
   lone: (task, count) => concurrently(1, count, async (number) => (await task.submit(number)).result()),
   single: (task, count) => concurrently(IN_FLIGHT, count, (number) => task.submit(number)),
   results: (task, count) => concurrently(IN_FLIGHT, count, async (number) => (await task.submit(number)).result()),
@@ -40,7 +34,7 @@ const LOADS: Readonly<Record<string, (task: Task, count: number) => Promise<void
     ),
 };
 
-async function settingsOf(folder: string, count: number): Promise<readonly Library.SchedulerSettings[]> {
+async function settingsOf(folder: string, count: number): Promise<readonly SchedulerSettings[]> {
   if (count === 1) return [{ folder, slots: SLOTS }];
   const addresses = new Map<string, string>();
   for (let n = 1; n <= count; n++) addresses.set(`n${n}`, `127.0.0.1:${await freePort()}`);
@@ -56,6 +50,7 @@ async function settingsOf(folder: string, count: number): Promise<readonly Libra
   });
 }
 
+const usage = (): Totals => ({ 'CPU µs': 1000 * usedCpuMs(), bytes: writesSoFar('wchar') });
 const folder = mkdtempSync(join(tmpdir(), 'orrery-task-cost-'));
 const schedulers = (await settingsOf(folder, Number(nodes))).map((settings) => new Scheduler(settings));
 let started = 0;
@@ -77,7 +72,7 @@ try {
   const count = Number(tasks);
   await perTask(count / 2, usage);
   const used = await perTask(count, usage);
-  const counters = startCounting(Turn.prototype);
+  const counters = startCounting();
   process.stdout.write(JSON.stringify({ ...used, ...(await perTask(count / 4, () => counters)) }));
 } finally {
   await Promise.all(schedulers.map((scheduler) => scheduler.close()));

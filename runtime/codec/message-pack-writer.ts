@@ -17,7 +17,7 @@ export class NotWritable extends Error {}
 
 /**
  * Encodes plain data as MessagePack. The output is identical to that of msgpackr with its record extension turned off.
- * This writer is several times faster, because it handles only plain data.
+ * This writer is faster, because it handles only plain data: with msgpackr, a hunt of `raft` takes 4 % more CPU time.
  */
 export class MessagePackWriter extends ByteWriter {
   readonly #encoder = new TextEncoder();

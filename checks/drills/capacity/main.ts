@@ -1,4 +1,3 @@
-// Passes far more bytes through an embedded scheduler than its heap holds, and kills it twice.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -7,15 +6,17 @@ import { join } from 'node:path';
 import type { NodeOverview } from '../../../service/http/api/node-overview.js';
 import { freePort } from '../../../test-support/free-port.js';
 import type { Report } from './application.js';
-import { parseFlags } from '../../../bench/flags.js';
+import { flag, parseFlags } from '../../../bench/flags.js';
 
 const KILLS = 2;
 const TIMEOUT_MS = 3_600_000;
-const { values } = parseFlags({
-  options: { runs: { type: 'string', default: '2000' }, 'heap-mb': { type: 'string', default: '256' } },
-});
-const runs = Number(values.runs);
-if (!Number.isInteger(runs) || runs < 300) throw new RangeError('--runs must be at least 300, so that the store fills');
+const { runs, heapMb } = parseFlags(
+  'Passes far more bytes through a scheduler than its heap holds, and kills it twice.',
+  {
+    runs: flag.number('the number of runs; 300 fill the store', 2000, 300, 1e6),
+    heapMb: flag.number('the size of the heap', 256, 1, 1e6),
+  },
+);
 const folder = mkdtempSync(join(tmpdir(), 'orrery-capacity-'));
 const http = `127.0.0.1:${await freePort()}`;
 const seen = { succeeded: 0, peakPercent: 0, heldBack: '', advice: '' };
@@ -28,8 +29,8 @@ async function measure(): Promise<void> {
 
 /** Runs the application until it ends, or kills it when `killAt` runs have succeeded. */
 async function runUntil(killAt: number): Promise<void> {
-  const execArgv = [`--max-old-space-size=${values['heap-mb']}`];
-  const child = fork(new URL('application.js', import.meta.url), [folder, http, values.runs], {
+  const execArgv = [`--max-old-space-size=${heapMb}`];
+  const child = fork(new URL('application.js', import.meta.url), [folder, http, String(runs)], {
     execArgv,
     timeout: TIMEOUT_MS,
   });

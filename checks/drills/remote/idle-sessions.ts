@@ -1,8 +1,7 @@
-// Measures what idle sessions cost the member that holds them all: npm run bench -- sessions [--sessions N] [--seconds N]
 import { readFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Scheduler } from '../../../tasks/index.js';
-import { parseFlags, wholeNumbers } from '../../../bench/flags.js';
+import { flag, parseFlags } from '../../../bench/flags.js';
 import { ServedCluster } from './served-cluster.js';
 
 const MAX_MEGABYTES = 100;
@@ -12,11 +11,10 @@ const SETTLE_MS = 10_000;
 /** Linux reports CPU time in hundredths of a second. */
 const TICKS_PER_SECOND = 100;
 
-const { values } = parseFlags({
-  options: { sessions: { type: 'string', default: '1000' }, seconds: { type: 'string', default: '30' } },
+const { sessions, seconds } = parseFlags('Measures what idle sessions cost the member that holds them all.', {
+  sessions: flag.number('the number of sessions', 1000, 1, 4_000),
+  seconds: flag.number('how long to measure', 30, 1, 600),
 });
-const [sessions = 0] = wholeNumbers('sessions', values.sessions, 1, 4_000);
-const [seconds = 0] = wholeNumbers('seconds', values.seconds, 1, 600);
 
 function cpuSecondsOf(pid: number): number {
   const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 13);

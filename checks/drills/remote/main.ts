@@ -1,9 +1,8 @@
-// Kills members and workers under load, and checks every run: npm run bench -- remote-drill [--runs-per-second N] [--lease-ms N]
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { judgeEffect, newFencedSink } from '../../../scheduler/index.js';
 import { until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
-import { parseFlags, wholeNumbers } from '../../../bench/flags.js';
+import { flag, parseFlags } from '../../../bench/flags.js';
 import type { ClientEvent, ClientSettings } from './client.js';
 import { ServedCluster } from './served-cluster.js';
 
@@ -13,11 +12,10 @@ const WORKERS = Array.from({ length: 5 }, (_, n) => `workers${n}`);
 const SESSIONS = 200;
 const PAUSE_MS = 2_000;
 
-const { values } = parseFlags({
-  options: { 'runs-per-second': { type: 'string', default: '160' }, 'lease-ms': { type: 'string', default: '15000' } },
+const { runsPerSecond, leaseMs } = parseFlags('Kills members and workers under load, and checks every run.', {
+  runsPerSecond: flag.number('the load of all producers', 160, 8, 4_000),
+  leaseMs: flag.number("the lease of a worker's session", 15_000, 1_000, 60_000),
 });
-const [runsPerSecond = 0] = wholeNumbers('runs-per-second', values['runs-per-second'], 8, 4_000);
-const [leaseMs = 0] = wholeNumbers('lease-ms', values['lease-ms'], 1_000, 60_000);
 
 type Job = { isAccepted: boolean; starts: number; effects: number; hasEnded: boolean };
 

@@ -1,0 +1,12 @@
+import { readFileSync } from 'node:fs';
+
+/** The CPU time of this process so far, with all its threads. Unlike wall time, it ignores the machine's other load. */
+export function usedCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+/** The write calls (`syscw`) or the bytes written (`wchar`) so far, to disks and sockets. Needs Linux. */
+export function writesSoFar(counter: 'syscw' | 'wchar'): number {
+  return Number(new RegExp(`^${counter}: (\\d+)`, 'm').exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
+}
