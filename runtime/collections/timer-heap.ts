@@ -1,3 +1,5 @@
+import { popFromHeap, pushOnHeap } from './binary-heap.js';
+
 interface Due {
   readonly atMs: number;
   readonly id: string;
@@ -22,8 +24,7 @@ export function newDueTimes(): DueTimes {
 export function setDue(due: DueTimes, id: string, atMs: number): void {
   if (due.timesMs.get(id) === atMs) return;
   due.timesMs.set(id, atMs);
-  due.heap.push({ atMs, id });
-  rise(due.heap);
+  pushOnHeap(due.heap, { atMs, id }, isBefore);
   if (due.heap.length <= 2 * due.timesMs.size + PLACES_LEFT) return;
   // A sorted array is a valid heap.
   due.heap = [...due.timesMs].map(([id, atMs]) => ({ id, atMs })).sort((a, b) => (isBefore(a, b) ? -1 : 1));
@@ -42,7 +43,7 @@ export function forgetAllDue(due: DueTimes): void {
 export function takeDue(due: DueTimes, nowMs: number): string | undefined {
   const atMs = nextDue(due);
   if (atMs === undefined || atMs > nowMs) return undefined;
-  const { id } = takeFirst(due.heap)!;
+  const { id } = popFromHeap(due.heap, isBefore)!;
   due.timesMs.delete(id);
   return id;
 }
@@ -51,39 +52,11 @@ export function takeDue(due: DueTimes, nowMs: number): string | undefined {
 export function nextDue({ heap, timesMs }: DueTimes): number | undefined {
   for (let first = heap[0]; first !== undefined; first = heap[0]) {
     if (timesMs.get(first.id) === first.atMs) return first.atMs;
-    takeFirst(heap);
+    popFromHeap(heap, isBefore);
   }
   return undefined;
 }
 
 function isBefore(left: Due, right: Due): boolean {
   return left.atMs < right.atMs || (left.atMs === right.atMs && left.id < right.id);
-}
-
-/** Sifts the last entry up. */
-function rise(heap: Due[]): void {
-  let at = heap.length - 1;
-  const risen = heap[at]!;
-  while (at > 0) {
-    const parent = (at - 1) >> 1;
-    if (!isBefore(risen, heap[parent]!)) break;
-    heap[at] = heap[parent]!;
-    at = parent;
-  }
-  heap[at] = risen;
-}
-
-function takeFirst(heap: Due[]): Due | undefined {
-  const first = heap[0];
-  const sunk = heap.pop();
-  if (sunk === undefined || heap.length === 0) return first;
-  let at = 0;
-  for (let child = 1; child < heap.length; child = 2 * at + 1) {
-    if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child++;
-    if (!isBefore(heap[child]!, sunk)) break;
-    heap[at] = heap[child]!;
-    at = child;
-  }
-  heap[at] = sunk;
-  return first;
 }

@@ -1,3 +1,4 @@
+import { popFromHeap, pushOnHeap } from '../collections/binary-heap.js';
 import type { Clock, Timers } from '../ports.js';
 import { ShortLivedMap } from '../collections/short-lived-map.js';
 import { clearImmediate, clearTimeout, setImmediate, setTimeout } from './real-time.js';
@@ -48,7 +49,7 @@ export class SystemTimers implements Timers {
     const armed = { token, dueUs, order: this.#order++ };
     this.#armed.set(token, armed);
     this.#dropIdle();
-    push(this.#heap, armed);
+    pushOnHeap(this.#heap, armed, isBefore);
     if (delayUs <= 0) this.#wakeImmediately();
     else this.#wakeBy(dueUs);
   }
@@ -97,7 +98,7 @@ export class SystemTimers implements Timers {
     try {
       for (let first = this.#first(); first !== undefined; first = this.#first()) {
         if (first.dueUs > nowUs || first.order >= before) break;
-        pop(this.#heap);
+        popFromHeap(this.#heap, isBefore);
         this.#armed.delete(first.token);
         this.fired(first.token);
       }
@@ -112,7 +113,7 @@ export class SystemTimers implements Timers {
   #first(): Armed | undefined {
     let first = this.#heap[0];
     while (first !== undefined && this.#armed.get(first.token) !== first) {
-      pop(this.#heap);
+      popFromHeap(this.#heap, isBefore);
       first = this.#heap[0];
     }
     return first;
@@ -132,33 +133,4 @@ export class SystemTimers implements Timers {
 
 function isBefore(a: Armed, b: Armed): boolean {
   return a.dueUs < b.dueUs || (a.dueUs === b.dueUs && a.order < b.order);
-}
-
-function push(heap: Armed[], armed: Armed): void {
-  let at = heap.length;
-  while (at > 0) {
-    const parent = (at - 1) >> 1;
-    const above = heap[parent]!;
-    if (isBefore(above, armed)) break;
-    heap[at] = above;
-    at = parent;
-  }
-  heap[at] = armed;
-}
-
-/** Removes the first entry. The heap must not be empty. */
-function pop(heap: Armed[]): void {
-  const last = heap.pop()!;
-  const size = heap.length;
-  if (size === 0) return;
-  let at = 0;
-  for (;;) {
-    let child = 2 * at + 1;
-    if (child >= size) break;
-    if (child + 1 < size && isBefore(heap[child + 1]!, heap[child]!)) child++;
-    if (!isBefore(heap[child]!, last)) break;
-    heap[at] = heap[child]!;
-    at = child;
-  }
-  heap[at] = last;
 }

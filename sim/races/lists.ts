@@ -1,4 +1,5 @@
 // Operations on lists that all parts of the race finder use.
+import { countLeading } from '../../runtime/collections/binary-search.js';
 import { required } from './required.js';
 
 export type NonEmpty<T> = [T, ...T[]];
@@ -38,12 +39,5 @@ export function uniqueBy<T>(items: Iterable<T>, keyOf: (item: T) => unknown): T[
 
 /** How many items of a sorted list have a value of at most `limit`. */
 export function countUpTo<T>(items: readonly T[], valueOf: (item: T) => number, limit: number): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (valueOf(itemAt(items, middle)) <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countLeading(items, (item) => valueOf(item) <= limit);
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
+import { countLeading } from '../../../runtime/collections/binary-search.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { compareNames } from '../peers.js';
 import { nextReading } from './clock.js';
@@ -171,7 +172,8 @@ export function changedSince(
 ): { readonly changed: Held[]; readonly upto: number; readonly more: boolean } {
   const changed: Held[] = [];
   let upto = since;
-  for (let i = firstAfter(replica.changeLog, since); i < replica.changeLog.length; i++) {
+  const first = countLeading(replica.changeLog, ({ revision }) => revision <= since);
+  for (let i = first; i < replica.changeLog.length; i++) {
     const entry = replica.changeLog[i];
     assert(entry !== undefined, 'the index is inside the log');
     if (changed.length >= max && entry.revision > upto) return { changed, upto, more: true };
@@ -185,7 +187,7 @@ export function changedSince(
 /** Returns the live registers under a prefix, in key order. */
 export function liveWithPrefix(replica: Replica, prefix: string): Held[] {
   const found: Held[] = [];
-  for (let i = lowerBound(replica.liveKeys, prefix); i < replica.liveKeys.length; i++) {
+  for (let i = countLeading(replica.liveKeys, (key) => key < prefix); i < replica.liveKeys.length; i++) {
     const key = replica.liveKeys[i] ?? '';
     if (!key.startsWith(prefix)) break;
     const held = replica.held.get(key);
@@ -226,7 +228,7 @@ function place(replica: Replica, held: Held): void {
 
 function index(replica: Replica, before: Register | undefined, after: Register): void {
   const wasLive = before !== undefined && !before.deleted;
-  const at = lowerBound(replica.liveKeys, after.key);
+  const at = countLeading(replica.liveKeys, (key) => key < after.key);
   if (wasLive && after.deleted) replica.liveKeys.splice(at, 1);
   if (!wasLive && !after.deleted) replica.liveKeys.splice(at, 0, after.key);
   if (wasLive && before.leaseId !== '') {
@@ -238,26 +240,4 @@ function index(replica: Replica, before: Register | undefined, after: Register):
     const keys = replica.keysOfLease.get(after.leaseId) ?? new Set();
     replica.keysOfLease.set(after.leaseId, keys.add(after.key));
   }
-}
-
-function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] ?? '') < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-function firstAfter(log: Replica['changeLog'], revision: number): number {
-  let low = 0;
-  let high = log.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((log[middle]?.revision ?? 0) <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

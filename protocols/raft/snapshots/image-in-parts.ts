@@ -1,6 +1,7 @@
 import { listHead } from '../../../runtime/codec/message-pack-headers.js';
 import { MessagePackReader } from '../../../runtime/codec/message-pack-reader.js';
 import { concatenated } from '../../../runtime/codec/concat-bytes.js';
+import { countLeading } from '../../../runtime/collections/binary-search.js';
 import type { Image, WholeImage } from './types.js';
 
 /**
@@ -17,7 +18,7 @@ export function wholeOf({ image, parts = [], partsAt = 0 }: Image): WholeImage {
 /** Copies up to `length` bytes from `offset`. */
 export function sliceOf({ pieces, ends, size }: WholeImage, offset: number, length: number): Uint8Array {
   const slice = new Uint8Array(Math.min(length, size - offset));
-  for (let at = 0, index = firstEndingAfter(ends, offset); at < slice.length; index++) {
+  for (let at = 0, index = countLeading(ends, (end) => end <= offset); at < slice.length; index++) {
     const piece = pieces[index]!;
     const from = piece.length - (ends[index]! - offset - at);
     const taken = piece.subarray(from, from + slice.length - at);
@@ -38,14 +39,4 @@ export function withoutParts({ image, parts, partsAt }: Required<Image>): Uint8A
 
 function lengthOf(list: Uint8Array): number {
   return new MessagePackReader(list).enter();
-}
-
-function firstEndingAfter(ends: readonly number[], offset: number): number {
-  let [low, high] = [0, ends.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (ends[middle]! <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

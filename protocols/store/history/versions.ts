@@ -1,3 +1,4 @@
+import { countLeading } from '../../../runtime/collections/binary-search.js';
 import type { KeyValue, WatchEvent } from '../../coordinator/index.js';
 import { entriesWithin, entryOf } from '../data/entries.js';
 import { addKey, keysWithin, removeKey, type Span } from '../data/sorted-keys.js';
@@ -40,14 +41,7 @@ function versionOf(store: Store, key: string, present: KeyValue | undefined, rev
 
 /** Returns the first version that was superseded after `revision`. */
 function endingAfter(versions: readonly PastVersion[], revision: number): PastVersion | undefined {
-  let low = 0;
-  let high = versions.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((versions[middle] as PastVersion).until <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return versions[low];
+  return versions[countLeading(versions, ({ until }) => until <= revision)];
 }
 
 /** Returns the entries of a key range as of an uncompacted revision, in key order. */

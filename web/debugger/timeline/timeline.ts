@@ -1,3 +1,4 @@
+import { countLeading } from '../../../runtime/collections/binary-search.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 
 /**
@@ -102,14 +103,7 @@ export function findEvent(
 
 /** Counts the numbers below `limit` in a sorted array. */
 export function countBelow(ascending: ArrayLike<number>, limit: number): number {
-  let low = 0;
-  let high = ascending.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (ascending[middle]! < limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countLeading(ascending, (value) => value < limit);
 }
 
 /** Whether the event is a crash or halt, in which the node loses its in-memory state. */

@@ -1,5 +1,8 @@
+import { popFromHeap, pushOnHeap } from '../../../../runtime/collections/binary-heap.js';
 import type { Operation } from '../../histories/index.js';
 import type { AddTracker } from './add-tracker.js';
+
+const isLess = (left: number, right: number): boolean => left < right;
 
 /**
  * Decides which in-flight `add` operations a counter read has observed, when all adds have the same amount. If a read
@@ -26,9 +29,7 @@ export class EqualAdds implements AddTracker {
   }
 
   call(add: Operation): void {
-    const heap = this.inFlight;
-    let at = heap.push(this.rank(add)) - 1;
-    for (let parent = (at - 1) >> 1; at > 0 && this.swapIfLess(at, parent); parent = (at - 1) >> 1) at = parent;
+    pushOnHeap(this.inFlight, this.rank(add), isLess);
   }
 
   isSeen(add: Operation): boolean {
@@ -42,7 +43,7 @@ export class EqualAdds implements AddTracker {
   see(count: number): boolean {
     if (count < this.certain) return false;
     while (this.certain < count) {
-      const next = this.takeFirst();
+      const next = popFromHeap(this.inFlight, isLess);
       if (next === undefined) return false;
       this.count(next);
     }
@@ -56,27 +57,6 @@ export class EqualAdds implements AddTracker {
   private count(rank: number): void {
     this.certain += 1 - (this.isCertain[rank] ?? 0);
     this.isCertain[rank] = 1;
-  }
-
-  private takeFirst(): number | undefined {
-    const heap = this.inFlight;
-    const [first] = heap;
-    const last = heap.pop();
-    if (first === undefined || last === undefined || heap.length === 0) return first;
-    heap[0] = last;
-    for (let at = 0; ;) {
-      const left = 2 * at + 1;
-      const child = (heap[left + 1] ?? Infinity) < (heap[left] ?? Infinity) ? left + 1 : left;
-      if (child >= heap.length || !this.swapIfLess(child, at)) return first;
-      at = child;
-    }
-  }
-
-  private swapIfLess(below: number, above: number): boolean {
-    const [lower = 0, upper = 0] = [this.inFlight[below], this.inFlight[above]];
-    if (lower >= upper) return false;
-    [this.inFlight[below], this.inFlight[above]] = [upper, lower];
-    return true;
   }
 }
 

@@ -1,3 +1,4 @@
+import { countLeading } from '../../../../runtime/collections/binary-search.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { decideBag, takenBy } from '../decisions/bag-takes.js';
@@ -59,14 +60,8 @@ function sorted(items: readonly (string | number)[]): readonly (string | number)
 
 /** Returns a copy of the sorted list with the item inserted. */
 function withItem(items: readonly (string | number)[], item: string | number): readonly (string | number)[] {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isLess(items[middle] ?? '', item)) low = middle + 1;
-    else high = middle;
-  }
-  return [...items.slice(0, low), item, ...items.slice(low)];
+  const at = countLeading(items, (other) => isLess(other, item));
+  return items.toSpliced(at, 0, item);
 }
 
 /** Numbers sort before strings. */

@@ -1,3 +1,4 @@
+import { countLeading } from '../../../../runtime/collections/binary-search.js';
 import type { ProcessName } from '../../histories/index.js';
 import { Fan } from './fan.js';
 import { KIND, type GraphBuilder } from './graph.js';
@@ -60,14 +61,7 @@ export function addProcessOrder(
 
 /** Returns the first index in a sorted list whose value is greater than `limit`. */
 export function firstAfter(rising: readonly number[], limit: number): number {
-  let from = 0;
-  let to = rising.length;
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if ((rising[middle] ?? Infinity) > limit) to = middle;
-    else from = middle + 1;
-  }
-  return from;
+  return countLeading(rising, (value) => value <= limit);
 }
 
 function calledAt(transactions: readonly Transaction[], transaction: number): number {
