@@ -10,6 +10,7 @@ import {
   syncDirectory,
   type DiskScript,
 } from '../../runtime/storage/disk-script.js';
+import { crashStates } from './all-crashes.fixture.js';
 import type { DiskImage } from './crash-choice.js';
 import { imageKey, RecordedDisk } from './crash-states.fixture.js';
 import { repeatCall, type DiskRecord } from './record-checks.fixture.js';
@@ -255,7 +256,7 @@ export function forceAll({ name, initial, events }: DiskRecord, sectorBytes?: nu
   events.forEach((event, point) => {
     reckoned.take(event);
     const wanted = new Set(reckoned.images(IMAGES_MAX).map(imageKey));
-    const choices = [...replayed(initial, events, point).crashStates(sectorBytes)];
+    const choices = [...crashStates(replayed(initial, events, point), sectorBytes)];
     for (const choice of choices) {
       const disk = replayed(initial, events, point);
       disk.crashTo(choice);

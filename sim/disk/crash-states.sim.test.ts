@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { drawFate, hashText } from '../fate.js';
+import { crashStates, imageAfter } from './all-crashes.fixture.js';
 import type { DiskImage } from './crash-choice.js';
 import { imageKey, RecordedDisk } from './crash-states.fixture.js';
 import { LOG_SCENARIOS, playScenario, type LogScenario } from './log-scenarios.fixture.js';
@@ -103,7 +104,7 @@ describe('the state after a crash', () => {
       disk.append('a', Uint8Array.of(1, 2, 3), () => undefined);
       disk.append('b', Uint8Array.of(4, 5), () => undefined);
       disk.rename('b', 'a', () => undefined);
-      expected = [...disk.crashStates()].map((choice) => imageKey(disk.imageAfter(choice)));
+      expected = [...crashStates(disk)].map((choice) => imageKey(imageAfter(disk, choice)));
       disk.crash();
       found.add(imageKey(disk.snapshotBytes()));
     }

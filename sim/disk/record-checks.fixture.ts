@@ -1,5 +1,6 @@
 import { assert, AssertionFailure } from '../../runtime/assert.js';
 import type { StorageModel } from '../../runtime/storage/storage-model.fixture.js';
+import { crashStates, imageAfter } from './all-crashes.fixture.js';
 import type { DiskImage } from './crash-choice.js';
 import { imageKey, RecordedDisk, type NameSurvival } from './crash-states.fixture.js';
 import { recoverImage } from './log-trial.fixture.js';
@@ -105,7 +106,7 @@ export function checkRecord({ name, initial, events }: DiskRecord, sectorBytes?:
     if (event.kind === 'completed') completions[event.call]!();
     const expected = new Set(reckoned.images(IMAGES_MAX).map(imageKey));
     const found = new Set<string>();
-    for (const choice of simulated.crashStates(sectorBytes)) found.add(imageKey(simulated.imageAfter(choice)));
+    for (const choice of crashStates(simulated, sectorBytes)) found.add(imageKey(imageAfter(simulated, choice)));
     const where = `${name}, after event ${point} of ${events.length}`;
     for (const key of expected) assert(found.has(key), `${where}: the simulator cannot leave\n${key}`);
     for (const key of found) assert(expected.has(key), `${where}: no disk may leave\n${key}`);

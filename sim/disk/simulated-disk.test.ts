@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DiskError } from '../../runtime/ports.js';
 import { drawFate, hashText } from '../fate.js';
+import { crashStates, imageAfter } from './all-crashes.fixture.js';
 import { SimulatedDisk, type SimulatedDiskOptions } from './simulated-disk.js';
 import { VirtualLoop } from './virtual-loop.fixture.js';
 
@@ -39,7 +40,7 @@ class Bench {
 
   /** The number of possible outcomes of a power loss now. */
   crashStateCount(): number {
-    return [...this.disk.crashStates()].length;
+    return [...crashStates(this.disk)].length;
   }
 }
 
@@ -51,7 +52,7 @@ describe('the simulated disk', () => {
     bench.do((disk) => disk.syncDirectory(bench.done));
     bench.disk.append('a', bytes(3), bench.done);
     bench.disk.append('b', bytes(4), bench.done);
-    const [nothingMore] = bench.disk.crashStates();
+    const [nothingMore] = crashStates(bench.disk);
     bench.disk.crashTo(nothingMore!);
     expect(bench.contents()).toEqual({ a: [1, 2] });
     expect(() => bench.disk.list(() => undefined)).toThrow(/after a crash/);
@@ -70,7 +71,7 @@ describe('the simulated disk', () => {
       disk.sync('a', bench.done);
       disk.append('a', bytes(2, 3), bench.done);
     });
-    expect([...bench.disk.crashStates()].map(({ lengths }) => lengths.get('a'))).toEqual([1, 2, 3]);
+    expect([...crashStates(bench.disk)].map(({ lengths }) => lengths.get('a'))).toEqual([1, 2, 3]);
   });
 
   test('a directory sync covers only the operations that completed before it was called', () => {
@@ -80,7 +81,7 @@ describe('the simulated disk', () => {
       disk.syncDirectory(bench.done);
       disk.append('b', bytes(), bench.done);
     });
-    expect([...bench.disk.crashStates()].map((choice) => [...bench.disk.imageAfter(choice).keys()])).toEqual([
+    expect([...crashStates(bench.disk)].map((choice) => [...imageAfter(bench.disk, choice).keys()])).toEqual([
       ['a'],
       ['a', 'b'],
     ]);
@@ -93,7 +94,7 @@ describe('the simulated disk', () => {
     bench.disk.reboot();
     expect(bench.contents()).toEqual({ a: [1, 2] });
     expect(bench.crashStateCount()).toBe(4);
-    const [nothing] = bench.disk.crashStates();
+    const [nothing] = crashStates(bench.disk);
     bench.disk.crashTo(nothing!);
     expect(bench.contents()).toEqual({});
   });
@@ -121,7 +122,7 @@ describe('the simulated disk', () => {
     bench.do((disk) => disk.syncDirectory(bench.done));
     expect(bench.errors).toEqual(['io']);
     const names = (): string[][] =>
-      [...bench.disk.crashStates()].map((choice) => [...bench.disk.imageAfter(choice).keys()]);
+      [...crashStates(bench.disk)].map((choice) => [...imageAfter(bench.disk, choice).keys()]);
     expect(names().slice(0, 2)).toEqual([[], ['a']]);
     bench.disk.crashTo({ directoryOperations: 1, lengths: new Map([['a', 1]]) }, 'process');
     bench.disk.reboot();
@@ -159,7 +160,7 @@ describe('the simulated disk', () => {
     bench.loop.runUntilIdle();
     expect(bench.errors).toEqual(['io', 'io']);
     expect(bench.completions).toBe(5);
-    expect([...bench.disk.crashStates()].map((choice) => bench.disk.imageAfter(choice))).toEqual([
+    expect([...crashStates(bench.disk)].map((choice) => imageAfter(bench.disk, choice))).toEqual([
       new Map([['a', bytes(1)]]),
     ]);
   });
@@ -172,16 +173,12 @@ describe('the simulated disk', () => {
     expect([1, 2, 3, 4]).toEqual(expect.arrayContaining(bench.contents()['a']!));
     bench.disk.setFaults({});
     bench.do((disk) => disk.syncDirectory(bench.done));
-    for (const choice of bench.disk.crashStates()) expect(bench.disk.imageAfter(choice).has('a')).toBe(true);
+    for (const choice of crashStates(bench.disk)) expect(imageAfter(bench.disk, choice).has('a')).toBe(true);
   });
 
-  test('reads can fail, bytes can rot, and everything can be slow', () => {
+  test('reads can fail, and everything can be slow', () => {
     const bench = new Bench();
     bench.do((disk) => disk.append('a', bytes(1, 2), bench.done));
-    expect(bench.disk.flipByte('a', 1, 0x80)).toBe(true);
-    expect(bench.disk.flipByte('a', 2, 0x80)).toBe(false);
-    expect(bench.disk.flipByte('b', 0, 0x80)).toBe(false);
-    expect(bench.contents()).toEqual({ a: [1, 0x82] });
     bench.disk.setFaults({ readFails: true, extraLatencyUs: 1_000_000 });
     const beforeUs = bench.loop.nowUs;
     bench.do((disk) => disk.read('a', bench.done));

@@ -1,7 +1,7 @@
 import { assert } from '../../runtime/assert.js';
 import { DiskError, type Disk, type DiskDone } from '../../runtime/ports.js';
 import { assertFileName } from '../../runtime/storage/format/file-names.js';
-import { crashChoices, crashImage, type CrashChoice, type CrashKind, type DiskImage } from './crash-choice.js';
+import type { CrashChoice, CrashKind, DiskImage } from './crash-choice.js';
 import { drawCrash } from './drawn-crash.js';
 import type { DiskFaults, Rot } from './disk-faults.js';
 import { damageOf, rotAtRest } from './rot.js';
@@ -83,7 +83,7 @@ const nothing = undefined;
  * array.
  */
 export class SimulatedDisk implements Disk {
-  private directory = new SimulatedDirectory();
+  directory = new SimulatedDirectory();
   private readonly lanes = new Map<string, Lane>();
   private readonly latenciesUs: DiskLatenciesUs;
   private faults: DiskFaults = {};
@@ -221,14 +221,6 @@ export class SimulatedDisk implements Disk {
     );
   }
 
-  /** Corrupts one byte of a file, synced or not. Returns false if the byte does not exist. */
-  flipByte(file: string, offset: number, mask: number): boolean {
-    const found = this.directory.names.get(file);
-    if (found === undefined || offset >= found.length) return false;
-    found.change(offset, offset + 1, (_, byte) => byte ^ mask);
-    return true;
-  }
-
   /**
    * Crashes the disk and drops its pending callbacks. A random part of the unsynced data survives. Half of the time
    * that part is either nothing or everything. Returns the outcome.
@@ -242,7 +234,7 @@ export class SimulatedDisk implements Disk {
     return choice;
   }
 
-  /** Like `crash`, but with a given outcome. For a power loss it must be one of `crashStates()`. */
+  /** Like `crash`, but with a given outcome. It must be an outcome that such a crash can have. */
   crashTo(choice: CrashChoice, kind: CrashKind = 'power'): void {
     assert(!this.isDown, `the disk of ${this.options.node} is already down`);
     const { directory } = this;
@@ -272,18 +264,6 @@ export class SimulatedDisk implements Disk {
   reboot(): void {
     assert(this.isDown, `the disk of ${this.options.node} is not down`);
     this.isDown = false;
-  }
-
-  /**
-   * Lists all possible states of the disk if it lost power now. The states are generated lazily, because their number
-   * grows exponentially with the unsynced files and sectors.
-   */
-  crashStates(sectorBytes?: number): Generator<CrashChoice> {
-    return crashChoices(this.directory, sectorBytes);
-  }
-
-  imageAfter(choice: CrashChoice): DiskImage {
-    return crashImage(this.directory, choice);
   }
 
   /** A copy of the current contents, including unsynced data. */

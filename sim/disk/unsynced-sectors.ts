@@ -1,4 +1,3 @@
-/** A range of bytes of a file. */
 export interface ByteRange {
   readonly from: number;
   /** Exclusive. */
