@@ -10,7 +10,6 @@ import {
 import type { Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { ScenarioReference } from '../scenario.js';
-import { digestOf, type RunDigest } from '../trace/run-digest.js';
 import { loadScenario } from '../loading/load-scenario.js';
 import { PlacedRun } from '../placement/placed-run.js';
 import { runWithin, timeoutWithinBudgetMs } from '../placement/run-within.js';
@@ -50,10 +49,10 @@ export interface MinimiseProgress {
 /** The smallest failing run that the minimiser found and verified by a rerun, and the reason why the search ended. */
 export interface MinimisedRun {
   readonly runCase: RunCase;
+  /** Has a trace. */
   readonly result: RunResult;
   /** The violation in the minimised run. */
   readonly violation: Violation;
-  readonly digest: RunDigest;
   readonly runs: number;
   readonly wallMs: number;
   /** `minimal` if nothing more can be removed. Otherwise, the reason why the search stopped early. */
@@ -107,7 +106,6 @@ export async function minimiseFailure(options: MinimiseOptions): Promise<Minimis
     runCase: best,
     result,
     violation,
-    digest: digestOf(result.trace),
     runs,
     ending,
     wallMs: performance.now() - startedMs,

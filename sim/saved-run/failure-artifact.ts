@@ -30,28 +30,17 @@ export function writeFailure(
   // Some search strategies derive a new simulation from an earlier seed, `basedOn`. A replay needs that earlier seed.
   // In this case, `run.seed` is only a sequence number within the search.
   const seed = run.basedOn ?? run.seed;
-  const { fingerprint, steps, simulatedMs, violations, reached, nondeterminism } = run;
-  const { setup, plan, arrivals, faults, digest, recordings } = details;
+  const { reached, nondeterminism } = run;
   const artifact: Artifact = {
     scenario: {
       name: scenario.name,
       origin: originOf(scenario, join(folder, 'any')),
       params: scenario.reference.params,
     },
-    seed,
     ...how,
-    fingerprint,
-    steps,
-    simulatedMs,
-    violations,
+    ...recordedRun({ ...run, ...details, seed }),
     reached,
-    faults,
-    setup,
-    plan,
     madeBy,
-    ...(arrivals === undefined ? {} : { arrivals }),
-    ...(digest === undefined ? {} : { digest }),
-    ...(recordings && { recordings }),
     ...(nondeterminism === undefined ? {} : { nondeterminism }),
   };
   return keepArtifact(folder, run.seed, artifact);
@@ -63,26 +52,13 @@ export function minimisedArtifact(
   scenario: OpenedScenario,
   file: string,
   target: Violation,
-  { runCase, result, digest, runs, ending }: MinimisedRun,
+  { runCase, result, runs, ending }: MinimisedRun,
 ): Artifact {
-  const { fingerprint, steps, simulatedMs, violations, reached, faults } = result;
-  const { seed, setup, plan, arrivals, cutAtMs } = runCase;
   return {
     scenario: { ...artifact.scenario, origin: originOf(scenario, file) },
-    seed,
     placement: 'inline',
-    fingerprint,
-    steps,
-    simulatedMs,
-    violations,
-    reached,
-    faults,
-    setup,
-    plan,
-    digest,
-    ...(result.recordings && { recordings: result.recordings }),
-    ...(arrivals === undefined ? {} : { arrivals }),
-    ...(cutAtMs === undefined ? {} : { cutAtMs }),
+    ...recordedRun(result, runCase.cutAtMs),
+    reached: result.reached,
     ...(artifact.limits === undefined ? {} : { limits: artifact.limits }),
     ...(artifact.isGuarded === undefined ? {} : { isGuarded: artifact.isGuarded }),
     minimised: {
