@@ -4,6 +4,7 @@
  *
  * @module orrery/sim
  */
+// oxlint-disable-next-line orrery/no-restricted-syntax -- index.ts lists public names only.
 export * from './index.js';
 export { postgres, redis, type PostgresOptions, type RedisOptions } from './database/databases.js';
 export type { InitCommand } from './database/init-steps.js';

@@ -26,7 +26,7 @@ export function progressDisplay(
   stream: NodeJS.WriteStream = process.stderr,
   nowMs = (): number => performance.now(),
 ): ProgressDisplay {
-  return stream.isTTY === true ? new BarDisplay(stream, nowMs) : new PlainDisplay(stream, nowMs);
+  return new Display(stream, nowMs);
 }
 
 /** The work that was done before a hunt was resumed. It is excluded when rates are computed. */
@@ -49,10 +49,11 @@ export function describeRate(state: HuntState, elapsedMs: number, from: Baseline
   ].join(', ');
 }
 
-class BarDisplay implements ProgressDisplay {
+class Display implements ProgressDisplay {
   private bar: SingleBar | undefined;
   private label: string | undefined;
   private startedMs = 0;
+  private printedMs = 0;
   private from: Baseline = FROM_NOTHING;
 
   constructor(
@@ -61,9 +62,23 @@ class BarDisplay implements ProgressDisplay {
   ) {}
 
   show(state: HuntState): void {
-    if (this.bar === undefined || this.label !== state.label) this.start(state);
-    this.bar?.setTotal(state.wanted);
-    this.bar?.update(state.done, { rate: describeRate(state, this.nowMs() - this.startedMs, this.from) });
+    const { label, done, wanted, simulatedMs } = state;
+    const now = this.nowMs();
+    if (this.label !== label) {
+      this.clear();
+      this.label = label;
+      this.startedMs = this.printedMs = now;
+      this.from = done > 0 ? { done, simulatedMs } : FROM_NOTHING;
+    }
+    const rate = (): string => describeRate(state, now - this.startedMs, this.from);
+    if (this.stream.isTTY === true) {
+      this.bar ??= this.startBar(state);
+      this.bar.setTotal(wanted);
+      this.bar.update(done, { rate: rate() });
+    } else if (now - this.printedMs >= PLAIN_EVERY_MS) {
+      this.printedMs = now;
+      this.stream.write(`${printable(label)}: ${done} of ${wanted} seeds, ${rate()}\n`);
+    }
   }
 
   clear(): void {
@@ -71,14 +86,8 @@ class BarDisplay implements ProgressDisplay {
     this.bar = undefined;
   }
 
-  private start({ label, wanted, done, simulatedMs }: HuntState): void {
-    this.clear();
-    if (this.label !== label) {
-      this.startedMs = this.nowMs();
-      this.from = done > 0 ? { done, simulatedMs } : FROM_NOTHING;
-    }
-    this.label = label;
-    this.bar = new SingleBar({
+  private startBar({ label, wanted }: HuntState): SingleBar {
+    const bar = new SingleBar({
       stream: this.stream,
       format: `${printable(label)} [{bar}] {value}/{total} {rate}`,
       barsize: 24,
@@ -89,34 +98,7 @@ class BarDisplay implements ProgressDisplay {
       linewrap: false,
       stopOnComplete: false,
     });
-    this.bar.start(wanted, 0, { rate: '' });
+    bar.start(wanted, 0, { rate: '' });
+    return bar;
   }
-}
-
-class PlainDisplay implements ProgressDisplay {
-  private label: string | undefined;
-  private startedMs = 0;
-  private from: Baseline = FROM_NOTHING;
-  private printedMs = 0;
-
-  constructor(
-    private readonly stream: NodeJS.WriteStream,
-    private readonly nowMs: () => number,
-  ) {}
-
-  show(state: HuntState): void {
-    const now = this.nowMs();
-    if (this.label !== state.label) {
-      this.label = state.label;
-      this.startedMs = this.printedMs = now;
-      this.from = state.done > 0 ? state : FROM_NOTHING;
-    }
-    if (now - this.printedMs < PLAIN_EVERY_MS) return;
-    this.printedMs = now;
-    this.stream.write(
-      `${printable(state.label)}: ${state.done} of ${state.wanted} seeds, ${describeRate(state, now - this.startedMs, this.from)}\n`,
-    );
-  }
-
-  clear(): void {}
 }

@@ -15,7 +15,6 @@ export interface KeepAliveReplies {
   elsewhere(context: LessorContext, lessor: Lessor, asked: KeepAliveRequest): void;
 }
 
-/** A keep-alive request. */
 type KeepAliveRequest = Pick<KeepAlive, 'replyTo' | 'leaseId' | 'attempt'>;
 
 /**

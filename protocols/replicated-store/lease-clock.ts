@@ -147,7 +147,6 @@ export function onDeadlineTimer(context: LessorContext, lessor: Lessor): void {
   if (lessor.office === 'primary') rearm(context, lessor);
 }
 
-/** Handles the checkpoint timer. */
 export function onCheckpointTimer(context: LessorContext, lessor: Lessor): void {
   processDueLeases(context, lessor);
   if (lessor.office === 'primary') rearmCheckpoint(context, lessor);

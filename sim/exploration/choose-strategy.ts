@@ -29,7 +29,6 @@ export interface ExhaustiveBounds {
   readonly crashesMax?: number;
 }
 
-/** Creates the named strategy for one hunt. */
 export function roundStrategy(name: RoundStrategyName, options: StrategyOptions): RoundStrategy {
   const { scenario, params, firstSeed, lastSeed, bounds = {} } = options;
   switch (name) {

@@ -6,7 +6,6 @@ import { bundleTypeScript, plainJavaScript, type Bundle } from './bundle.js';
 import { isOwnFrame } from './own-frame.js';
 import { isTestExport } from './test-file.js';
 
-/** A loaded user module. */
 export interface UserModule {
   readonly url: string;
   /** Absolute path of the source. */

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../runtime/actor/address.js';
+import { nodeOf, type NodeId } from '../../runtime/actor/address.js';
 import type { PlannedFault } from '../faults/plan.js';
 import type { Violation } from '../properties/property.js';
 import type { TraceRecord } from '../run.js';
@@ -34,14 +34,9 @@ export function causalPastOf(trace: readonly TraceRecord[], violation: Violation
     if (record.kind !== 'delivery' || record.causeStep === 0) continue;
     const reached = past.get(record.node);
     if (reached === undefined || record.step > reached.step) continue;
-    reach(nodeOfSender(record.from), record.causeStep, record.sentAtUs);
+    reach(nodeOf(record.from), record.causeStep, record.sentAtUs);
   }
   return past;
-}
-
-function nodeOfSender(address: string): NodeId {
-  const end = address.indexOf('/');
-  return end < 0 ? address : address.slice(0, end);
 }
 
 /** The start time of each fault in a run. Faults that never started are absent. */

@@ -87,7 +87,6 @@ export class CallbackQueue {
     callback.setOpen(false);
   }
 
-  /** Returns an open handle. */
   openHandle(): Handle {
     const handle = new Handle(this);
     handle.setOpen(true);

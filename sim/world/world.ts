@@ -1,3 +1,4 @@
+import { timeOfUs } from '../trace/first-difference.js';
 import { StateCensus } from '../trace/state-census.js';
 import { FaultLedger } from '../faults/fault-ledger.js';
 import { Judge } from '../properties/judge.js';
@@ -449,7 +450,7 @@ export class World {
     const merged: TraceRecord[] = [];
     let next = 0;
     for (const fault of ledger.trace) {
-      while (next < trace.length && timeOf(trace[next]!) < fault.atUs) merged.push(trace[next++]!);
+      while (next < trace.length && timeOfUs(trace[next]!) < fault.atUs) merged.push(trace[next++]!);
       merged.push(fault);
     }
     while (next < trace.length) merged.push(trace[next++]!);
@@ -459,10 +460,6 @@ export class World {
 
 function isLater(a: LastStep, b: LastStep): boolean {
   return a.atUs > b.atUs || (a.atUs === b.atUs && a.nodeIndex >= b.nodeIndex);
-}
-
-function timeOf(record: TraceRecord): number {
-  return record.kind === 'observation' ? record.record.atUs : record.atUs;
 }
 
 /** The trace up to and including a step, or the whole trace if the step was never taken. */

@@ -1,7 +1,6 @@
 import type { TraceRecord } from '../../sim/run.js';
 import { element, escapeText, textElement } from './markup.js';
 
-/** The time span of a fault. */
 interface FaultSpan {
   readonly name: string;
   readonly fault: string;

@@ -3,7 +3,6 @@ import { coordinatorRequests } from '../../coordinator/index.js';
 import { viewMessages } from '../membership/messages.js';
 import { exchangeMessages, registerRequests } from '../registers/messages.js';
 
-/** Timers of the coordinator actor. */
 const timerMessages = messages('gossip-coordinator-timer', {
   'lease-due': { leaseId: t.string },
   'election-due': { election: t.string },

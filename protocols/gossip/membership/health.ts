@@ -11,7 +11,6 @@ export function adjustedHealth(score: number, delta: number, healthMax: number):
   return Math.max(0, Math.min(healthMax - 1, score + delta));
 }
 
-/** Scales a duration by the health score. */
 export function scaledByHealth(timeMs: number, score: number): number {
   return timeMs * (score + 1);
 }

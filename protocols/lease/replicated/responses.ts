@@ -26,7 +26,6 @@ export function redirectToLeader(
   answer(context, replyTo, { type: 'store-elsewhere', leader });
 }
 
-/** The responses to members' keep-alives. */
 export const memberAnswers: KeepAliveReplies = Object.freeze({
   kept(context, { replyTo, leaseId, attempt }, ttlMs) {
     answer(context, replyTo, { type: 'store-kept', leaseId, attempt, ttlMs });

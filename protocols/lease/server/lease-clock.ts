@@ -49,7 +49,6 @@ export function onDeadlineTimer(context: ServerContext, server: LeaseServer): vo
   rearm(context, server);
 }
 
-/** Handles the checkpoint timer. */
 export function onCheckpointTimer(context: ServerContext, server: LeaseServer): void {
   processDueLeases(context, server);
   rearmCheckpoint(context, server);

@@ -27,7 +27,6 @@ export function noteAnswered(session: ClientSession, number: number): void {
   session.unanswered.delete(number);
 }
 
-/** Returns the request id of a session proposal. */
 export function sessionRequestId(id: number, number: number): string {
   return `${SESSION_REQUEST_PREFIX}${id}/${number}`;
 }

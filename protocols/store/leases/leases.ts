@@ -14,7 +14,6 @@ export const leaseCheckpointType = t.variants({
 });
 export type LeaseCheckpoint = Infer<typeof leaseCheckpointType>;
 
-/** A log entry of a store. */
 export type StoreEntry = StoreCommand | LeaseCheckpoint;
 
 /** Applies a checkpoint. It cannot fail: ended leases are skipped, and times are clamped to the lease's TTL. */

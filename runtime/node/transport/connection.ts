@@ -36,7 +36,6 @@ export class Connection {
   #magicSent = false;
   #reason = '';
   #isOver = false;
-  receivedBytes = 0;
 
   constructor(
     readonly socket: Socket,
@@ -54,10 +53,6 @@ export class Connection {
     socket.on('data', (chunk) => this.#read(chunk));
     socket.on('error', (error) => (this.#reason ||= error.message));
     socket.on('close', () => this.#over(this.#reason || 'closed by the other end'));
-  }
-
-  get isOver(): boolean {
-    return this.#isOver;
   }
 
   introduce(kind: typeof FRAME.hello | typeof FRAME.welcome, introduction: Introduction): void {
@@ -142,7 +137,6 @@ export class Connection {
   }
 
   #read(chunk: Buffer): void {
-    this.receivedBytes += chunk.length;
     this.#silentKeepAlives = 0;
     const fault = this.#reader.push(chunk);
     if (fault !== undefined) this.fail(fault);

@@ -40,7 +40,6 @@ export interface StateAt {
   after: unknown;
 }
 
-/** The address of the actor that a `Turn` belongs to. */
 export function actorAddressOf({ node, actor }: Turn): AnyAddress {
   return `${node}/${actor}`;
 }

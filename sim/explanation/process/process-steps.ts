@@ -50,7 +50,6 @@ export function hasProcessSteps({ trace = [] }: RunResult): boolean {
   return trace.some((record) => record.kind === 'step' && record.what.startsWith(`${PROCESS_PATH}: `));
 }
 
-/** The nodes that ran a process. */
 export function nodesWithProcess(narration: readonly ObservedRecord[]): ReadonlySet<NodeId> {
   return new Set(
     narration.filter(({ observation }) => observation.type === 'process-callback').map(({ node }) => node),

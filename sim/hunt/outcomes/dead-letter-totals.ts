@@ -27,7 +27,6 @@ export interface DeadLetterTotal extends DeadLetterCount {
 export class DeadLetterTotals {
   private readonly totals = new Map<string, DeadLetterTotal>();
 
-  /** Adds the counts of one run. */
   add(seed: number, counts: readonly DeadLetterCount[]): void {
     const met = new Set<string>();
     for (const letter of counts) {

@@ -22,7 +22,6 @@ import { MessageLog } from './message-log.js';
 import { detailsOf, restartChanges, type TurnDetails } from './turn-details.js';
 import { TurnRecorder, type RecordedTurn } from './turn-recorder.js';
 
-/** The run to record. */
 export interface RunOrder {
   readonly runCase: RunCase;
   readonly maxSteps: number | undefined;
