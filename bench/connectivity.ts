@@ -7,7 +7,7 @@ import { flag, parseFlags } from './flags.js';
 import { quantile } from './papers/statistics.js';
 
 /** The output of `npm run bench -- connectivity --json`, shown in docs/reference/partial-connectivity.md. */
-interface ConnectivityDocument {
+export interface Connectivity {
   readonly version: 1;
   readonly trials: number;
   readonly timing: Timing;
@@ -20,7 +20,7 @@ interface ConnectivityDocument {
   }[];
 }
 
-interface Figures {
+export interface Figures {
   /** The number of trials in which the group never had a working leader during the fault. */
   readonly without: number;
   /**
@@ -58,7 +58,7 @@ const { trials, json } = parseFlags('Measures how long a five-node group has no 
   trials: flag.number('the trials of each case', 40, 1, 1e6),
   json: flag.text('write the results to this file instead of printing them'),
 });
-const document: ConnectivityDocument = {
+const document: Connectivity = {
   version: 1,
   trials,
   timing: TIMING,

@@ -12,7 +12,7 @@ import { measureDowntimes, type Downtimes } from './raft-elections.js';
 import { measureDetection, measureLoad, measureProbeGaps, type Detection, type Load, type ProbeGaps } from './swim.js';
 
 /** The output of `npm run bench -- papers --json`, shown in docs/reference/papers.md. */
-interface PapersDocument {
+export interface PapersDocument {
   readonly version: 1;
   readonly swim: { readonly detection: Detection; readonly gaps: readonly ProbeGaps[]; readonly load: readonly Load[] };
   readonly lifeguard: {

@@ -14,9 +14,7 @@ import { branchesInProcesses, branchesOf, mergeBranches, type FileBranches } fro
 import { formatMissed, formatTable, reportOf, type Measurement } from './report.js';
 
 const SCENARIOS = BUILT_IN_NAMES.filter((name) => name.startsWith('scheduler-'));
-const PRODUCT_FOLDERS = ['durable', 'tasks', 'http/remote', 'outbox', 'archive', 'run-logs'].map(
-  (name) => `service/${name}`,
-);
+const PRODUCT_FOLDERS = ['tasks', 'service/journal', 'service/http/remote', 'service/archive', 'service/run-logs'];
 
 /**
  * The files whose coverage is measured. Tests, fixtures and the parser of task definitions are left out. All other
@@ -63,7 +61,7 @@ async function takeCoverage(session: Session, earlier: Measurement['files']): Pr
 
 const command = new Command('npm run tool -- hunt-coverage')
   .description(
-    'Report the branch coverage of scheduler/ by the scheduler scenarios, or of service/ by the product scenarios.',
+    'Report the branch coverage of scheduler/ by the scheduler scenarios, or of tasks/ and service/ by the product scenarios.',
   )
   .argument('[scenarios...]', 'default: all whose names start with "scheduler-"')
   .option('--seeds <range>', 'seeds of each scenario', '1..100')

@@ -38,7 +38,6 @@ export interface MinimiseOptions {
 export interface MinimiseProgress {
   readonly phase: Phase;
   readonly runs: number;
-  readonly runsMax: number;
   readonly elapsedMs: number;
   readonly budgetMs: number;
   readonly faults: number;
@@ -173,11 +172,10 @@ function execute(
 
 function progressOf(minimiser: Minimiser, options: MinimiseOptions, elapsedMs: number): MinimiseProgress {
   const { best, phase, runs } = minimiser;
-  const { budgetMs, runsMax } = options;
+  const { budgetMs } = options;
   return {
     phase,
     runs,
-    runsMax,
     elapsedMs,
     budgetMs,
     faults: best.plan.faults.length,

@@ -1,31 +1,5 @@
-import { z } from 'zod';
+import type { Connectivity, Figures } from '../../../bench/connectivity.js';
 import { table } from './markdown-table.js';
-
-const figures = z.object({
-  without: z.number(),
-  medianMs: z.number().nullable(),
-  worstMs: z.number().nullable(),
-  unstable: z.number(),
-  laterElections: z.number(),
-  longestGapMs: z.number(),
-  reads: z.number(),
-});
-const connectivity = z.object({
-  version: z.literal(1),
-  trials: z.number(),
-  timing: z.object({ electionTimeoutMs: z.object({ min: z.number(), max: z.number() }), heartbeatMs: z.number() }),
-  protections: z.array(z.string()),
-  cases: z.array(
-    z.object({
-      name: z.string(),
-      describes: z.string(),
-      expects: z.string(),
-      found: z.record(z.string(), figures),
-    }),
-  ),
-});
-type Connectivity = z.infer<typeof connectivity>;
-type Figures = z.infer<typeof figures>;
 
 const EXPECTED: Readonly<Record<string, string>> = Object.freeze({
   stays: 'the leader stays',
@@ -34,12 +8,8 @@ const EXPECTED: Readonly<Record<string, string>> = Object.freeze({
   impossible: 'no leader can be elected (§5.4.1)',
 });
 
-/**
- * Generates docs/reference/partial-connectivity.md from the results of `npm run bench -- connectivity --json`.
- * @throws if the results are invalid.
- */
-export function connectivityPage(measurements: string): string {
-  const measured = connectivity.parse(JSON.parse(measurements));
+/** Generates docs/reference/partial-connectivity.md from the results of `npm run bench -- connectivity --json`. */
+export function connectivityPage(measured: Connectivity): string {
   return `${[introduction(measured), casesTable(measured), downtimes(measured), stability(measured), PROTECTIONS, BOUNDS].join('\n\n')}\n`;
 }
 

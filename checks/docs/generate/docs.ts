@@ -43,25 +43,19 @@ export function faultsDocument(): Document {
   return { path: 'docs/reference/faults.md', text: `${faultReference()}\n${faultScenarios()}` };
 }
 
-/**
- * Returns the page and charts on the experiments from the Raft, SWIM and Lifeguard papers, or none if the benchmark
- * results are missing.
- */
+/** Returns the page and charts on the experiments from the Raft, SWIM and Lifeguard papers. */
 export function papersDocuments(root: string): readonly Document[] {
-  const measured = join(root, 'bench/papers/papers.json');
-  if (!existsSync(measured)) return [];
-  const { text, pictures } = papersPages(readFileSync(measured, 'utf8'));
+  const { text, pictures } = papersPages(JSON.parse(readFileSync(join(root, 'bench/papers/papers.json'), 'utf8')));
   return [
     { path: 'docs/reference/papers.md', text },
     ...Object.entries(pictures).map(([name, picture]) => ({ path: `docs/images/${name}`, text: picture })),
   ];
 }
 
-/** Returns the page on Raft under partial connectivity, or none if the benchmark results are missing. */
+/** Returns the page on Raft under partial connectivity. */
 export function connectivityDocuments(root: string): readonly Document[] {
-  const measured = join(root, 'bench/partial-connectivity.json');
-  if (!existsSync(measured)) return [];
-  return [{ path: 'docs/reference/partial-connectivity.md', text: connectivityPage(readFileSync(measured, 'utf8')) }];
+  const measured = readFileSync(join(root, 'bench/partial-connectivity.json'), 'utf8');
+  return [{ path: 'docs/reference/partial-connectivity.md', text: connectivityPage(JSON.parse(measured)) }];
 }
 
 /** Returns the page that lists the guarantees of each coordinator. */

@@ -1,59 +1,7 @@
-import { z } from 'zod';
+import type { FalsePositives } from '../../../bench/papers/lifeguard.js';
+import type { PapersDocument } from '../../../bench/papers/papers.js';
 import { barPlot } from '../../../web/report/bar-plot.js';
 import { table } from './markdown-table.js';
-
-const estimate = z.object({ trials: z.number(), mean: z.number(), tolerance: z.number() });
-const positives = z.object({ anywhere: z.number(), atHealthy: z.number() });
-const papers = z.object({
-  version: z.literal(1),
-  swim: z.object({
-    detection: z.object({
-      members: z.number(),
-      periods: estimate,
-      paper: z.number(),
-      paperFinite: z.number(),
-      tail: z.array(z.object({ periods: z.number(), share: estimate, paper: z.number() })),
-    }),
-    gaps: z.array(z.object({ members: z.number(), periods: z.number(), worst: z.number(), bound: z.number() })),
-    load: z.array(z.object({ members: z.number(), messagesPerPeriod: z.number(), most: z.number() })),
-  }),
-  lifeguard: z.object({
-    members: z.number(),
-    seeds: z.number(),
-    cells: z.array(
-      z.object({
-        stressed: z.number(),
-        blockedMs: z.number(),
-        runMs: z.number(),
-        found: z.record(z.string(), z.array(positives)),
-      }),
-    ),
-    detection: z.record(
-      z.string(),
-      z.object({
-        trials: z.number(),
-        firstMedianMs: z.number(),
-        firstMedianRangeMs: z.tuple([z.number(), z.number()]),
-        sooner: estimate,
-        soonerFromSuspicion: estimate,
-        allMedianMs: z.number(),
-        allP99Ms: z.number(),
-      }),
-    ),
-  }),
-  raft: z.array(
-    z.object({
-      range: z.object({ minMs: z.number(), maxMs: z.number() }),
-      trials: z.number(),
-      medianMs: z.number(),
-      medianRangeMs: z.tuple([z.number(), z.number()]),
-      mean: estimate,
-      worstMs: z.number(),
-      quantilesMs: z.array(z.number()),
-    }),
-  ),
-});
-type Papers = z.infer<typeof papers>;
 
 /** The Raft paper quotes these results in its discussion of figure 16. The keys are election timeout ranges. */
 const FIGURE_16: Readonly<Record<string, string>> = Object.freeze({
@@ -70,12 +18,8 @@ export interface PapersPages {
   readonly pictures: Readonly<Record<string, string>>;
 }
 
-/**
- * Generates the page and its charts from the results of `npm run bench -- papers --json`.
- * @throws if the results are invalid.
- */
-export function papersPages(measurements: string): PapersPages {
-  const measured = papers.parse(JSON.parse(measurements));
+/** Generates the page and its charts from the results of `npm run bench -- papers --json`. */
+export function papersPages(measured: PapersDocument): PapersPages {
   const text = [INTRODUCTION, swimSection(measured), lifeguardSection(measured), raftSection(measured)].join('\n\n');
   return {
     text: `${text}\n`,
@@ -108,7 +52,7 @@ function withTolerance(
   return `${mean.toFixed(digits)} ± ${tolerance.toFixed(digits)}`;
 }
 
-function swimSection({ swim: { detection, gaps, load } }: Papers): string {
+function swimSection({ swim: { detection, gaps, load } }: PapersDocument): string {
   const { members, periods, paper, paperFinite, tail } = detection;
   const rows = [
     [
@@ -140,10 +84,8 @@ function swimSection({ swim: { detection, gaps, load } }: Papers): string {
   ].join('\n\n');
 }
 
-type Positives = z.infer<typeof positives>;
-
 /** Returns the false positives of each configuration per seed, summed over all stress levels. */
-function totalsOf({ lifeguard: { cells, seeds } }: Papers): [string, Positives[]][] {
+function totalsOf({ lifeguard: { cells, seeds } }: PapersDocument): [string, FalsePositives[]][] {
   const names = Object.keys(cells[0]?.found ?? {});
   return names.map((name) => {
     const totals = Array.from({ length: seeds }, (_, n) => {
@@ -154,7 +96,7 @@ function totalsOf({ lifeguard: { cells, seeds } }: Papers): [string, Positives[]
   });
 }
 
-function sum(found: readonly Positives[], of: keyof Positives): number {
+function sum(found: readonly FalsePositives[], of: keyof FalsePositives): number {
   return found.reduce((total, one) => total + one[of], 0);
 }
 
@@ -162,7 +104,7 @@ function sum(found: readonly Positives[], of: keyof Positives): number {
  * Formats how many times fewer false positives a configuration has than plain SWIM. Also shows how that factor varies
  * between seeds.
  */
-function fewer(plain: readonly Positives[], found: readonly Positives[], of: keyof Positives): string {
+function fewer(plain: readonly FalsePositives[], found: readonly FalsePositives[], of: keyof FalsePositives): string {
   const times = (most: number, count: number): string => (count === 0 ? `${most}/0` : (most / count).toFixed(1));
   const bySeed = found
     .map((one, n) => ({ most: plain[n]?.[of] ?? 0, count: one[of] }))
@@ -171,7 +113,7 @@ function fewer(plain: readonly Positives[], found: readonly Positives[], of: key
   return `${times(sum(plain, of), sum(found, of))} times (${least} to ${most})`;
 }
 
-function lifeguardSection(measured: Papers): string {
+function lifeguardSection(measured: PapersDocument): string {
   const { members, seeds, cells, detection } = measured.lifeguard;
   const totals = totalsOf(measured);
   const plain = totals[0]?.[1] ?? [];
@@ -236,11 +178,11 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }
 
-function nameOfRange({ range: { minMs, maxMs } }: Papers['raft'][number]): string {
+function nameOfRange({ range: { minMs, maxMs } }: PapersDocument['raft'][number]): string {
   return `${minMs}-${maxMs}`;
 }
 
-function raftSection({ raft }: Papers): string {
+function raftSection({ raft }: PapersDocument): string {
   const rows = raft.map((line) => [
     `${nameOfRange(line)} ms`,
     `${line.trials}`,
@@ -271,7 +213,7 @@ be 42 ms.`,
   ].join('\n\n');
 }
 
-function swimPlot({ swim: { detection } }: Papers): string {
+function swimPlot({ swim: { detection } }: PapersDocument): string {
   const bars = detection.tail.flatMap(({ periods, share, paper }) => [
     {
       name: `after ${periods}`,
@@ -284,7 +226,7 @@ function swimPlot({ swim: { detection } }: Papers): string {
   return barPlot('SWIM: fraction of crashed members not yet probed, by protocol period', bars);
 }
 
-function lifeguardPlot(measured: Papers): string {
+function lifeguardPlot(measured: PapersDocument): string {
   const bars = totalsOf(measured).map(([name, found]) => {
     const value = sum(found, 'anywhere');
     return { name, cssClass: name.startsWith('Lifeguard') ? 'gossip' : 'lease', value, label: `${value}` };
@@ -292,7 +234,7 @@ function lifeguardPlot(measured: Papers): string {
   return barPlot('Lifeguard: healthy members declared dead, over all stress levels', bars);
 }
 
-function raftPlot({ raft }: Papers): string {
+function raftPlot({ raft }: PapersDocument): string {
   const bars = raft
     .filter(({ medianMs }) => medianMs < 5000)
     .map((line) => ({
