@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../schema/data.js';
-import { largeBytesHead, listHead, objectHead } from './message-pack-headers.js';
-import { MessagePackWriter } from './message-pack-writer.js';
+import { largeBytesHead, listHead, objectHead, MessagePackWriter } from './message-pack-writer.js';
 
 const writer = new MessagePackWriter();
 const headerOf = (value: Plain, head: Uint8Array): Uint8Array => writer.encode(value).slice(0, head.length);

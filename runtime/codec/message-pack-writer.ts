@@ -1,7 +1,11 @@
-import { ByteWriter } from './byte-writer.js';
 import type { Plain } from '../schema/data.js';
 import { estimatedBytes } from './message-pack-size.js';
 
+const FIRST_BYTES = 1024;
+/** A buffer that has grown beyond this size is released after use. */
+const KEPT_BYTES = 1024 * 1024;
+/** If at least this fraction of the buffer is used, the buffer itself is returned to the caller instead of a copy. */
+const NEARLY_FULL = 31 / 32;
 /** The maximum number of fields in a MessagePack `map 16`. */
 const FIELDS_MAX = 0xffff;
 /** Longer strings are encoded with `TextEncoder`. */
@@ -19,7 +23,11 @@ export class NotWritable extends Error {}
  * Encodes plain data as MessagePack. The output is identical to that of msgpackr with its record extension turned off.
  * This writer is faster, because it handles only plain data: with msgpackr, a hunt of `raft` takes 4 % more CPU time.
  */
-export class MessagePackWriter extends ByteWriter {
+export class MessagePackWriter {
+  /** Reused, because V8 runs a full garbage collection whenever buffer memory has grown by 64 MB. */
+  private bytes = new Uint8Array(0);
+  /** The number of bytes written. */
+  private at = 0;
   readonly #encoder = new TextEncoder();
   readonly #number = new DataView(new ArrayBuffer(8));
 
@@ -31,6 +39,23 @@ export class MessagePackWriter extends ByteWriter {
     if (this.bytes.length === 0) this.reserve(estimatedBytes(value));
     this.#any(value);
     return this.take();
+  }
+
+  /** Returns the written bytes. Later writes do not change them. */
+  private take(): Uint8Array {
+    const { bytes, at } = this;
+    const isGivenAway = at >= NEARLY_FULL * bytes.length;
+    if (isGivenAway || bytes.length > KEPT_BYTES) this.bytes = new Uint8Array(0);
+    return isGivenAway ? bytes.subarray(0, at) : bytes.slice(0, at);
+  }
+
+  /** Makes room for `count` more bytes. */
+  private reserve(count: number): void {
+    const needed = this.at + count;
+    if (needed <= this.bytes.length) return;
+    const longer = new Uint8Array(Math.max(needed, 2 * this.bytes.length, FIRST_BYTES));
+    longer.set(this.bytes.subarray(0, this.at));
+    this.bytes = longer;
   }
 
   #any(value: unknown): void {
@@ -182,4 +207,24 @@ export class MessagePackWriter extends ByteWriter {
       this.#word(value);
     }
   }
+}
+
+// The headers of values whose parts are encoded separately. They match the writer's bytes.
+
+/** Always `map 16`, which holds at most 65,535 fields. */
+export function objectHead(fields: number): Uint8Array {
+  return Uint8Array.of(0xde, fields >>> 8, fields);
+}
+
+/** `fixarray`, `array 16` or `array 32`. */
+export function listHead(length: number): Uint8Array {
+  if (length < 0x10) return Uint8Array.of(0x90 | length);
+  if (length < 0x1_0000) return Uint8Array.of(0xdc, length >>> 8, length);
+  return Uint8Array.of(0xdd, length >>> 24, length >>> 16, length >>> 8, length);
+}
+
+/** `bin 16` or `bin 32`, for 256 bytes or more. */
+export function largeBytesHead(length: number): Uint8Array {
+  if (length < 0x1_0000) return Uint8Array.of(0xc5, length >>> 8, length);
+  return Uint8Array.of(0xc6, length >>> 24, length >>> 16, length >>> 8, length);
 }

@@ -1,4 +1,4 @@
-import { listHead } from '../../../runtime/codec/message-pack-headers.js';
+import { listHead } from '../../../runtime/codec/message-pack-writer.js';
 import { MessagePackReader } from '../../../runtime/codec/message-pack-reader.js';
 import { concatenated } from '../../../runtime/codec/concat-bytes.js';
 import { countLeading } from '../../../runtime/collections/binary-search.js';

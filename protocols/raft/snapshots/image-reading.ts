@@ -1,4 +1,4 @@
-import { listHead } from '../../../runtime/codec/message-pack-headers.js';
+import { listHead } from '../../../runtime/codec/message-pack-writer.js';
 import { MessagePackReader } from '../../../runtime/codec/message-pack-reader.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import { concatenated } from '../../../runtime/codec/concat-bytes.js';

@@ -1,6 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
-import { listHead, objectHead } from '../../../runtime/codec/message-pack-headers.js';
+import { listHead, objectHead } from '../../../runtime/codec/message-pack-writer.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { AnyStateMachine } from '../machine.js';

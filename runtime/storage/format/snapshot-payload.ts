@@ -1,5 +1,5 @@
 import type { Plain, PlainObject } from '../../schema/data.js';
-import { largeBytesHead, listHead, objectHead } from '../../codec/message-pack-headers.js';
+import { largeBytesHead, listHead, objectHead } from '../../codec/message-pack-writer.js';
 import type { RecordCodec } from './record-codec.js';
 
 /** `payloadInPieces` avoids copying byte arrays of at least this size. */
