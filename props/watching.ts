@@ -13,6 +13,13 @@ import type { LeaseObservation } from './scheduler/remote/remote-worker.js';
 import type { SubmissionObservation } from './scheduler/flow/observing-submissions.js';
 import type { IntruderObservation } from './scheduler/workloads/intruder.js';
 import type { ScriptObservation } from './scheduler/durable/scripted-executor.js';
+import type { GossipObservation } from '../protocols/gossip/index.js';
+import type { Lookout } from '../sim/properties/property.js';
+import type { ReplicaUserObservation } from './gossip/workloads/replica-user.js';
+import type { RangeObservation } from './lease/workloads/range-watcher.js';
+import type { TreeObservation } from './lease/workloads/tree-client.js';
+import type { LockObservation } from './recipes/workloads/lock-user.js';
+import type { ViewObservation } from './recipes/workloads/view-user.js';
 
 /**
  * Emitted when a node starts, if the scenario mixes different builds of the software. `newest` is the highest cluster
@@ -26,6 +33,12 @@ export type NodeStarted = { readonly type: 'node-started' };
 type Watched =
   | NodeStarted
   | RaftObservation
+  | GossipObservation
+  | ReplicaUserObservation
+  | RangeObservation
+  | TreeObservation
+  | LockObservation
+  | ViewObservation
   | SchedulerObservation
   | SubmitterObservation
   | LifecycleObservation
@@ -58,4 +71,9 @@ export function watching<const Type extends Watched['type'], Result>(
     isTripwire: types.every((type) => ALARMS.includes(type)),
     observe: (record) => observe(record.observation as unknown as Declared<Watched, Type>, record),
   };
+}
+
+/** A `sometimes` property that any observation of this type reaches. */
+export function reachedBy(type: string): () => Lookout {
+  return () => ({ watches: [type], observe: () => true });
 }

@@ -1,6 +1,7 @@
-import type { Lookout, Properties } from '../../sim/properties/property.js';
+import type { Properties } from '../../sim/properties/property.js';
 import { registersLinearizable } from '../lease/registers.js';
 import { changesOnce, changesSettled } from './tallies.js';
+import { reachedBy } from '../watching.js';
 
 export { ETCD_NODE } from './tallies.js';
 export { tallyClient } from './workloads/tally-client.js';
@@ -9,9 +10,8 @@ export { tallyClient } from './workloads/tally-client.js';
 export const etcdProperties: Properties = Object.freeze({
   always: { 'changes-once': changesOnce, 'registers-linearizable': registersLinearizable },
   eventually: { 'changes-settled': changesSettled },
-  sometimes: { 'change-recognised': seen('change-recognised'), 'change-called-off': seen('change-called-off') },
+  sometimes: {
+    'change-recognised': reachedBy('change-recognised'),
+    'change-called-off': reachedBy('change-called-off'),
+  },
 });
-
-function seen(type: string): () => Lookout {
-  return () => ({ watches: [type], observe: () => true });
-}

@@ -14,6 +14,7 @@ import { observed } from './observed.js';
 import { describeVersion, isNewer } from './registers.js';
 import { ELECTION } from './workloads/replica-user.js';
 import { withExemptions, type Excuses } from '../exemptions.js';
+import { watching } from '../watching.js';
 
 // Convergence properties of the gossip protocol, checked at the end of a simulated run. Before the end, the simulator
 // repairs the faults of a subset of the nodes, called the core (`end.core`). The other nodes may still be partially
@@ -61,20 +62,19 @@ function forEachOfCore(
 
 /** Checks that, after the faults end, all healthy nodes see each other as alive. */
 export function coreSeesCoreAlive(): Monitor {
+  return ofEachView((end, node) => {
+    const seen = membershipOf(end, node)?.members;
+    const missing = end.core.find((other) => other !== node && seen?.get(other)?.status !== 'alive');
+    if (missing === undefined) return undefined;
+    const { status = 'unknown', incarnation = 0 } = seen?.get(missing) ?? {};
+    return `${node} sees ${missing} as ${status} at incarnation ${incarnation}, but it is alive at incarnation ${membershipOf(end, missing)?.incarnation ?? 0}`;
+  });
+}
+
+/** Builds a monitor that checks each healthy node's final view of the membership. */
+function ofEachView(check: (end: EndOfRun, node: NodeId) => string | undefined): Monitor {
   return withExemptions((excuses) => ({
-    end: (end) =>
-      forEachOfCore(
-        end,
-        excuses,
-        (node) => {
-          const seen = membershipOf(end, node)?.members;
-          const missing = end.core.find((other) => other !== node && seen?.get(other)?.status !== 'alive');
-          if (missing === undefined) return undefined;
-          const { status = 'unknown', incarnation = 0 } = seen?.get(missing) ?? {};
-          return `${node} sees ${missing} as ${status} at incarnation ${incarnation}, but it is alive at incarnation ${membershipOf(end, missing)?.incarnation ?? 0}`;
-        },
-        isMembershipCheckable,
-      ),
+    end: (end) => forEachOfCore(end, excuses, (node) => check(end, node), isMembershipCheckable),
   }));
 }
 
@@ -128,21 +128,13 @@ function isLater(one: Standing, other: Standing): boolean {
 
 /** If a node is down or has left, every healthy node has marked that node as dead or left, or has forgotten it. */
 export function coreSeesDownDead(): Monitor {
-  return withExemptions((excuses) => ({
-    end: (end) =>
-      forEachOfCore(
-        end,
-        excuses,
-        (node) => {
-          const seen = membershipOf(end, node)?.members;
-          const present = outsiders(end).find((other) => ['alive', 'suspect'].includes(seen?.get(other)?.status ?? ''));
-          if (present === undefined) return undefined;
-          const truth = membershipOf(end, present) === undefined ? 'is down' : 'has left';
-          return `${node} sees ${present} as ${seen?.get(present)?.status ?? ''}, but it ${truth}`;
-        },
-        isMembershipCheckable,
-      ),
-  }));
+  return ofEachView((end, node) => {
+    const seen = membershipOf(end, node)?.members;
+    const present = outsiders(end).find((other) => ['alive', 'suspect'].includes(seen?.get(other)?.status ?? ''));
+    if (present === undefined) return undefined;
+    const truth = membershipOf(end, present) === undefined ? 'is down' : 'has left';
+    return `${node} sees ${present} as ${seen?.get(present)?.status ?? ''}, but it ${truth}`;
+  });
 }
 
 /**
@@ -153,13 +145,9 @@ export function accurateAfter(atMs: number): () => Monitor {
   return () => {
     const declared: { readonly by: NodeId; readonly member: NodeId; readonly atMs: number }[] = [];
     return withExemptions((excuses) => ({
-      observe(record) {
-        const seen = observed(record);
-        if (seen.type === 'member-dead' && record.atUs >= atMs * 1000) {
-          declared.push({ by: record.node, member: seen.member, atMs: record.atUs / 1000 });
-        }
-        return undefined;
-      },
+      ...watching(['member-dead'], ({ member }, { node, atUs }): undefined => {
+        if (atUs >= atMs * 1000) declared.push({ by: node, member, atMs: atUs / 1000 });
+      }),
       end(end) {
         if (excuses('faulty node still up', !isMembershipCheckable(end))) return undefined;
         const wrong = declared.find(({ by, member }) => end.core.includes(by) && end.core.includes(member));
@@ -188,10 +176,7 @@ function mayBeAbsent(forgotten: ForgottenKeys, end: EndOfRun, key: string, held:
 export function registersConverge(): Monitor {
   const forgotten = new ForgottenKeys();
   return withExemptions((excuses) => ({
-    observe(record) {
-      forgotten.observe(record);
-      return undefined;
-    },
+    observe: (record) => void forgotten.observe(record),
     end: (end) => {
       const first = end.core[0];
       if (first === undefined) return undefined;

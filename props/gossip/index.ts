@@ -11,16 +11,8 @@ import {
 } from './convergence.js';
 import { incarnationsGrow, noResurrection, precedenceHolds, suspicionsEnd, tombstonesKept } from './membership.js';
 import { checkedWritesHold, tokensGrow, versionsAreWrittenOnce, versionsGrow } from './registers.js';
-import {
-  deadCameBack,
-  leaseOfDeadEnded,
-  leftDown,
-  sawAny,
-  suspicionConfirmed,
-  tombstoneMerged,
-  twoLed,
-} from './sometimes.js';
-import { siblingsCoexisted, siblingsSurvive } from './siblings.js';
+import { gossipCoverage } from './sometimes.js';
+import { siblingsSurvive } from './siblings.js';
 
 import { registerTombstonesKept } from './register-tombstones.js';
 
@@ -57,24 +49,6 @@ export function gossipProperties(accurateFromMs: number): Properties {
       'one-leads': oneLeads,
       'leases-end': leasesEnd,
     },
-    sometimes: {
-      'somebody-suspected': sawAny('member-suspect'),
-      'suspicion-confirmed': suspicionConfirmed,
-      'suspicion-refuted': sawAny('refuted'),
-      'dead-came-back': deadCameBack,
-      'saved-by-ping-req': sawAny('probe-relayed'),
-      'felt-unwell': sawAny('health-changed'),
-      'two-led': twoLed,
-      'conflict-resolved': sawAny('conflict-resolved'),
-      'checked-write-refused': sawAny('checked-write-refused'),
-      'tombstone-merged': tombstoneMerged,
-      'siblings-stood-together': siblingsCoexisted,
-      'lease-of-dead-ended': leaseOfDeadEnded,
-      'node-left-down': leftDown,
-      'member-left': sawAny('member-left'),
-      'member-rejoined': sawAny('group-rejoined'),
-      'tombstone-collected': sawAny('member-forgotten'),
-      'register-tombstone-collected': sawAny('register-collected'),
-    },
+    sometimes: gossipCoverage,
   };
 }

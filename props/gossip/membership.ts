@@ -2,6 +2,7 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import { MEMBERSHIP_ACTOR, type MembershipState, type StandingObservation } from '../../protocols/gossip/index.js';
 import type { Monitor } from '../../sim/index.js';
 import { describeNode, observed } from './observed.js';
+import { watching } from '../watching.js';
 
 // Safety properties of membership, checked from observations only. The precedence rules are reimplemented here from the
 // paper (SWIM section 4.2), so that the check does not share bugs with the implementation.
@@ -99,27 +100,23 @@ const ROUNDING_MS = 2;
  */
 export function suspicionsEnd(): Monitor {
   const started = new Map<string, { readonly atMs: number; timeoutMs: number }>();
-  return {
-    observe(record) {
-      const seen = observed(record);
-      if (seen.type !== 'suspicion-timed') return undefined;
-      const name = `${describeNode(record)} for ${seen.member} at incarnation ${seen.incarnation}`;
-      const atMs = record.atUs / 1000;
-      const suspicion = started.get(name);
-      if (seen.confirmations === 0 || suspicion === undefined) {
-        started.set(name, { atMs, timeoutMs: seen.timeoutMs });
-        return undefined;
-      }
-      const endsMs = atMs + seen.remainingMs;
-      if (seen.timeoutMs > suspicion.timeoutMs) {
-        return `on ${name}: a confirmation raised the suspicion timeout from ${suspicion.timeoutMs} to ${seen.timeoutMs} ms`;
-      }
-      suspicion.timeoutMs = seen.timeoutMs;
-      const latestMs = Math.max(atMs, suspicion.atMs + seen.timeoutMs) + ROUNDING_MS;
-      if (endsMs <= latestMs) return undefined;
-      return `on ${name}: the suspicion started at ${suspicion.atMs} ms and will end at ${endsMs} ms, later than its timeout of ${seen.timeoutMs} ms allows`;
-    },
-  };
+  return watching(['suspicion-timed'], (seen, record) => {
+    const name = `${describeNode(record)} for ${seen.member} at incarnation ${seen.incarnation}`;
+    const atMs = record.atUs / 1000;
+    const suspicion = started.get(name);
+    if (seen.confirmations === 0 || suspicion === undefined) {
+      started.set(name, { atMs, timeoutMs: seen.timeoutMs });
+      return undefined;
+    }
+    const endsMs = atMs + seen.remainingMs;
+    if (seen.timeoutMs > suspicion.timeoutMs) {
+      return `on ${name}: a confirmation raised the suspicion timeout from ${suspicion.timeoutMs} to ${seen.timeoutMs} ms`;
+    }
+    suspicion.timeoutMs = seen.timeoutMs;
+    const latestMs = Math.max(atMs, suspicion.atMs + seen.timeoutMs) + ROUNDING_MS;
+    if (endsMs <= latestMs) return undefined;
+    return `on ${name}: the suspicion started at ${suspicion.atMs} ms and will end at ${endsMs} ms, later than its timeout of ${seen.timeoutMs} ms allows`;
+  });
 }
 
 /**

@@ -1,8 +1,12 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Monitor } from '../../sim/index.js';
-import { describeNode, observed } from './observed.js';
+import { describeNode } from './observed.js';
+import { watching } from '../watching.js';
 
 // Safety properties of registers, checked from observations. A write is observed only once it is durable.
+
+/** The observations that say which version of a register a node holds. */
+const VERSION_TYPES = ['register-recovered', 'register-written', 'register-merged'] as const;
 
 interface SeenVersion {
   readonly counter: number;
@@ -25,22 +29,17 @@ export function describeVersion({ counter, writer }: SeenVersion): string {
 export function versionsGrow(): Monitor {
   const held = new Map<string, SeenVersion>();
   const forgotten = new Set<string>();
-  return {
-    observe(record) {
-      const seen = observed(record);
-      if (seen.type === 'register-collected') forgotten.add(`${record.node} ${seen.key}`);
-      const isRecovered = seen.type === 'register-recovered';
-      if (!isRecovered && seen.type !== 'register-written' && seen.type !== 'register-merged') return undefined;
-      const name = `${record.node} ${seen.key}`;
-      const before = held.get(name);
-      const { counter, writer } = seen;
-      held.set(name, { counter, writer });
-      // A node that has garbage-collected a tombstone can receive the same tombstone again from another node.
-      const mayBeSame = isRecovered || forgotten.has(name);
-      if (before === undefined || isNewer(seen, before) || (mayBeSame && !isNewer(before, seen))) return undefined;
-      return `${describeNode(record)}: register ${seen.key} went from version ${describeVersion(before)} to ${describeVersion(seen)}`;
-    },
-  };
+  return watching([...VERSION_TYPES, 'register-collected'], (seen, record) => {
+    const name = `${record.node} ${seen.key}`;
+    if (seen.type === 'register-collected') return void forgotten.add(name);
+    const before = held.get(name);
+    const { counter, writer } = seen;
+    held.set(name, { counter, writer });
+    // A node that has garbage-collected a tombstone can receive the same tombstone again from another node.
+    const mayBeSame = seen.type === 'register-recovered' || forgotten.has(name);
+    if (before === undefined || isNewer(seen, before) || (mayBeSame && !isNewer(before, seen))) return undefined;
+    return `${describeNode(record)}: register ${seen.key} went from version ${describeVersion(before)} to ${describeVersion(seen)}`;
+  });
 }
 
 /**
@@ -48,51 +47,40 @@ export function versionsGrow(): Monitor {
  */
 export function versionsAreWrittenOnce(): Monitor {
   const written = new Set<string>();
-  return {
-    observe(record) {
-      const seen = observed(record);
-      const isRecovered = seen.type === 'register-recovered';
-      if (!isRecovered && seen.type !== 'register-written' && seen.type !== 'register-merged') return undefined;
-      const version = `version ${describeVersion(seen)} of register ${seen.key}`;
-      if (seen.type === 'register-merged' || (isRecovered && seen.writer !== record.node)) {
-        return written.has(version) ? undefined : `${describeNode(record)} holds ${version}, which was never written`;
-      }
-      if (seen.writer !== record.node)
-        return `${describeNode(record)} wrote ${version}, which names another node as its writer`;
-      if (!isRecovered && written.has(version)) return `${describeNode(record)} wrote ${version} a second time`;
-      written.add(version);
-      return undefined;
-    },
-  };
+  return watching(VERSION_TYPES, (seen, record) => {
+    const isRecovered = seen.type === 'register-recovered';
+    const version = `version ${describeVersion(seen)} of register ${seen.key}`;
+    if (seen.type === 'register-merged' || (isRecovered && seen.writer !== record.node)) {
+      return written.has(version) ? undefined : `${describeNode(record)} holds ${version}, which was never written`;
+    }
+    if (seen.writer !== record.node)
+      return `${describeNode(record)} wrote ${version}, which names another node as its writer`;
+    if (!isRecovered && written.has(version)) return `${describeNode(record)} wrote ${version} a second time`;
+    written.add(version);
+    return undefined;
+  });
 }
 
 /** Checks that a conditional write replaces exactly the version that it expected. */
 export function checkedWritesHold(): Monitor {
   const overOf = new Map<string, number>();
-  return {
-    observe(record) {
-      const seen = observed(record);
-      if (seen.type === 'register-written') overOf.set(`${seen.key} ${seen.counter} ${seen.writer}`, seen.overCounter);
-      if (seen.type !== 'checked-write-done' || seen.expected === 0) return undefined;
-      const over = overOf.get(`${seen.key} ${seen.counter} ${seen.writer}`);
-      if (over === seen.expected) return undefined;
-      return `${describeNode(record)}: a write of ${seen.key} expected version ${seen.expected}, but replaced ${over ?? 'an unknown version'}`;
-    },
-  };
+  return watching(['register-written', 'checked-write-done'], (seen, record) => {
+    const write = `${seen.key} ${seen.counter} ${seen.writer}`;
+    if (seen.type === 'register-written') return void overOf.set(write, seen.overCounter);
+    const over = overOf.get(write);
+    if (seen.expected === 0 || over === seen.expected) return undefined;
+    return `${describeNode(record)}: a write of ${seen.key} expected version ${seen.expected}, but replaced ${over ?? 'an unknown version'}`;
+  });
 }
 
 /** Checks that each node's election tokens increase, even across restarts. */
 export function tokensGrow(): Monitor {
   const last = new Map<string, number>();
-  return {
-    observe(record) {
-      const seen = observed(record);
-      if (seen.type !== 'elected') return undefined;
-      const name = `${record.node} ${seen.election}`;
-      const before = last.get(name) ?? 0;
-      last.set(name, seen.token);
-      if (seen.token > before) return undefined;
-      return `${describeNode(record)} won the election ${seen.election} with token ${seen.token}, but previously had token ${before}`;
-    },
-  };
+  return watching(['elected'], (seen, record) => {
+    const name = `${record.node} ${seen.election}`;
+    const before = last.get(name) ?? 0;
+    last.set(name, seen.token);
+    if (seen.token > before) return undefined;
+    return `${describeNode(record)} won the election ${seen.election} with token ${seen.token}, but previously had token ${before}`;
+  });
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import { COORDINATOR_ACTOR } from '../../protocols/coordinator/index.js';
 import type { GossipCoordinatorState, GossipObservation, Register } from '../../protocols/gossip/index.js';
-import type { EndOfRun, Lookout, Monitor } from '../../sim/index.js';
+import type { EndOfRun, Monitor } from '../../sim/index.js';
 import { isCheckable } from './convergence.js';
 import { ForgottenKeys } from './forgotten-keys.js';
 import { observed } from './observed.js';
@@ -84,14 +84,4 @@ export function siblingsSurvive(): Monitor {
       return undefined;
     },
   }));
-}
-
-/** Detects that concurrent writes from two replicas were both kept, as siblings. */
-export function siblingsCoexisted(): Lookout {
-  return {
-    observe(record) {
-      const seen = observed(record);
-      return seen.type === 'siblings-merged' && seen.siblings > 1;
-    },
-  };
 }

@@ -1,78 +1,51 @@
 import type { NodeId } from '../../runtime/actor/address.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import type { Lookout } from '../../sim/index.js';
+import type { Lookout, Properties } from '../../sim/index.js';
 import { isCheckable } from './convergence.js';
-import { describeNode, observed } from './observed.js';
+import { describeNode } from './observed.js';
+import { reachedBy, watching } from '../watching.js';
 
 // `sometimes` properties: situations that at least one seed must reach. Otherwise the other properties would pass
 // without testing anything.
 
-/** Detects that an observation of one of these types occurred. */
-export function sawAny(...types: readonly string[]): () => Lookout {
-  return () => ({ observe: (record: ObservedRecord) => types.includes(record.observation.type) });
-}
-
-/** Detects that a suspicion was confirmed by a second member. */
-export function suspicionConfirmed(): Lookout {
-  return {
-    observe(record) {
-      const seen = observed(record);
-      return seen.type === 'suspicion-timed' && seen.confirmations > 0;
-    },
-  };
-}
-
 /** Detects that a node declared a member dead and later saw it alive again. */
-export function deadCameBack(): Lookout {
+function deadCameBack(): Lookout {
   const dead = new Set<string>();
-  return {
-    observe(record) {
-      const seen = observed(record);
-      if (seen.type === 'member-dead') dead.add(`${describeNode(record)} ${seen.member}`);
-      return seen.type === 'member-alive' && dead.has(`${describeNode(record)} ${seen.member}`);
-    },
-  };
+  return watching(['member-dead', 'member-alive'], ({ type, member }, record) => {
+    if (type === 'member-dead') dead.add(`${describeNode(record)} ${member}`);
+    return type === 'member-alive' && dead.has(`${describeNode(record)} ${member}`);
+  });
 }
 
 /**
  * Detects that two nodes were leaders at the same time. The gossip coordinator allows this split brain and does not
  * hide it.
  */
-export function twoLed(): Lookout {
-  const leading = new Map<NodeId, number>();
-  return {
-    observe(record) {
-      const seen = observed(record);
-      if (seen.type === 'elected') leading.set(record.node, seen.token);
-      if (seen.type === 'deposed' || record.observation.type === 'node-crashed') leading.delete(record.node);
-      return leading.size > 1;
-    },
-  };
+function twoLed(): Lookout {
+  const leading = new Set<NodeId>();
+  return watching(['elected', 'deposed', 'node-crashed'], ({ type }, { node }) => {
+    if (type === 'elected') leading.add(node);
+    else leading.delete(node);
+    return leading.size > 1;
+  });
 }
 
-/** Detects that a node merged a deletion from another node. */
-export function tombstoneMerged(): Lookout {
-  return {
-    observe(record) {
-      const seen = observed(record);
-      return seen.type === 'register-merged' && seen.deleted && seen.replacedCounter > 0;
-    },
-  };
-}
-
-/** Detects that a lease was expired by a node other than its owner. */
-export function leaseOfDeadEnded(): Lookout {
-  return {
-    observe(record) {
-      const seen = observed(record);
-      return seen.type === 'lease-expired' && seen.owner !== record.node;
-    },
-  };
-}
-
-/**
- * Detects that the run ended with at least one node down, so that convergence was checked on the remaining nodes only.
- */
-export function leftDown(): Lookout {
-  return { end: (end) => end.core.length < end.nodes.length && isCheckable(end) };
-}
+export const gossipCoverage: Properties['sometimes'] = Object.freeze({
+  'somebody-suspected': reachedBy('member-suspect'),
+  'suspicion-confirmed': () => watching(['suspicion-timed'], ({ confirmations }) => confirmations > 0),
+  'suspicion-refuted': reachedBy('refuted'),
+  'dead-came-back': deadCameBack,
+  'saved-by-ping-req': reachedBy('probe-relayed'),
+  'felt-unwell': reachedBy('health-changed'),
+  'two-led': twoLed,
+  'conflict-resolved': reachedBy('conflict-resolved'),
+  'checked-write-refused': reachedBy('checked-write-refused'),
+  'tombstone-merged': () => watching(['register-merged'], (merged) => merged.deleted && merged.replacedCounter > 0),
+  'siblings-stood-together': () => watching(['siblings-merged'], ({ siblings }) => siblings > 1),
+  'lease-of-dead-ended': () => watching(['lease-expired'], ({ owner }, { node }) => owner !== node),
+  // Convergence was then checked on the remaining nodes only.
+  'node-left-down': (): Lookout => ({ end: (end) => end.core.length < end.nodes.length && isCheckable(end) }),
+  'member-left': reachedBy('member-left'),
+  'member-rejoined': reachedBy('group-rejoined'),
+  'tombstone-collected': reachedBy('member-forgotten'),
+  'register-tombstone-collected': reachedBy('register-collected'),
+});

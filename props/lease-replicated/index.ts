@@ -1,5 +1,5 @@
 import type { Properties } from '../../sim/properties/property.js';
-import { leaseProperties } from '../lease/index.js';
+import { leaseProperties, onAnotherNode } from '../lease/index.js';
 import { raftSafety } from '../raft/index.js';
 import {
   deadLeasesEnd,
@@ -14,13 +14,8 @@ import {
   wholeTimeIsNoted,
 } from './leases.js';
 import { replicasAreEqual, replicasCatchUp } from './replicas.js';
-import {
-  checkpointUsed,
-  leaseSurvivedChange,
-  primaryChanged,
-  snapshotInstalled,
-  watchResumedElsewhere,
-} from './sometimes.js';
+import { checkpointUsed, primaryChanged } from './sometimes.js';
+import { reachedBy } from '../watching.js';
 
 export { LEASE_KEEPER, leaseKeeper, type LeaseKeeperParams } from './workloads/lease-keeper.js';
 
@@ -66,9 +61,9 @@ export const replicatedLeaseProperties: Properties = Object.freeze({
   sometimes: {
     ...sometimes,
     'primary-changed': primaryChanged,
-    'lease-survived-change': leaseSurvivedChange,
+    'lease-survived-change': onAnotherNode('lease-kept-alive', ({ leaseId }) => leaseId),
     'checkpoint-used': checkpointUsed,
-    'watch-resumed-elsewhere': watchResumedElsewhere,
-    'snapshot-installed': snapshotInstalled,
+    'watch-resumed-elsewhere': onAnotherNode('watch-resumed', ({ session, watchId }) => `${session}/${watchId}`),
+    'snapshot-installed': reachedBy('raft-snapshot-installed'),
   },
 });

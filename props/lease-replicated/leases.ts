@@ -1,11 +1,11 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
-import { leaseObservation } from '../lease/observed-store.js';
+import { leaseObservation, checkingAgainst, checkingStore } from '../lease/observed-store.js';
 import { marginOf } from '../lease/workloads/workload.js';
 import { raftObservation } from '../raft/observed-log.js';
 import { keeperLeaseGone } from './workloads/lease-keeper.js';
-import { ObservedPrimary, PRIMARY_TYPES } from './observed-primary.js';
+import { ObservedPrimary } from './observed-primary.js';
 
 /** Tolerance for rounding, because deadlines and remaining TTLs are whole milliseconds. */
 const ROUNDED_MS = 2;
@@ -17,29 +17,22 @@ const ROUNDED_MS = 2;
 export function neverEndsEarly(): Monitor {
   const primary = new ObservedPrimary();
   const reliedUntilUs = new Map<string, number>();
-  return {
-    watches: [...PRIMARY_TYPES, 'session-started', 'session-extended', 'lease-due'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      let problem: string | undefined;
-      if (observation?.type === 'session-started' || observation?.type === 'session-extended') {
-        reliedUntilUs.set(observation.leaseId, record.atUs + observation.remainingMs * 1000);
-      } else if (observation?.type === 'lease-due' && observation.term === primary.term) {
-        const lease = primary.leases.get(observation.leaseId);
-        const livedMs = observation.atMs - (lease?.keptAtMs ?? 0);
-        if (lease !== undefined && livedMs < lease.basisMs - ROUNDED_MS) {
-          problem = `the expiry of ${observation.leaseId} was proposed ${livedMs} ms after its last renewal or takeover, but it had ${lease.basisMs} ms left`;
-        }
-      } else if (observation?.type === 'lease-expired' && !primary.ended.has(observation.leaseId)) {
-        const relied = reliedUntilUs.get(observation.leaseId) ?? 0;
-        if (record.atUs < relied) {
-          problem = `${observation.leaseId} expired ${(relied - record.atUs) / 1000} ms before its holder's deadline`;
-        }
-      }
-      primary.observe(record);
-      return problem;
-    },
-  };
+  const types = ['session-started', 'session-extended', 'lease-due', 'lease-expired'] as const;
+  return checkingAgainst(primary, types, (observation, { atUs }) => {
+    const { leaseId } = observation;
+    if (observation.type === 'lease-due') {
+      const lease = primary.leases.get(leaseId);
+      if (lease === undefined || observation.term !== primary.term) return undefined;
+      const livedMs = observation.atMs - lease.keptAtMs;
+      if (livedMs >= lease.basisMs - ROUNDED_MS) return undefined;
+      return `the expiry of ${leaseId} was proposed ${livedMs} ms after its last renewal or takeover, but it had ${lease.basisMs} ms left`;
+    }
+    if (observation.type !== 'lease-expired')
+      return void reliedUntilUs.set(leaseId, atUs + observation.remainingMs * 1000);
+    const earlyUs = (reliedUntilUs.get(leaseId) ?? 0) - atUs;
+    if (earlyUs <= 0 || primary.ended.has(leaseId)) return undefined;
+    return `${leaseId} expired ${earlyUs / 1000} ms before its holder's deadline`;
+  });
 }
 
 /**
@@ -51,7 +44,7 @@ export function timeLeftIsHandedOver(): Monitor {
   /** For each Raft term, the last index in the leader's log when it was elected. */
   const lastIndex = new Map<number, number>();
   return {
-    watches: [...PRIMARY_TYPES, 'raft-became-leader'],
+    watches: [...primary.watches, 'raft-became-leader'],
     observe(record) {
       const raft = raftObservation(record);
       if (raft?.type === 'raft-became-leader') lastIndex.set(raft.term, raft.lastIndex);
@@ -88,57 +81,41 @@ export function wholeTimeIsNoted(): Monitor {
    * implies, on that primary's clock.
    */
   const noted = new Map<string, { readonly term: number; readonly remainingMs: number; readonly untilMs: number }>();
-  return {
-    watches: [...PRIMARY_TYPES, 'leases-noted'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      let problem: string | undefined;
-      if (observation?.type === 'leases-noted') {
-        const { term, atMs } = observation;
-        for (const { leaseId, remainingMs } of observation.leases) {
-          noted.set(leaseId, { term, remainingMs, untilMs: atMs + remainingMs });
-        }
-      }
-      if (observation?.type === 'lease-kept-alive' && primary.ttlMs.has(observation.leaseId)) {
-        const { leaseId, ttlMs, logIndex, term, sinceMs } = observation;
-        const notedMs = primary.notedMs(leaseId, logIndex);
-        const own = noted.get(leaseId);
-        const isOurs = own?.term === term && own.remainingMs === notedMs;
-        const isLater = isOurs && own.untilMs >= sinceMs + ttlMs - ROUNDED_MS;
-        if (notedMs < ttlMs && !isLater)
-          problem = `${leaseId} was renewed for ${ttlMs} ms, but its checkpoint in the log has ${notedMs} ms`;
-      }
-      primary.observe(record);
-      return problem;
-    },
-  };
+  return checkingAgainst(primary, ['leases-noted', 'lease-kept-alive'], (observation) => {
+    if (observation.type === 'leases-noted') {
+      const { term, atMs } = observation;
+      for (const { leaseId, remainingMs } of observation.leases)
+        noted.set(leaseId, { term, remainingMs, untilMs: atMs + remainingMs });
+      return undefined;
+    }
+    const { leaseId, ttlMs, logIndex, term, sinceMs } = observation;
+    const notedMs = primary.notedMs(leaseId, logIndex);
+    const own = noted.get(leaseId);
+    const isOurs = own?.term === term && own.remainingMs === notedMs;
+    const isLater = isOurs && own.untilMs >= sinceMs + ttlMs - ROUNDED_MS;
+    if (!primary.ttlMs.has(leaseId) || notedMs >= ttlMs || isLater) return undefined;
+    return `${leaseId} was renewed for ${ttlMs} ms, but its checkpoint in the log has ${notedMs} ms`;
+  });
 }
 
 /** Checks that a checkpoint records each lease's true remaining TTL, as measured by the primary that proposes it. */
 export function notesAreTrue(): Monitor {
   const primary = new ObservedPrimary();
-  return {
-    watches: [...PRIMARY_TYPES, 'leases-noted'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      let problem: string | undefined;
-      if (observation?.type === 'leases-noted' && observation.term === primary.term) {
-        for (const { leaseId, remainingMs } of observation.leases) {
-          const lease = primary.leases.get(leaseId);
-          if (lease === undefined) continue;
-          const leftMs = lease.basisMs - (observation.atMs - lease.keptAtMs);
-          if (remainingMs < leftMs - ROUNDED_MS)
-            problem = `${leaseId} has ${leftMs} ms left, but its checkpoint has ${remainingMs} ms`;
-          // The checkpoint may exceed `leftMs`, because the primary may be processing a keep-alive that it has not
-          // reported yet. It must never exceed the full TTL.
-          if (remainingMs > lease.ttlMs)
-            problem = `${leaseId} has a TTL of ${lease.ttlMs} ms, but its checkpoint has ${remainingMs} ms`;
-        }
-      }
-      primary.observe(record);
-      return problem;
-    },
-  };
+  return checkingAgainst(primary, ['leases-noted'], ({ term, atMs, leases }) => {
+    if (term !== primary.term) return undefined;
+    for (const { leaseId, remainingMs } of leases) {
+      const lease = primary.leases.get(leaseId);
+      if (lease === undefined) continue;
+      const leftMs = lease.basisMs - (atMs - lease.keptAtMs);
+      // The checkpoint may exceed `leftMs`, because the primary may be processing a keep-alive that it has not
+      // reported yet. It must never exceed the full TTL.
+      if (remainingMs > lease.ttlMs)
+        return `${leaseId} has a TTL of ${lease.ttlMs} ms, but its checkpoint has ${remainingMs} ms`;
+      if (remainingMs < leftMs - ROUNDED_MS)
+        return `${leaseId} has ${leftMs} ms left, but its checkpoint has ${remainingMs} ms`;
+    }
+    return undefined;
+  });
 }
 
 /**
@@ -147,22 +124,12 @@ export function notesAreTrue(): Monitor {
  */
 export function unansweredTakeNothing(): Monitor {
   const primary = new ObservedPrimary();
-  return {
-    watches: PRIMARY_TYPES,
-    observe(record) {
-      const observation = leaseObservation(record);
-      let problem: string | undefined;
-      if (observation?.type === 'lease-kept-alive' && observation.term === primary.term) {
-        const { leaseId, leftMs, atMs } = observation;
-        const lease = primary.leases.get(leaseId);
-        const dueMs = lease === undefined ? 0 : lease.basisMs - (atMs - lease.keptAtMs);
-        if (leftMs < dueMs - ROUNDED_MS)
-          problem = `${leaseId} had ${leftMs} ms left when it was renewed, but should have had ${dueMs} ms`;
-      }
-      primary.observe(record);
-      return problem;
-    },
-  };
+  return checkingAgainst(primary, ['lease-kept-alive'], ({ leaseId, term, leftMs, atMs }) => {
+    const lease = primary.leases.get(leaseId);
+    const dueMs = lease === undefined ? 0 : lease.basisMs - (atMs - lease.keptAtMs);
+    if (term !== primary.term || leftMs >= dueMs - ROUNDED_MS) return undefined;
+    return `${leaseId} had ${leftMs} ms left when it was renewed, but should have had ${dueMs} ms`;
+  });
 }
 
 /**
@@ -172,25 +139,17 @@ export function unansweredTakeNothing(): Monitor {
 export function keptBeforeItsEnd(): Monitor {
   /** For each lease, the term in which its expiry was proposed. */
   const due = new Map<string, number>();
-  /** For each server, the leases whose expiry or revocation it has applied. */
-  const ended = new Map<string, Set<string>>();
-  return {
-    watches: ['lease-due', 'lease-kept-alive', 'lease-expired', 'lease-revoked'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      const endedHere = ended.get(record.node) ?? new Set<string>();
-      ended.set(record.node, endedHere);
-      if (observation?.type === 'lease-due') due.set(observation.leaseId, observation.term);
-      if (observation?.type === 'lease-expired' || observation?.type === 'lease-revoked') {
-        endedHere.add(observation.leaseId);
-      }
-      if (observation?.type !== 'lease-kept-alive') return undefined;
-      const { leaseId, term, leftMs } = observation;
-      if (endedHere.has(leaseId)) return `${record.node} renewed ${leaseId} after applying its expiry or revocation`;
-      if (due.get(leaseId) === term) return `${record.node} renewed ${leaseId} after proposing its expiry`;
-      return leftMs > 0 ? undefined : `${record.node} renewed ${leaseId} after its TTL had elapsed`;
-    },
-  };
+  /** Each server and lease, once the server has applied the lease's expiry or revocation. */
+  const ended = new Set<string>();
+  const types = ['lease-due', 'lease-kept-alive', 'lease-expired', 'lease-revoked'] as const;
+  return checkingStore(types, (observation, { node }) => {
+    const { leaseId } = observation;
+    if (observation.type === 'lease-due') return void due.set(leaseId, observation.term);
+    if (observation.type !== 'lease-kept-alive') return void ended.add(`${node} ${leaseId}`);
+    if (ended.has(`${node} ${leaseId}`)) return `${node} renewed ${leaseId} after applying its expiry or revocation`;
+    if (due.get(leaseId) === observation.term) return `${node} renewed ${leaseId} after proposing its expiry`;
+    return observation.leftMs > 0 ? undefined : `${node} renewed ${leaseId} after its TTL had elapsed`;
+  });
 }
 
 /** Checks that a keep-alive does not succeed if it was sent after the lease ended. */
@@ -198,35 +157,26 @@ export function keptWhileLeaseIsAlive(setup: Setup): Monitor {
   const primary = new ObservedPrimary();
   const endedAtUs = new Map<string, number>();
   const marginPercent = marginOf(setup);
-  return {
-    watches: [...PRIMARY_TYPES, 'session-extended'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      if (observation?.type === 'lease-expired' || observation?.type === 'lease-revoked') {
-        const { leaseId } = observation;
-        if (!endedAtUs.has(leaseId)) endedAtUs.set(leaseId, record.atUs);
-      }
-      primary.observe(record);
-      if (observation?.type !== 'session-extended') return undefined;
-      const { leaseId, remainingMs } = observation;
-      const ttlMs = primary.ttlMs.get(leaseId) ?? 0;
-      const passedMs = ttlMs - (ttlMs * marginPercent) / 100 - remainingMs;
-      // Estimate the earliest time at which the keep-alive can have been sent. `passedMs` is its round-trip time on the
-      // client's clock, which may be slow by up to `marginPercent`.
-      const askedUs = record.atUs - passedMs * 10 * (100 + marginPercent) - ROUNDED_MS * 1000;
-      const ended = endedAtUs.get(leaseId) ?? Infinity;
-      return ended < askedUs
-        ? `${record.node} renewed ${leaseId} successfully, but it had ended ${(askedUs - ended) / 1000} ms before the request was sent`
-        : undefined;
-    },
-  };
+  const types = ['lease-expired', 'lease-revoked', 'session-extended'] as const;
+  return checkingAgainst(primary, types, (observation, { node, atUs }) => {
+    const { leaseId } = observation;
+    if (observation.type !== 'session-extended') return void endedAtUs.set(leaseId, endedAtUs.get(leaseId) ?? atUs);
+    const ttlMs = primary.ttlMs.get(leaseId) ?? 0;
+    const passedMs = ttlMs - (ttlMs * marginPercent) / 100 - observation.remainingMs;
+    // Estimate the earliest time at which the keep-alive can have been sent. `passedMs` is its round-trip time on the
+    // client's clock, which may be slow by up to `marginPercent`.
+    const askedUs = atUs - passedMs * 10 * (100 + marginPercent) - ROUNDED_MS * 1000;
+    const ended = endedAtUs.get(leaseId) ?? Infinity;
+    if (ended >= askedUs) return undefined;
+    return `${node} renewed ${leaseId} successfully, but it had ended ${(askedUs - ended) / 1000} ms before the request was sent`;
+  });
 }
 
 /** Checks that a keep-alive fails with "lease gone" only if the lease has really ended. */
 export function goneWhenItHasEnded(): Monitor {
   const primary = new ObservedPrimary();
   return {
-    watches: [...PRIMARY_TYPES, 'session-lost', 'keeper-told-gone'],
+    watches: [...primary.watches, 'session-lost', 'keeper-told-gone'],
     observe(record) {
       primary.observe(record);
       const leaseId = leaseReportedGone(record);
@@ -247,17 +197,9 @@ export function snapshotsKeepTimeLeft(): Monitor {
   const primary = new ObservedPrimary();
   const restored: { node: string; logIndex: number; leaseId: string; remainingMs: number }[] = [];
   return {
-    watches: PRIMARY_TYPES,
-    observe(record) {
-      const observation = leaseObservation(record);
-      primary.observe(record);
-      if (observation?.type !== 'replica-restored') return undefined;
-      const { logIndex, leases } = observation;
-      for (const { leaseId, remainingMs } of leases) {
-        restored.push({ node: record.node, logIndex, leaseId, remainingMs });
-      }
-      return undefined;
-    },
+    ...checkingAgainst(primary, ['replica-restored'], ({ logIndex, leases }, { node }): undefined => {
+      for (const { leaseId, remainingMs } of leases) restored.push({ node, logIndex, leaseId, remainingMs });
+    }),
     // Compare snapshots with the log only at the end of the run. A checkpoint entry can be reported later than a
     // snapshot that includes it, for example if the first server to apply the entry crashed.
     end() {
@@ -278,7 +220,7 @@ const LATE_MS = 1500;
 export function deadLeasesEnd(): Monitor {
   const primary = new ObservedPrimary();
   return {
-    watches: [...PRIMARY_TYPES],
+    watches: primary.watches,
     observe: (record) => primary.observe(record) as undefined,
     end(end: EndOfRun) {
       for (const [leaseId, { observedAtUs, basisMs }] of primary.leases) {

@@ -20,25 +20,22 @@ interface Note {
   readonly remainingMs: number;
 }
 
-/** The observation types that `ObservedPrimary` needs. */
-export const PRIMARY_TYPES = [
-  'primary-promoted',
-  'lease-granted',
-  'replica-restored',
-  'lease-kept-alive',
-  'leases-checkpointed',
-  'lease-expired',
-  'lease-revoked',
-] as const;
-
 /**
  * Tracks the leases of a replicated store from the point of view of the latest term's primary. Late observations from
  * an earlier primary, which a slow disk can cause, are ignored.
  */
 export class ObservedPrimary {
+  readonly watches = [
+    'primary-promoted',
+    'lease-granted',
+    'replica-restored',
+    'lease-kept-alive',
+    'leases-checkpointed',
+    'lease-expired',
+    'lease-revoked',
+  ];
   term = 0;
   node = '';
-  checkpointEveryMs = Infinity;
   readonly leases = new Map<string, CountedLease>();
   readonly ended = new Set<string>();
   readonly ttlMs = new Map<string, number>();
@@ -52,7 +49,6 @@ export class ObservedPrimary {
         if (observation.term <= this.term) break;
         this.term = observation.term;
         this.node = record.node;
-        this.checkpointEveryMs = observation.checkpointEveryMs;
         this.leases.clear();
         for (const { leaseId, remainingMs } of observation.leases) {
           this.count(record, leaseId, observation.atMs, remainingMs);

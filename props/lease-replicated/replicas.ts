@@ -1,7 +1,7 @@
 import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
 import { stateHash, type Store } from '../../protocols/store/index.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
-import { leaseObservation } from '../lease/observed-store.js';
+import { checkingStore } from '../lease/observed-store.js';
 import { shortValue } from '../../sim/explanation/format/short-value.js';
 import { changesBetween } from '../../sim/explanation/state/state-changes.js';
 
@@ -28,12 +28,7 @@ export function replicasAreEqual(): Monitor {
 export function replicasCatchUp(): Monitor {
   let acknowledged = 0;
   return {
-    watches: ['txn-acknowledged'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      if (observation?.type === 'txn-acknowledged') acknowledged = Math.max(acknowledged, observation.revision);
-      return undefined;
-    },
+    ...checkingStore(['txn-acknowledged'], ({ revision }) => void (acknowledged = Math.max(acknowledged, revision))),
     end(end: EndOfRun) {
       for (const node of end.core) {
         const raft = end.state(node, RAFT_ACTOR) as RaftState | undefined;

@@ -1,8 +1,8 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Monitor } from '../../sim/properties/property.js';
-import { ObservedLeases, LEASE_TYPES } from './leases.js';
+import { ObservedLeases } from './leases.js';
 import { tokenOfProclaim } from './workloads/lock-worker.js';
-import { leaseObservation } from './observed-store.js';
+import { leaseObservation, checkingStore, checkingAgainst } from './observed-store.js';
 
 interface Holder {
   readonly node: string;
@@ -22,7 +22,7 @@ export function leaseExclusivity(): Monitor {
   const leases = new ObservedLeases();
   const holders = new Map<string, Holder>();
   return {
-    watches: [...LEASE_TYPES, 'deposed', 'resigned', 'elected'],
+    watches: [...leases.watches, 'deposed', 'resigned', 'elected'],
     observe(record) {
       leases.observe(record);
       const observation = leaseObservation(record);
@@ -60,29 +60,26 @@ export function leaseExclusivity(): Monitor {
  */
 export function ownerAtTheStore(): Monitor {
   const keys = new ObservedKeys();
-  return {
-    watches: ['revision-made', 'elected'],
-    observe(record) {
-      keys.observe(record);
-      const observation = leaseObservation(record);
-      if (observation?.type !== 'elected') return undefined;
-      const { election, token, key, checkedRevision } = observation;
-      const prefix = key.slice(0, key.indexOf('/', key.indexOf('/') + 1) + 1);
-      const liveKeys = keys.under(prefix, checkedRevision);
-      if (liveKeys.get(key) !== token) {
-        return `${record.node} won the election "${election}" with token ${token}, but its key did not exist at revision ${checkedRevision}`;
-      }
-      for (const [other, created] of liveKeys) {
-        if (created < token)
-          return `${record.node} won the election "${election}", although the older key ${other} from revision ${created} existed`;
-      }
-      return undefined;
-    },
-  };
+  return checkingAgainst(keys, ['elected'], ({ election, token, key, checkedRevision }, { node }) => {
+    const liveKeys = keys.under(electionPrefixOf(key), checkedRevision);
+    if (liveKeys.get(key) !== token)
+      return `${node} won the election "${election}" with token ${token}, but its key did not exist at revision ${checkedRevision}`;
+    for (const [other, created] of liveKeys) {
+      if (created < token)
+        return `${node} won the election "${election}", although the older key ${other} from revision ${created} existed`;
+    }
+    return undefined;
+  });
+}
+
+/** Returns `election/NAME/` for a candidate's key. */
+function electionPrefixOf(key: string): string {
+  return key.slice(0, key.indexOf('/', key.indexOf('/') + 1) + 1);
 }
 
 /** Tracks the revisions at which election keys were created and deleted. */
 class ObservedKeys {
+  readonly watches = ['revision-made'];
   private readonly lifetimes = new Map<string, { created: number; deleted: number }[]>();
   private known = 0;
 
@@ -121,26 +118,16 @@ class ObservedKeys {
 export function observersSeeLeaders(): Monitor {
   const keys = new ObservedKeys();
   const last = new Map<string, { readonly token: number; readonly revision: number }>();
-  return {
-    watches: ['revision-made', 'leader-observed'],
-    observe(record) {
-      keys.observe(record);
-      const observation = leaseObservation(record);
-      if (observation?.type !== 'leader-observed') return undefined;
-      const { election, token, key, revision, seenRevision, observer: name } = observation;
-      const before = last.get(name) ?? { token: 0, revision: 0 };
-      last.set(name, { token, revision });
-      const isLater = token > before.token || (token === before.token && revision > before.revision);
-      if (!isLater)
-        return `${name} saw the leader with token ${token} at revision ${revision} after token ${before.token} at revision ${before.revision}`;
-      const prefix = key.slice(0, key.indexOf('/', key.indexOf('/') + 1) + 1);
-      const liveKeys = keys.under(prefix, seenRevision);
-      const isLeader = liveKeys.get(key) === token && [...liveKeys.values()].every((created) => created >= token);
-      return isLeader
-        ? undefined
-        : `${name} saw token ${token} as the leader of "${election}" at revision ${seenRevision}, but it was not the leader`;
-    },
-  };
+  return checkingAgainst(keys, ['leader-observed'], ({ election, token, key, revision, seenRevision, observer }) => {
+    const before = last.get(observer) ?? { token: 0, revision: 0 };
+    last.set(observer, { token, revision });
+    const isLater = token > before.token || (token === before.token && revision > before.revision);
+    if (!isLater)
+      return `${observer} saw the leader with token ${token} at revision ${revision} after token ${before.token} at revision ${before.revision}`;
+    const liveKeys = keys.under(electionPrefixOf(key), seenRevision);
+    if (liveKeys.get(key) === token && [...liveKeys.values()].every((created) => created >= token)) return undefined;
+    return `${observer} saw token ${token} as the leader of "${election}" at revision ${seenRevision}, but it was not the leader`;
+  });
 }
 
 /**
@@ -148,20 +135,12 @@ export function observersSeeLeaders(): Monitor {
  * by calling `proclaim`.
  */
 export function proclaimsUnderOwnKey(): Monitor {
-  return {
-    watches: ['revision-made'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      if (observation?.type !== 'revision-made') return undefined;
-      const token = tokenOfProclaim(observation.cause);
-      if (token === undefined) return undefined;
-      for (const { key, createRevision } of observation.events) {
-        if (createRevision !== token)
-          return `"${observation.cause}" put ${key} at revision ${observation.revision}, but the key's create revision ${createRevision} is not the leader's token`;
-      }
-      return undefined;
-    },
-  };
+  return checkingStore(['revision-made'], ({ cause, revision, events }) => {
+    const token = tokenOfProclaim(cause);
+    const created = events.find(({ createRevision }) => createRevision !== token);
+    if (token === undefined || created === undefined) return undefined;
+    return `"${cause}" put ${created.key} at revision ${revision}, but the key's create revision ${created.createRevision} is not the leader's token`;
+  });
 }
 
 /**
@@ -198,44 +177,32 @@ export function leaderReadsTrue(): Monitor {
 export function tokensGrow(): Monitor {
   const leases = new ObservedLeases();
   const last = new Map<string, number>();
-  return {
-    watches: [...LEASE_TYPES, 'elected'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      leases.observe(record);
-      if (observation?.type !== 'elected' || leases.revoked.has(observation.leaseId)) return undefined;
-      const { election, token } = observation;
-      const before = last.get(election) ?? 0;
-      last.set(election, Math.max(before, token));
-      return token > before ? undefined : `"${election}" was won with token ${token} after token ${before}`;
-    },
-  };
+  return checkingAgainst(leases, ['elected'], ({ election, token, leaseId }) => {
+    if (leases.revoked.has(leaseId)) return undefined;
+    const before = last.get(election) ?? 0;
+    last.set(election, Math.max(before, token));
+    return token > before ? undefined : `"${election}" was won with token ${token} after token ${before}`;
+  });
 }
 
 /** Checks that a candidate's key is deleted only by that candidate, or because the key's lease has ended. */
 export function candidatesEndThemselves(): Monitor {
   const putBy = new Map<string, string>();
   let known = 0;
-  return {
-    watches: ['revision-made'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      if (observation?.type !== 'revision-made' || observation.revision <= known) return undefined;
-      known = observation.revision;
-      for (const { kind, key, leaseId, version } of observation.events) {
-        if (!key.startsWith('election/')) continue;
-        const client = clientOf(observation.cause);
-        // Record the owner only when the key is created. Later puts update the leader's value (`proclaim`), and their
-        // request ids need not identify the client.
-        if (kind === 'put' && version === 1) putBy.set(key, client);
-        else if (kind === 'put') continue;
-        else if (client !== putBy.get(key) && observation.cause !== leaseId) {
-          return `"${observation.cause}" deleted ${key}, which belongs to ${putBy.get(key) ?? 'no known client'}`;
-        }
-      }
-      return undefined;
-    },
-  };
+  return checkingStore(['revision-made'], ({ revision, cause, events }) => {
+    if (revision <= known) return undefined;
+    known = revision;
+    const client = clientOf(cause);
+    for (const { kind, key, leaseId, version } of events) {
+      if (!key.startsWith('election/')) continue;
+      // Record the owner only when the key is created. Later puts update the leader's value (`proclaim`), and their
+      // request ids need not identify the client.
+      if (kind === 'put' && version === 1) putBy.set(key, client);
+      if (kind !== 'put' && client !== putBy.get(key) && cause !== leaseId)
+        return `"${cause}" deleted ${key}, which belongs to ${putBy.get(key) ?? 'no known client'}`;
+    }
+    return undefined;
+  });
 }
 
 function clientOf(requestId: string): string {

@@ -1,6 +1,6 @@
 import type { Monitor } from '../../sim/properties/property.js';
 import { tokenOfGuarded } from './workloads/lock-worker.js';
-import { leaseObservation, ObservedStore, STORE_TYPES } from './observed-store.js';
+import { leaseObservation, ObservedStore, STORE_TYPES, checkingStore } from './observed-store.js';
 
 /**
  * Checks that revisions increase by one. No revision is created twice, and a crash never loses or changes an observed
@@ -24,29 +24,21 @@ export function revisionsMonotone(): Monitor {
 export function transactionsOnce(): Monitor {
   const applied = new Map<string, number>();
   const changed = new Map<string, number>();
-  return {
-    watches: ['revision-made', 'txn-applied'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      if (observation?.type === 'revision-made') {
-        const { cause, revision } = observation;
-        const before = changed.get(cause) ?? revision;
-        changed.set(cause, revision);
-        if (before !== revision) return `"${cause}" took effect twice: in revisions ${before} and ${revision}`;
-      }
-      if (observation?.type === 'txn-applied') {
-        const { requestId, recovered, logIndex = 0 } = observation;
-        const first = applied.get(requestId);
-        if (first === undefined) applied.set(requestId, logIndex);
-        // Seeing a transaction again is fine if it is the same log entry: either another replica applied it at the same
-        // `logIndex`, or an unreplicated store (`logIndex` 0) replayed its log after a restart.
-        else if (first !== logIndex || (logIndex === 0 && !recovered)) {
-          return `transaction "${requestId}" was applied twice`;
-        }
-      }
-      return undefined;
-    },
-  };
+  return checkingStore(['revision-made', 'txn-applied'], (observation) => {
+    if (observation.type === 'revision-made') {
+      const { cause, revision } = observation;
+      const before = changed.get(cause) ?? revision;
+      changed.set(cause, revision);
+      return before === revision ? undefined : `"${cause}" took effect twice: in revisions ${before} and ${revision}`;
+    }
+    const { requestId, recovered, logIndex = 0 } = observation;
+    const first = applied.get(requestId);
+    if (first === undefined) return void applied.set(requestId, logIndex);
+    // Seeing a transaction again is fine if it is the same log entry: either another replica applied it at the same
+    // `logIndex`, or an unreplicated store (`logIndex` 0) replayed its log after a restart.
+    const isSameEntry = first === logIndex && (logIndex !== 0 || recovered);
+    return isSameEntry ? undefined : `transaction "${requestId}" was applied twice`;
+  });
 }
 
 /**
@@ -55,36 +47,20 @@ export function transactionsOnce(): Monitor {
  */
 export function acknowledgedSurvives(): Monitor {
   const applied = new Map<string, { revision: number; succeeded: boolean }>();
-  let openedAt = 0;
   let acknowledged = 0;
-  return {
-    watches: ['txn-applied', 'txn-acknowledged', 'store-opened'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      switch (observation?.type) {
-        case 'txn-applied':
-          applied.set(observation.requestId, observation);
-          return undefined;
-        case 'txn-acknowledged': {
-          const { requestId, revision, succeeded } = observation;
-          acknowledged = Math.max(acknowledged, revision);
-          const effect = applied.get(requestId);
-          if (effect === undefined) return `"${requestId}" was acknowledged, but the store never applied it`;
-          const isSame = effect.revision === revision && effect.succeeded === succeeded;
-          return isSame
-            ? undefined
-            : `"${requestId}" was acknowledged at revision ${revision} (succeeded: ${succeeded}), but applied at revision ${effect.revision} (succeeded: ${effect.succeeded})`;
-        }
-        case 'store-opened':
-          openedAt = observation.revision;
-          return openedAt < acknowledged
-            ? `revision ${acknowledged} was acknowledged, but the store restarted at revision ${openedAt}`
-            : undefined;
-        default:
-          return undefined;
-      }
-    },
-  };
+  return checkingStore(['txn-applied', 'txn-acknowledged', 'store-opened'], (observation) => {
+    if (observation.type === 'txn-applied') return void applied.set(observation.requestId, observation);
+    if (observation.type === 'store-opened') {
+      if (observation.revision >= acknowledged) return undefined;
+      return `revision ${acknowledged} was acknowledged, but the store restarted at revision ${observation.revision}`;
+    }
+    const { requestId, revision, succeeded } = observation;
+    acknowledged = Math.max(acknowledged, revision);
+    const effect = applied.get(requestId);
+    if (effect === undefined) return `"${requestId}" was acknowledged, but the store never applied it`;
+    if (effect.revision === revision && effect.succeeded === succeeded) return undefined;
+    return `"${requestId}" was acknowledged at revision ${revision} (succeeded: ${succeeded}), but applied at revision ${effect.revision} (succeeded: ${effect.succeeded})`;
+  });
 }
 
 /**

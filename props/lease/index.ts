@@ -24,32 +24,9 @@ import {
   transactionsSucceed,
   watchersGoForward,
 } from './progress.js';
-import {
-  crashedWithUnsyncedWrites,
-  guardedWriteRefused,
-  holderChanged,
-  lateWriteRefused,
-  leaseExpired,
-  leaseRevoked,
-  leaseTimeRestored,
-  previousValueDelivered,
-  proclamationObserved,
-  proclamationRefused,
-  progressNotified,
-  putRefusedWithoutLease,
-  requestGivenUp,
-  requestRepeated,
-  revisionFragmented,
-  sessionLost,
-  slowWriteRefused,
-  snapshotTaken,
-  tryLockGranted,
-  tryLockRefused,
-  watchCompacted,
-  watchResumed,
-} from './sometimes.js';
+import { leaseCoverage } from './sometimes.js';
 import { registersLinearizable } from './registers.js';
-import { pastRead, pastReadRefused, pastReadTruly, transactionsAtomic } from './trees.js';
+import { pastReadTruly, transactionsAtomic } from './trees.js';
 import { rangesWatched, watchesStartWhereRequested, watchesCatchUp, watchGuarantees } from './watches.js';
 
 export { onAnotherNode } from './sometimes.js';
@@ -99,30 +76,5 @@ export const leaseProperties: Properties = Object.freeze({
     'watches-catch-up': watchesCatchUp,
     'observers-catch-up': observersCatchUp,
   },
-  sometimes: {
-    'lease-expired': leaseExpired,
-    'lease-revoked': leaseRevoked,
-    'lease-time-restored': leaseTimeRestored,
-    'holder-changed': holderChanged,
-    'proclamation-observed': proclamationObserved,
-    'proclamation-refused': proclamationRefused,
-    'try-lock-refused': tryLockRefused,
-    'try-lock-granted': tryLockGranted,
-    'late-write-refused': lateWriteRefused,
-    'slow-write-refused': slowWriteRefused,
-    'guarded-write-refused': guardedWriteRefused,
-    'put-refused-without-lease': putRefusedWithoutLease,
-    'session-lost': sessionLost,
-    'store-crashed-with-unsynced-writes': crashedWithUnsyncedWrites,
-    'store-took-snapshot': snapshotTaken,
-    'request-deduplicated': requestRepeated,
-    'request-given-up': requestGivenUp,
-    'watch-resumed': watchResumed,
-    'watch-compacted': watchCompacted,
-    'watch-told-progress': progressNotified,
-    'past-read': pastRead,
-    'past-read-refused': pastReadRefused,
-    'watch-told-previous': previousValueDelivered,
-    'revision-came-in-fragments': revisionFragmented,
-  },
+  sometimes: leaseCoverage,
 });

@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
-import { leaseObservation } from './observed-store.js';
+import { leaseObservation, checkingAgainst } from './observed-store.js';
 
 /** Tolerance for rounding, because deadlines and remaining TTLs are whole milliseconds. */
 const ROUNDED_MS = 2;
@@ -17,19 +17,17 @@ interface LiveLease {
   observedAtUs: number;
 }
 
-/** The observation types that `ObservedLeases` needs. */
-export const LEASE_TYPES = [
-  'store-opened',
-  'leases-checkpointed',
-  'replica-restored',
-  'lease-granted',
-  'lease-kept',
-  'lease-expired',
-  'lease-revoked',
-] as const;
-
 /** Tracks live and ended leases from the store's observations. */
 export class ObservedLeases {
+  readonly watches = [
+    'store-opened',
+    'leases-checkpointed',
+    'replica-restored',
+    'lease-granted',
+    'lease-kept',
+    'lease-expired',
+    'lease-revoked',
+  ];
   readonly live = new Map<string, LiveLease>();
   readonly ended = new Set<string>();
   /** The ended leases that were revoked instead of expiring. */
@@ -102,7 +100,7 @@ export function neverExpiresEarly(): Monitor {
   const leases = new ObservedLeases();
   const reliedUntilUs = new Map<string, number>();
   return {
-    watches: [...LEASE_TYPES, 'session-started', 'session-extended'],
+    watches: [...leases.watches, 'session-started', 'session-extended'],
     observe(record) {
       const observation = leaseObservation(record);
       if (observation?.type === 'session-started' || observation?.type === 'session-extended') {
@@ -131,22 +129,12 @@ export function neverExpiresEarly(): Monitor {
  */
 export function keptBeforeItsEnd(): Monitor {
   const leases = new ObservedLeases();
-  return {
-    watches: LEASE_TYPES,
-    observe(record) {
-      const observation = leaseObservation(record);
-      let problem: string | undefined;
-      if (observation?.type === 'lease-kept') {
-        const { leaseId, atMs } = observation;
-        const lease = leases.live.get(leaseId);
-        const overMs = lease === undefined ? 0 : atMs - lease.keptAtMs - lease.basisMs;
-        if (lease === undefined) problem = `${leaseId} was renewed, but is not live`;
-        else if (overMs > ROUNDED_MS) problem = `${leaseId} was renewed ${overMs} ms after its TTL had elapsed`;
-      }
-      leases.observe(record);
-      return problem;
-    },
-  };
+  return checkingAgainst(leases, ['lease-kept'], ({ leaseId, atMs }) => {
+    const lease = leases.live.get(leaseId);
+    if (lease === undefined) return `${leaseId} was renewed, but is not live`;
+    const overMs = atMs - lease.keptAtMs - lease.basisMs;
+    return overMs > ROUNDED_MS ? `${leaseId} was renewed ${overMs} ms after its TTL had elapsed` : undefined;
+  });
 }
 
 /**
@@ -158,7 +146,7 @@ export function keysEndWithLease(): Monitor {
   const attached = new Map<string, string>();
   let known = 0;
   return {
-    watches: [...LEASE_TYPES, 'revision-made'],
+    watches: [...leases.watches, 'revision-made'],
     observe(record) {
       const observation = leaseObservation(record);
       leases.observe(record);
@@ -187,21 +175,13 @@ export function keysEndWithLease(): Monitor {
 export function leaseTimeCountsOn(): Monitor {
   const leases = new ObservedLeases();
   let checkpointEveryMs = Infinity;
-  return {
-    watches: [...LEASE_TYPES, 'lease-times-restored'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      let problem: string | undefined;
-      if (observation?.type === 'store-opened') ({ checkpointEveryMs } = observation);
-      if (observation?.type === 'lease-kept') problem = findUnsaved(leases, observation.atMs, checkpointEveryMs);
-      if (observation?.type === 'lease-times-restored') problem = findNotRestored(leases, observation.leases);
-      if (observation?.type === 'leases-checkpointed' && !observation.recovered) {
-        problem = findMisnoted(leases, observation.leases, observation.atMs);
-      }
-      leases.observe(record);
-      return problem;
-    },
-  };
+  const types = ['store-opened', 'lease-kept', 'lease-times-restored', 'leases-checkpointed'] as const;
+  return checkingAgainst(leases, types, (observation) => {
+    if (observation.type === 'store-opened') return void ({ checkpointEveryMs } = observation);
+    if (observation.type === 'lease-kept') return findUnsaved(leases, observation.atMs, checkpointEveryMs);
+    if (observation.type === 'lease-times-restored') return findNotRestored(leases, observation.leases);
+    return observation.recovered ? undefined : findMisnoted(leases, observation.leases, observation.atMs);
+  });
 }
 
 type TimesLeft = readonly { readonly leaseId: string; readonly remainingMs: number }[];
@@ -247,7 +227,7 @@ export function deadLeasesEnd(): Monitor {
   const leases = new ObservedLeases();
   let late: string | undefined;
   return {
-    watches: [...LEASE_TYPES],
+    watches: leases.watches,
     observe(record) {
       late ??= findOverdue(leases, record);
       leases.observe(record);

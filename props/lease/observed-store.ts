@@ -2,15 +2,43 @@ import { COORDINATOR_ACTOR } from '../../protocols/coordinator/index.js';
 import { LEASE_STORE_ACTOR, type LeaseObservation, type ObservedEvent } from '../../protocols/lease/index.js';
 import type { ReplicaObservation } from '../../protocols/lease/replicated/index.js';
 import { isWithin, type WatchInterest } from '../../protocols/store/index.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import type { ObservedRecord, Declared } from '../../runtime/actor/observation.js';
+import type { Monitor, Observer } from '../../sim/properties/property.js';
+
+/** What a lease store and its members report. */
+export type StoreObservation = LeaseObservation | ReplicaObservation;
 
 /** Returns the observation if it comes from a lease store or one of its members, otherwise undefined. */
-export function leaseObservation({
-  actor,
-  observation,
-}: ObservedRecord): LeaseObservation | ReplicaObservation | undefined {
-  if (actor !== LEASE_STORE_ACTOR && actor !== COORDINATOR_ACTOR) return undefined;
-  return observation as LeaseObservation | ReplicaObservation;
+export function leaseObservation({ actor, observation }: ObservedRecord): StoreObservation | undefined {
+  return actor === LEASE_STORE_ACTOR || actor === COORDINATOR_ACTOR ? (observation as StoreObservation) : undefined;
+}
+
+/** Like `watching`, for the observations of a lease store and its members. */
+export function checkingStore<const Type extends StoreObservation['type']>(
+  types: readonly Type[],
+  check: (observation: Declared<StoreObservation, Type>, record: ObservedRecord) => string | undefined,
+): Monitor {
+  return {
+    watches: types,
+    observe: (record) => leaseObservation(record) && check(record.observation as never, record),
+  };
+}
+
+/** Like `checkingStore`, but also keeps a model up to date. `check` sees the model as it was before the observation. */
+export function checkingAgainst<const Type extends StoreObservation['type']>(
+  model: Required<Observer>,
+  types: readonly Type[],
+  check: (observation: Declared<StoreObservation, Type>, record: ObservedRecord) => string | undefined,
+): Monitor {
+  return {
+    watches: [...new Set([...model.watches, ...types])],
+    observe(record) {
+      const isChecked = types.includes(leaseObservation(record)?.type as Type);
+      const problem = isChecked ? check(record.observation as never, record) : undefined;
+      model.observe(record);
+      return problem;
+    },
+  };
 }
 
 export interface ObservedRevision {
@@ -77,12 +105,8 @@ export class ObservedStore {
   /** Returns a key's mod revision as of revision `upto`, or 0 if the key did not exist then. */
   lastChange(key: string, upto: number): number {
     this.indexKeys();
-    const changes = this.changesOf.get(key) ?? [];
-    for (let last = changes.length - 1; last >= 0; last--) {
-      const change = changes[last];
-      if (change !== undefined && change.revision <= upto) return change.isPut ? change.revision : 0;
-    }
-    return 0;
+    const change = this.changesOf.get(key)?.findLast(({ revision }) => revision <= upto);
+    return change?.isPut === true ? change.revision : 0;
   }
 
   /** Returns all keys that ever existed under a prefix, sorted. */

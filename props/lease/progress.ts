@@ -2,7 +2,7 @@ import { COORDINATOR_ACTOR } from '../../protocols/coordinator/index.js';
 import type { Member } from '../../protocols/lease/member/state.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import { LEADER_WATCHER } from './workloads/leader-watcher.js';
-import { leaseObservation } from './observed-store.js';
+import { checkingStore } from './observed-store.js';
 
 /** There must be some progress in this final period of the run. */
 const RECENT_MS = 4000;
@@ -13,11 +13,8 @@ export function lockIsTaken(): Monitor {
   let lastUs = 0;
   return {
     watches: ['lock-held'],
-    observe(record) {
-      if (record.observation.type === 'lock-held') lastUs = record.atUs;
-      return undefined;
-    },
-    end: ({ simulatedMs }: EndOfRun) =>
+    observe: ({ atUs }) => void (lastUs = atUs),
+    end: ({ simulatedMs }) =>
       simulatedMs - lastUs / 1000 <= RECENT_MS ? undefined : `the lock has not been acquired since ${lastUs / 1000} ms`,
   };
 }
@@ -26,12 +23,9 @@ export function lockIsTaken(): Monitor {
 export function transactionsSucceed(): Monitor {
   let lastUs = 0;
   return {
-    watches: ['txn-acknowledged'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      if (observation?.type === 'txn-acknowledged' && observation.succeeded) lastUs = record.atUs;
-      return undefined;
-    },
+    ...checkingStore(['txn-acknowledged'], ({ succeeded }, { atUs }): undefined => {
+      if (succeeded) lastUs = atUs;
+    }),
     end: ({ simulatedMs }: EndOfRun) =>
       simulatedMs - lastUs / 1000 <= RECENT_MS ? undefined : `no transaction has succeeded since ${lastUs / 1000} ms`,
   };
@@ -77,9 +71,7 @@ export function watchersGoForward(): Monitor {
     watches: ['watcher-went-back'],
     isTripwire: true,
     observe: ({ node, observation }) =>
-      observation.type === 'watcher-went-back'
-        ? `${node}: watch "${String(observation['watchId'])}" went back to revision ${String(observation['revision'])}`
-        : undefined,
+      `${node}: watch "${String(observation['watchId'])}" went back to revision ${String(observation['revision'])}`,
   };
 }
 
@@ -91,10 +83,7 @@ export function observersCatchUp(): Monitor {
   const lastUs = new Map<string, number>();
   return {
     watches: ['leader-watched'],
-    observe({ node, observation, atUs }) {
-      if (observation.type === 'leader-watched') lastUs.set(node, atUs);
-      return undefined;
-    },
+    observe: ({ node, atUs }) => void lastUs.set(node, atUs),
     end(end: EndOfRun) {
       for (const node of end.core) {
         if (end.state(node, LEADER_WATCHER) === undefined) continue;

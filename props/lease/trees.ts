@@ -1,5 +1,5 @@
-import type { Lookout, Monitor } from '../../sim/properties/property.js';
-import { leaseObservation, ObservedStore, STORE_TYPES } from './observed-store.js';
+import type { Monitor } from '../../sim/properties/property.js';
+import { leaseObservation, ObservedStore, STORE_TYPES, checkingStore } from './observed-store.js';
 import { TREE_PAIR, TREE_PREFIX, type TreeObservation } from './workloads/tree-client.js';
 
 type TreeRead = Extract<TreeObservation, { type: 'tree-read' }>;
@@ -50,32 +50,10 @@ function findMisread(store: ObservedStore, read: TreeRead): string | undefined {
 /** Checks that all changes of one transaction have the same revision. */
 export function transactionsAtomic(): Monitor {
   const [left, right] = TREE_PAIR;
-  return {
-    watches: ['revision-made'],
-    observe(record) {
-      const observation = leaseObservation(record);
-      if (observation?.type !== 'revision-made') return undefined;
-      const hasLeft = observation.events.some(({ key }) => key === left);
-      const hasRight = observation.events.some(({ key }) => key === right);
-      return hasLeft === hasRight
-        ? undefined
-        : `revision ${observation.revision} changed ${hasLeft ? left : right} without the other key of the same transaction`;
-    },
-  };
-}
-
-/** Detects that a range was read at a past revision. */
-export function pastRead(): Lookout {
-  return {
-    watches: ['tree-read'],
-    observe({ observation }) {
-      const tree = observation as TreeObservation;
-      return tree.type === 'tree-read' && tree.revision > 0 && tree.revision < tree.at && tree.found.length > 0;
-    },
-  };
-}
-
-/** Detects that a read was rejected because its revision had been compacted. */
-export function pastReadRefused(): Lookout {
-  return { observe: ({ observation }) => observation.type === 'tree-refused' };
+  return checkingStore(['revision-made'], ({ revision, events }) => {
+    const hasLeft = events.some(({ key }) => key === left);
+    const hasRight = events.some(({ key }) => key === right);
+    if (hasLeft === hasRight) return undefined;
+    return `revision ${revision} changed ${hasLeft ? left : right} without the other key of the same transaction`;
+  });
 }

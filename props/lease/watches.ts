@@ -11,6 +11,7 @@ import {
 } from './observed-store.js';
 import type { RangeObservation } from './workloads/range-watcher.js';
 import { withExemptions } from '../exemptions.js';
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
 
 interface ObservedWatch {
   readonly node: string;
@@ -22,6 +23,16 @@ interface ObservedWatch {
 class ObservedWatches {
   readonly store = new ObservedStore();
   readonly watches = new Map<string, ObservedWatch>();
+
+  /** Follows the store's history, and the start and end of each watch. */
+  observe(record: ObservedRecord): void {
+    this.store.observe(record);
+    const observation = leaseObservation(record);
+    if (observation?.type === 'watch-ended') this.watches.delete(observation.watch);
+    if (observation?.type !== 'watch-started') return;
+    const { watch, fromRevision } = observation;
+    this.watches.set(watch, { node: record.node, interest: interestOf(observation), next: fromRevision });
+  }
 
   /** Returns the first revision below `below` that the watch has yet to receive. */
   firstUndelivered({ interest, next }: ObservedWatch, below: number): ObservedRevision | undefined {
@@ -39,33 +50,17 @@ export function watchGuarantees(): Monitor {
   return {
     watches: [...STORE_TYPES, 'watch-started', 'watch-ended', 'watch-delivered', 'watch-caught-up'],
     observe(record) {
-      observed.store.observe(record);
+      observed.observe(record);
       const observation = leaseObservation(record);
-      switch (observation?.type) {
-        case 'watch-started':
-          observed.watches.set(observation.watch, {
-            node: record.node,
-            interest: interestOf(observation),
-            next: observation.fromRevision,
-          });
-          return undefined;
-        case 'watch-ended':
-          observed.watches.delete(observation.watch);
-          return undefined;
-        case 'watch-delivered':
-          return takeDelivery(observed, observation.watch, observation.revision, observation.events);
-        case 'watch-caught-up': {
-          const watch = observed.watches.get(observation.watch);
-          if (watch === undefined) return undefined;
-          const missing = observed.firstUndelivered(watch, observation.nextRevision);
-          watch.next = Math.max(watch.next, observation.nextRevision);
-          return missing === undefined
-            ? undefined
-            : `${observation.watch} is reported as caught up below revision ${observation.nextRevision}, but has not received revision ${missing.revision}`;
-        }
-        default:
-          return undefined;
-      }
+      if (observation?.type === 'watch-delivered')
+        return takeDelivery(observed, observation.watch, observation.revision, observation.events);
+      if (observation?.type !== 'watch-caught-up') return undefined;
+      const watch = observed.watches.get(observation.watch);
+      if (watch === undefined) return undefined;
+      const missing = observed.firstUndelivered(watch, observation.nextRevision);
+      watch.next = Math.max(watch.next, observation.nextRevision);
+      if (missing === undefined) return undefined;
+      return `${observation.watch} is reported as caught up below revision ${observation.nextRevision}, but has not received revision ${missing.revision}`;
     },
   };
 }
@@ -99,15 +94,10 @@ export function watchesCatchUp(): Monitor {
   return withExemptions((excuses) => ({
     watches: [...STORE_TYPES, 'watch-started', 'watch-ended', 'watch-delivered', 'node-started'],
     observe(record) {
-      observed.store.observe(record);
+      observed.observe(record);
       const observation = leaseObservation(record);
       if (record.observation.type === 'node-started') {
         for (const [name, { node }] of observed.watches) if (node === record.node) observed.watches.delete(name);
-      } else if (observation?.type === 'watch-started') {
-        const interest = interestOf(observation);
-        observed.watches.set(observation.watch, { node: record.node, interest, next: observation.fromRevision });
-      } else if (observation?.type === 'watch-ended') {
-        observed.watches.delete(observation.watch);
       } else if (observation?.type === 'watch-delivered') {
         const watch = observed.watches.get(observation.watch);
         if (watch !== undefined) watch.next = Math.max(watch.next, observation.revision + 1);

@@ -17,23 +17,19 @@ export const PROBE = 'probe';
 const OPERATION_TYPES = Object.freeze(['client-invoked', 'client-completed', 'client-abandoned']);
 
 export function journals(end: EndOfRun): Map<string, readonly string[]> {
-  const found = new Map<string, readonly string[]>();
-  for (const node of end.core) {
-    const state = end.state(node, RAFT_ACTOR) as RaftState | undefined;
-    if (state !== undefined) found.set(node, (state.replica.machine as Journal).ids);
-  }
-  return found;
+  return new Map(statesOf(end).map(({ node, state }) => [node, (state.replica.machine as Journal).ids]));
 }
 
-class Acknowledged {
-  /** The log index of each acknowledged append, by id. */
-  readonly indexes = new Map<string, number>();
-
-  observe(observation: { readonly type: string; readonly [field: string]: unknown }): void {
-    if (observation.type === 'client-completed' && observation['kind'] === 'append') {
-      this.indexes.set(String(observation['id']), Number(observation['index']));
-    }
-  }
+/** Builds a check, at the end of the run, of the acknowledged appends. `check` gets the log index of each, by id. */
+function ofAcknowledged(check: (end: EndOfRun, indexes: ReadonlyMap<string, number>) => string | undefined): Monitor {
+  const indexes = new Map<string, number>();
+  return {
+    watches: ['client-completed'],
+    observe({ observation }): undefined {
+      if (observation['kind'] === 'append') indexes.set(String(observation['id']), Number(observation['index']));
+    },
+    end: (end) => check(end, indexes),
+  };
 }
 
 /**
@@ -42,30 +38,22 @@ class Acknowledged {
  * up-to-date log of a healthy member.
  */
 export function acknowledgedSurvives(): Monitor {
-  const acknowledged = new Acknowledged();
-  return {
-    watches: ['client-completed'],
-    observe({ observation }) {
-      acknowledged.observe(observation);
-      return undefined;
-    },
-    end(end) {
-      let longest: readonly string[] = [];
-      for (const ids of journals(end).values()) if (ids.length > longest.length) longest = ids;
-      const present = new Set(longest);
-      const states = statesOf(end).map(({ state }) => state);
-      const applied = Math.max(0, ...states.map((state) => state.applied));
-      const [newest] = states
-        .map(({ log }) => log)
-        .sort((a, b) => lastTerm(b) - lastTerm(a) || lastIndex(b) - lastIndex(a));
-      for (const [id, index] of acknowledged.indexes) {
-        if (present.has(id)) continue;
-        if (index > applied && newest?.entries[index - newest.firstIndex]?.command === id) continue;
-        return `${id} was acknowledged, but is lost`;
-      }
-      return undefined;
-    },
-  };
+  return ofAcknowledged((end, indexes) => {
+    let longest: readonly string[] = [];
+    for (const ids of journals(end).values()) if (ids.length > longest.length) longest = ids;
+    const present = new Set(longest);
+    const states = statesOf(end).map(({ state }) => state);
+    const applied = Math.max(0, ...states.map((state) => state.applied));
+    const [newest] = states
+      .map(({ log }) => log)
+      .sort((a, b) => lastTerm(b) - lastTerm(a) || lastIndex(b) - lastIndex(a));
+    for (const [id, index] of indexes) {
+      if (present.has(id)) continue;
+      if (index > applied && newest?.entries[index - newest.firstIndex]?.command === id) continue;
+      return `${id} was acknowledged, but is lost`;
+    }
+    return undefined;
+  });
 }
 
 function statesOf(end: EndOfRun): { readonly node: string; readonly state: RaftState }[] {
@@ -85,25 +73,16 @@ function finalConfiguration(end: EndOfRun): Configuration {
 
 /** Checks that, after the faults are healed, every healthy member has all acknowledged appends. */
 export function coreConverges(): Monitor {
-  const acknowledged = new Acknowledged();
-  return {
-    watches: ['client-completed'],
-    observe({ observation }) {
-      acknowledged.observe(observation);
-      return undefined;
-    },
-    end(end) {
-      const found = journals(end);
-      const members = membersOf(finalConfiguration(end));
-      for (const node of end.core) {
-        if (!members.includes(node)) continue;
-        const ids = new Set(found.get(node));
-        for (const id of acknowledged.indexes.keys())
-          if (!ids.has(id)) return `${node} is missing ${id} at the end of the run`;
-      }
-      return undefined;
-    },
-  };
+  return ofAcknowledged((end, indexes) => {
+    const found = journals(end);
+    const members = membersOf(finalConfiguration(end));
+    for (const node of end.core) {
+      if (!members.includes(node)) continue;
+      const ids = new Set(found.get(node));
+      for (const id of indexes.keys()) if (!ids.has(id)) return `${node} is missing ${id} at the end of the run`;
+    }
+    return undefined;
+  });
 }
 
 /**

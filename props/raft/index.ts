@@ -29,35 +29,13 @@ import {
   leaderWasElected,
   snapshotsKeepConfigurations,
 } from './membership.js';
-import {
-  configurationTakenBack,
-  configurationWasJoint,
-  leaderRemoved,
-  learnerPromoted,
-  voterAdded,
-  voterRemoved,
-} from './membership-sometimes.js';
+import { membershipCoverage } from './membership-sometimes.js';
 import { changesDoWhatWasAsked } from './requested-changes.js';
 import { nothingIsLeftOver } from './leaks.js';
 import { promotedHadCaughtUp } from './promotions.js';
 import { logsMatchReports } from './reported-logs.js';
-import {
-  conflictTruncated,
-  diskDisowned,
-  earlierTermCommittedIndirectly,
-  leaderChanged,
-  leaderCrashedWithUncommitted,
-  leadershipTransferred,
-  leaderSteppedDown,
-  logRecovered,
-  messagesDuplicated,
-  preVoteSparedTerm,
-  requestRepeated,
-  sessionExpired,
-  snapshotInstalled,
-  termWithoutLeader,
-  voteSplit,
-} from './sometimes.js';
+import { leaderChanged, requestRepeated, journalCoverage } from './sometimes.js';
+import { reachedBy } from '../watching.js';
 
 export { administrator, type Transition } from './workloads/administrator.js';
 export { PROBE } from './clients.js';
@@ -84,26 +62,11 @@ export const raftSafety: Properties['always'] = Object.freeze({
   'follows-model': followsModel,
 });
 
-/** The `sometimes` properties for read-heavy workloads. */
-const readCoverage: NonNullable<Properties['sometimes']> = Object.freeze({
-  'leader-changed': leaderChanged,
-  'leadership-transferred': leadershipTransferred,
-  'request-repeated': requestRepeated,
-});
-
 /** Additional properties for scenarios with membership changes. */
 export const membershipProperties: Properties = Object.freeze({
   always: { 'promoted-had-caught-up': promotedHadCaughtUp, 'changes-do-what-was-asked': changesDoWhatWasAsked },
   eventually: { 'changes-complete': changesComplete },
-  sometimes: {
-    'voter-added': voterAdded,
-    'voter-removed': voterRemoved,
-    'learner-promoted': learnerPromoted,
-    'configuration-was-joint': configurationWasJoint,
-    'leader-removed': leaderRemoved,
-    'configuration-taken-back': configurationTakenBack,
-    'snapshot-installed': snapshotInstalled,
-  },
+  sometimes: membershipCoverage,
 });
 
 /**
@@ -129,13 +92,21 @@ export const lostDiskProperties: Properties = Object.freeze({
     'operations-complete': operationsComplete,
     'asked-after-healing': askedAfterHealing,
   },
-  sometimes: { 'disk-disowned': diskDisowned, 'leader-changed': leaderChanged, 'request-repeated': requestRepeated },
+  sometimes: {
+    'disk-disowned': reachedBy('raft-disk-disowned'),
+    'leader-changed': leaderChanged,
+    'request-repeated': requestRepeated,
+  },
 });
 
 /** Additional properties for scenarios with lease reads. */
 export const leaseReadProperties: Properties = Object.freeze({
   always: { 'restart-keeps-promise': restartKeepsPromise },
-  sometimes: readCoverage,
+  sometimes: {
+    'leader-changed': leaderChanged,
+    'leadership-transferred': reachedBy('client-transferred'),
+    'request-repeated': requestRepeated,
+  },
 });
 
 /** Properties of a Raft cluster that replicates the `journal` state machine for clients. */
@@ -153,20 +124,5 @@ export const journalProperties: Properties = Object.freeze({
     'core-converges': coreConverges,
     'nothing-is-left-over': nothingIsLeftOver,
   },
-  sometimes: {
-    'leader-changed': leaderChanged,
-    'leader-stepped-down': leaderSteppedDown,
-    'conflict-truncated': conflictTruncated,
-    'leadership-transferred': leadershipTransferred,
-    'pre-vote-spared-term': preVoteSparedTerm,
-    'snapshot-installed': snapshotInstalled,
-    'vote-split': voteSplit,
-    'term-without-leader': termWithoutLeader,
-    'leader-crashed-with-uncommitted': leaderCrashedWithUncommitted,
-    'earlier-term-committed-indirectly': earlierTermCommittedIndirectly,
-    'log-recovered': logRecovered,
-    'request-repeated': requestRepeated,
-    'session-expired': sessionExpired,
-    'messages-duplicated': messagesDuplicated,
-  },
+  sometimes: journalCoverage,
 });

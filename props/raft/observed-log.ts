@@ -63,7 +63,6 @@ export class ObservedLeaders implements Observer {
     return this.terms.get(node);
   }
 
-  /** Returns the leader of a term, or undefined. */
   ofTerm(term: number): string | undefined {
     for (const [node, led] of this.terms) if (led === term) return node;
     return undefined;

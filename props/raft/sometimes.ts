@@ -1,6 +1,6 @@
-import type { Lookout, Shared } from '../../sim/properties/property.js';
+import type { Lookout, Shared, Properties } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/scenario.js';
-import { watching } from '../watching.js';
+import { watching, reachedBy } from '../watching.js';
 import { ObservedLeaders, ObservedLogs, raftObservation } from './observed-log.js';
 
 // `sometimes` properties: situations that at least one seed must reach. Otherwise the other properties would pass
@@ -12,13 +12,8 @@ export function leaderChanged(): Lookout {
   return watching(['raft-became-leader'], () => ++leaders > 1);
 }
 
-/** Detects that a member removed entries that conflicted with a later leader's. */
-export function conflictTruncated(): Lookout {
-  return watching(['raft-truncated'], () => true);
-}
-
 /** Detects that two members were candidates in the same term. */
-export function voteSplit(): Lookout {
+function voteSplit(): Lookout {
   const candidates = new Map<number, string>();
   return watching(['raft-became-candidate'], (observation, record) => {
     const other = candidates.get(observation.term);
@@ -28,7 +23,7 @@ export function voteSplit(): Lookout {
 }
 
 /** Detects that a term ended without a leader, and an election started in a later term. */
-export function termWithoutLeader(): Lookout {
+function termWithoutLeader(): Lookout {
   const led = new Set<number>();
   let candidateTerm = 0;
   return watching(['raft-became-leader', 'raft-became-candidate'], (observation) => {
@@ -40,18 +35,8 @@ export function termWithoutLeader(): Lookout {
   });
 }
 
-/** Detects that a member started a pre-vote and returned to follower without incrementing its term. */
-export function preVoteSparedTerm(): Lookout {
-  return watching(['raft-became-follower'], ({ from }) => from === 'pre-candidate');
-}
-
-/** Detects that a leader transferred leadership to another member. */
-export function leadershipTransferred(): Lookout {
-  return { watches: ['client-transferred'], observe: () => true };
-}
-
 /** Detects that a leader crashed with uncommitted entries in its log. */
-export function leaderCrashedWithUncommitted(_setup: Setup, shared: Shared): Lookout {
+function leaderCrashedWithUncommitted(_setup: Setup, shared: Shared): Lookout {
   const logs = shared.the(ObservedLogs);
   const leaders = shared.the(ObservedLeaders);
   /** Each leader's commit index since its election. */
@@ -72,7 +57,7 @@ export function leaderCrashedWithUncommitted(_setup: Setup, shared: Shared): Loo
 }
 
 /** Detects that a leader committed an entry of an earlier term along with one of its own (§5.4.2). */
-export function earlierTermCommittedIndirectly(_setup: Setup, shared: Shared): Lookout {
+function earlierTermCommittedIndirectly(_setup: Setup, shared: Shared): Lookout {
   const logs = shared.the(ObservedLogs);
   const commits = new Map<string, number>();
   const leaders = shared.the(ObservedLeaders);
@@ -89,11 +74,6 @@ export function earlierTermCommittedIndirectly(_setup: Setup, shared: Shared): L
   });
 }
 
-/** Detects that a member restarted after a crash with entries in its log. */
-export function logRecovered(): Lookout {
-  return watching(['raft-recovered'], ({ lastIndex }) => lastIndex > 0);
-}
-
 /** Detects that a client retried a request. */
 export function requestRepeated(): Lookout {
   return {
@@ -102,30 +82,20 @@ export function requestRepeated(): Lookout {
   };
 }
 
-/** Detects that a client learned that its session had expired. */
-export function sessionExpired(): Lookout {
-  return { watches: ['client-session-expired'], observe: () => true };
-}
-
-/**
- * Detects that a member found out about its own data loss. It restarted with an empty disk, but its peers remember the
- * old disk.
- */
-export function diskDisowned(): Lookout {
-  return watching(['raft-disk-disowned'], () => true);
-}
-
-/** Detects that the network duplicated messages. */
-export function messagesDuplicated(): Lookout {
-  return { end: ({ faults }) => (faults['duplicate'] ?? 0) > 0 };
-}
-
-/** Detects that a leader stepped down without crashing. */
-export function leaderSteppedDown(): Lookout {
-  return watching(['raft-became-follower'], ({ from }) => from === 'leader');
-}
-
-/** Detects that a follower installed a snapshot because the leader had compacted the entries that it needed. */
-export function snapshotInstalled(): Lookout {
-  return watching(['raft-snapshot-installed'], () => true);
-}
+export const journalCoverage: Properties['sometimes'] = Object.freeze({
+  'leader-changed': leaderChanged,
+  'leader-stepped-down': () => watching(['raft-became-follower'], ({ from }) => from === 'leader'),
+  'conflict-truncated': reachedBy('raft-truncated'),
+  'leadership-transferred': reachedBy('client-transferred'),
+  // The member returned to follower without incrementing its term.
+  'pre-vote-spared-term': () => watching(['raft-became-follower'], ({ from }) => from === 'pre-candidate'),
+  'snapshot-installed': reachedBy('raft-snapshot-installed'),
+  'vote-split': voteSplit,
+  'term-without-leader': termWithoutLeader,
+  'leader-crashed-with-uncommitted': leaderCrashedWithUncommitted,
+  'earlier-term-committed-indirectly': earlierTermCommittedIndirectly,
+  'log-recovered': () => watching(['raft-recovered'], ({ lastIndex }) => lastIndex > 0),
+  'request-repeated': requestRepeated,
+  'session-expired': reachedBy('client-session-expired'),
+  'messages-duplicated': (): Lookout => ({ end: ({ faults }) => (faults['duplicate'] ?? 0) > 0 }),
+});

@@ -2,10 +2,11 @@ import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Random } from '../../runtime/ports.js';
 import { cachedView, shardedLocks, type Guarantees } from '../../protocols/recipes/index.js';
 import type { Properties, WorkItem } from '../../sim/index.js';
-import { lateWriteRefused, oneOwnerWrites, shardsAreShared } from './shards.js';
+import { oneOwnerWrites, shardsAreShared } from './shards.js';
 import { LOCK_USER, LOCKS, lockUser } from './workloads/lock-user.js';
 import { VIEW, VIEW_PREFIX, VIEW_USER, viewUser } from './workloads/view-user.js';
-import { subscribersNotifiedOnce, viewsCatchUp, viewsGoForward, viewsShowTheStore, viewWasBehind } from './views.js';
+import { subscribersNotifiedOnce, viewsCatchUp, viewsGoForward, viewsShowTheStore } from './views.js';
+import { reachedBy } from '../watching.js';
 
 /** The actors on each member: a cached view, sharded locks, and a workload actor for each. */
 export function recipesUsers({ resyncMs }: { readonly resyncMs: number }): readonly ActorSpec[] {
@@ -50,6 +51,6 @@ export function recipesProperties({ consistency }: Guarantees): Properties {
       ...(isEventual ? {} : { 'one-owner-writes': oneOwnerWrites }),
     },
     eventually: { 'views-catch-up': () => viewsCatchUp(isEventual), 'shards-are-shared': shardsAreShared },
-    sometimes: { 'view-was-behind': viewWasBehind, 'late-write-refused': lateWriteRefused },
+    sometimes: { 'view-was-behind': reachedBy('view-late'), 'late-write-refused': reachedBy('shard-write-refused') },
   };
 }

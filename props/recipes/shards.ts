@@ -1,10 +1,8 @@
-import { observationReader } from '../../runtime/actor/observation.js';
 import { heldShards } from '../../protocols/recipes/locks/campaigns.js';
 import type { LocksState } from '../../protocols/recipes/locks/state.js';
-import type { Lookout, Monitor } from '../../sim/properties/property.js';
-import { LOCK_USER, LOCKS, type LockObservation, type LockUserState } from './workloads/lock-user.js';
-
-const observationOf = observationReader<LockObservation>();
+import type { Monitor } from '../../sim/properties/property.js';
+import { LOCK_USER, LOCKS, type LockUserState } from './workloads/lock-user.js';
+import { watching } from '../watching.js';
 
 type Written = { readonly node: string; readonly token: number; readonly revision: number };
 
@@ -15,14 +13,9 @@ type Written = { readonly node: string; readonly token: number; readonly revisio
 export function oneOwnerWrites(): Monitor {
   const written = new Map<number, Written[]>();
   return {
-    watches: ['shard-written'],
-    observe(record) {
-      const observation = observationOf(record, 'shard-written');
-      if (observation === undefined) return undefined;
-      const { shard, token, revision } = observation;
-      written.set(shard, [...(written.get(shard) ?? []), { node: record.node, token, revision }]);
-      return undefined;
-    },
+    ...watching(['shard-written'], ({ shard, token, revision }, { node }): undefined => {
+      written.set(shard, [...(written.get(shard) ?? []), { node, token, revision }]);
+    }),
     end() {
       for (const [shard, writes] of written) {
         let last: Written | undefined;
@@ -70,9 +63,4 @@ export function shardsAreShared(): Monitor {
         : undefined;
     },
   };
-}
-
-/** Detects that the store rejected a guarded write from a member that no longer owned the shard. */
-export function lateWriteRefused(): Lookout {
-  return { watches: ['shard-write-refused'], observe: () => true };
 }

@@ -1,10 +1,8 @@
-import { observationReader } from '../../runtime/actor/observation.js';
 import type { KeyValue } from '../../protocols/recipes/index.js';
 import { MIRROR, type ViewState } from '../../protocols/recipes/view/state.js';
-import type { Lookout, Monitor } from '../../sim/properties/property.js';
-import { VIEW, VIEW_USER, type ViewObservation, type ViewUserState } from './workloads/view-user.js';
-
-const observationOf = observationReader<ViewObservation>();
+import type { Monitor } from '../../sim/properties/property.js';
+import { VIEW, VIEW_USER, type ViewUserState } from './workloads/view-user.js';
+import { watching } from '../watching.js';
 
 type Write = { readonly node: string; readonly value: string; readonly revision: number };
 type Shown = Write & { readonly modRevision: number; readonly atLeast: number };
@@ -51,18 +49,13 @@ export function viewsShowTheStore(isEventual: boolean): Monitor {
     return history;
   };
   return {
-    watches: ['view-write-asked', 'view-write-done', 'view-shown'],
-    observe(record) {
-      const observation = observationOf(record, 'view-write-asked', 'view-write-done', 'view-shown');
-      if (observation === undefined) return undefined;
-      const { node } = record;
+    ...watching(['view-write-asked', 'view-write-done', 'view-shown'], (observation, { node }): undefined => {
       const history = historyOf(observation.key);
       if (observation.type === 'view-shown') history.shown.push({ node, ...observation });
       else if (observation.type === 'view-write-done') history.writes.push({ node, ...observation });
       else if (observation.value === '') history.deletesAsked += 1;
       else history.written.add(observation.value);
-      return undefined;
-    },
+    }),
     end() {
       for (const [key, history] of histories) {
         for (const shown of history.shown) {
@@ -78,30 +71,16 @@ export function viewsShowTheStore(isEventual: boolean): Monitor {
 /** Checks that a view's revision never decreases while its node stays up. */
 export function viewsGoForward(): Monitor {
   const last = new Map<string, number>();
-  return {
-    watches: ['view-shown', 'view-late'],
-    observe(record) {
-      const observation = observationOf(record, 'view-shown', 'view-late');
-      if (observation === undefined) return undefined;
-      const incarnationKey = `${record.node} ${record.incarnation}`;
-      const before = last.get(incarnationKey) ?? 0;
-      last.set(incarnationKey, observation.revision);
-      return observation.revision < before
-        ? `the view on ${record.node} went back from revision ${before} to ${observation.revision}`
-        : undefined;
-    },
-  };
+  return watching(['view-shown', 'view-late'], ({ revision }, { node, incarnation }) => {
+    const before = last.get(`${node} ${incarnation}`) ?? 0;
+    last.set(`${node} ${incarnation}`, revision);
+    return revision < before ? `the view on ${node} went back from revision ${before} to ${revision}` : undefined;
+  });
 }
 
 /** Checks that subscribers receive each change exactly once and in order. */
 export function subscribersNotifiedOnce(): Monitor {
-  return {
-    watches: ['view-told-wrong'],
-    observe(record) {
-      const observation = observationOf(record, 'view-told-wrong');
-      return observation === undefined ? undefined : `${record.node}: ${observation.detail}`;
-    },
-  };
+  return watching(['view-told-wrong'], ({ detail }, { node }) => `${node}: ${detail}`);
 }
 
 /**
@@ -111,15 +90,9 @@ export function subscribersNotifiedOnce(): Monitor {
 export function viewsCatchUp(isEventual: boolean): Monitor {
   const last = new Map<string, Write>();
   return {
-    watches: ['view-write-done'],
-    observe(record) {
-      const observation = observationOf(record, 'view-write-done');
-      if (observation === undefined) return undefined;
-      const before = last.get(observation.key);
-      if ((before?.revision ?? 0) < observation.revision)
-        last.set(observation.key, { node: record.node, ...observation });
-      return undefined;
-    },
+    ...watching(['view-write-done'], ({ key, value, revision }, { node }): undefined => {
+      if ((last.get(key)?.revision ?? 0) < revision) last.set(key, { node, value, revision });
+    }),
     end(end) {
       let common: string | undefined;
       for (const node of end.core) {
@@ -149,9 +122,4 @@ function summaryOf(entries: ReadonlyMap<string, KeyValue>, isEventual: boolean):
     ({ key, value, modRevision }) => `${key}=${String(value)}${isEventual ? '' : `@${modRevision}`}`,
   );
   return shown.sort().join(' ');
-}
-
-/** Detects that a view reported that it was behind the requested revision. */
-export function viewWasBehind(): Lookout {
-  return { watches: ['view-late'], observe: () => true };
 }
