@@ -7,6 +7,7 @@ import { LOCK_USER, LOCKS, lockUser } from './workloads/lock-user.js';
 import { VIEW, VIEW_PREFIX, VIEW_USER, viewUser } from './workloads/view-user.js';
 import { subscribersNotifiedOnce, viewsCatchUp, viewsGoForward, viewsShowTheStore } from './views.js';
 import { reachedBy } from '../watching.js';
+import { pickOne } from '../../sim/faults/draws.js';
 
 /** The actors on each member: a cached view, sharded locks, and a workload actor for each. */
 export function recipesUsers({ resyncMs }: { readonly resyncMs: number }): readonly ActorSpec[] {
@@ -28,7 +29,7 @@ const SHARDS = 7;
 export function drawRecipesWorkload(random: Random, members: readonly string[], untilMs: number): readonly WorkItem[] {
   const items: WorkItem[] = [];
   for (let atMs = 500; atMs < untilMs; atMs += random.between(20, 300)) {
-    const to = `${members[random.between(0, members.length - 1)] ?? ''}/${VIEW_USER}`;
+    const to = `${pickOne(random, members)}/${VIEW_USER}`;
     const key = `${VIEW_PREFIX}${random.between(1, KEYS)}`;
     const isRead = random.between(0, 2) === 0;
     items.push({

@@ -13,6 +13,7 @@ import {
   type WorkItem,
 } from '../../sim/index.js';
 import { gossipProperties, replicaUser } from '../gossip/index.js';
+import { pickOne } from '../../sim/faults/draws.js';
 
 const FAULT_MS = 20_000;
 const HEAL_MS = 20_000;
@@ -103,10 +104,10 @@ function setup(random: Random, params: Plain): Setup {
   const members = Array.from({ length: count }, (_, n) => `n${n + 1}`);
   const options = {
     ...TIMING,
-    registersPerMessage: [2, 64][random.between(0, 1)] ?? 64,
+    registersPerMessage: pickOne(random, [2, 64]),
     tombstoneMs: TOMBSTONE_MS,
     // In some seeds, tombstones outlast the simulation.
-    registerTombstoneMs: [REGISTER_TOMBSTONE_MS, 86_400_000][random.between(0, 1)] ?? REGISTER_TOMBSTONE_MS,
+    registerTombstoneMs: pickOne(random, [REGISTER_TOMBSTONE_MS, 86_400_000]),
   };
   const absent = random.between(0, 3) === 0 ? members[random.between(0, count - 1)] : undefined;
   // `seeds` are the nodes that a member contacts to join the group. Half of the simulations leave the last member out
@@ -152,7 +153,7 @@ const PASSING_MS = 5000;
 function drawPassing(random: Random, members: readonly NodeId[]): WorkItem[] {
   const passing: WorkItem[] = [];
   for (let n = random.between(0, 3); n > 0; n--) {
-    const to = userOf(members[random.between(0, members.length - 1)] ?? '');
+    const to = userOf(pickOne(random, members));
     const atMs = random.between(200, PASSING_MS);
     const election = `passing-${n}`;
     const key = `s/passing-${n}`;
@@ -222,7 +223,7 @@ function drawOperations(random: Random): readonly Operation[] {
 function drawWorkload(random: Random, members: readonly NodeId[]): WorkItem[] {
   const workload: WorkItem[] = [];
   const operations = drawOperations(random);
-  const pauseMs = [60, 200, 800][random.between(0, 2)] ?? 200;
+  const pauseMs = pickOne(random, [60, 200, 800]);
   for (let n = 1, atMs = random.between(50, 500); atMs < FAULT_MS; n++, atMs += random.between(1, 2 * pauseMs)) {
     // Occasionally two members act at the same time, which produces concurrent writes.
     const burst = random.between(0, 3) === 0 ? 2 : 1;
@@ -238,9 +239,9 @@ function drawOrder(
   value: string,
   atMs: number,
 ): WorkItem {
-  const to = `${members[random.between(0, members.length - 1)] ?? ''}/user`;
-  const key = KEYS[random.between(0, KEYS.length - 1)] ?? 'a';
-  const kind = operations[random.between(0, operations.length - 1)] ?? 'write';
+  const to = `${pickOne(random, members)}/user`;
+  const key = pickOne(random, KEYS);
+  const kind = pickOne(random, operations);
   switch (kind) {
     case 'write':
       return { atMs, to, message: { type: 'write', key, value } };

@@ -13,6 +13,7 @@ import {
   type Transition,
 } from '../raft/index.js';
 import { drawProtections, isBare, whyUnprotectedClusterMayStall } from './raft-protections.js';
+import { pickOne } from '../../sim/faults/draws.js';
 
 const FAULT_MS = 15_000;
 // The time allowed for recovery. It is longer than in other scenarios because half of the seeds disable PreVote.
@@ -79,22 +80,22 @@ function whyNotOwed(setup: Setup, core: readonly NodeId[]): string | undefined {
 }
 
 function setup(random: Random): Setup {
-  const timing = TIMINGS[random.between(0, TIMINGS.length - 1)] ?? TIMINGS[0]!;
+  const timing = pickOne(random, TIMINGS);
   const protections = drawProtections(random);
   const memberParams = {
     ...timing,
     ...protections,
     ...(isBare(protections) ? { heartbeatMs: Math.floor(timing.electionTimeoutMs.min / 2) } : {}),
     members: NODES.slice(0, FOUNDERS),
-    maxEntriesPerAppend: [1, 8, 64][random.between(0, 2)] ?? 64,
-    maxAppendsInFlight: [1, 8][random.between(0, 1)] ?? 8,
-    compactAfterEntries: [5, 40, 10_000, 10_000][random.between(0, 3)] ?? 40,
-    keepEntries: [0, 3, 20][random.between(0, 2)] ?? 0,
-    snapshotChunkBytes: [100, 1000, 65_536][random.between(0, 2)] ?? 1000,
+    maxEntriesPerAppend: pickOne(random, [1, 8, 64]),
+    maxAppendsInFlight: pickOne(random, [1, 8]),
+    compactAfterEntries: pickOne(random, [5, 40, 10_000, 10_000]),
+    keepEntries: pickOne(random, [0, 3, 20]),
+    snapshotChunkBytes: pickOne(random, [100, 1000, 65_536]),
     forwardTimeoutMs: 1000,
   };
   const workload = [...drawOperations(random), ...drawChanges(random)].sort((a, b) => a.atMs - b.atMs);
-  const sessionIdleEntries = [0, 0, 10, 40][random.between(0, 3)] ?? 0;
+  const sessionIdleEntries = pickOne(random, [0, 0, 10, 40]);
   const clientParams = { members: NODES, timeoutMs: 1500 };
   return {
     nodes: [
@@ -108,7 +109,7 @@ function setup(random: Random): Setup {
 
 function drawOperations(random: Random): WorkItem[] {
   const workload: WorkItem[] = [];
-  const pauseMs = [50, 200][random.between(0, 1)] ?? 100;
+  const pauseMs = pickOne(random, [50, 200]);
   const add = (id: string, atMs: number, type: 'append' | 'count' | 'transfer'): void => {
     workload.push({ atMs, to: 'c1/client', message: { type, id } });
   };
@@ -136,14 +137,14 @@ const KINDS = Object.freeze(['add-voter', 'add-voter', 'add-learner', 'remove'] 
 
 function drawChanges(random: Random): WorkItem[] {
   const workload: WorkItem[] = [];
-  const pauseMs = [100, 500, 1500][random.between(0, 2)] ?? 500;
+  const pauseMs = pickOne(random, [100, 500, 1500]);
   const add = (id: string, atMs: number, changes: readonly ConfigurationChange[], transition: Transition): void => {
     const plain = changes;
     workload.push({ atMs, to: 'admin/administrator', message: { type: 'change', id, changes: plain, transition } });
   };
   let n = 0;
   for (let atMs = random.between(100, 800); atMs < FAULT_MS; atMs += random.between(1, 2 * pauseMs)) {
-    const transition = TRANSITIONS[random.between(0, TRANSITIONS.length - 1)] ?? 'auto';
+    const transition = pickOne(random, TRANSITIONS);
     const count = transition === 'leave' ? 0 : random.between(1, 3);
     const changes = Array.from({ length: count }, () => drawChange(random));
     add(`change/${++n}`, atMs, changes, transition);
@@ -156,6 +157,6 @@ function drawChanges(random: Random): WorkItem[] {
 }
 
 function drawChange(random: Random): ConfigurationChange {
-  const node = NODES[random.between(0, NODES.length - 1)] ?? 'n1';
-  return { change: KINDS[random.between(0, KINDS.length - 1)] ?? 'add-voter', node };
+  const node = pickOne(random, NODES);
+  return { change: pickOne(random, KINDS), node };
 }

@@ -73,9 +73,9 @@ export const raftScenario: Scenario = scenario({
 
 function setup(random: Random, params: Plain): Setup {
   const given = (params ?? {}) as { readonly members?: number };
-  const count = given.members ?? [3, 5][random.between(0, 1)] ?? 3;
+  const count = given.members ?? pickOne(random, [3, 5]);
   const members = Array.from({ length: count }, (_, n) => `n${n + 1}`);
-  const timing = TIMINGS[random.between(0, TIMINGS.length - 1)] ?? TIMINGS[0]!;
+  const timing = pickOne(random, TIMINGS);
   const protections = drawProtections(random);
   const hasTails = random.between(0, 3) === 0;
   const drawn = {
@@ -84,11 +84,11 @@ function setup(random: Random, params: Plain): Setup {
     ...(isBare(protections) ? { heartbeatMs: Math.floor(timing.electionTimeoutMs.min / 2) } : {}),
     members,
     // Small batches and low limits on in-flight messages expose bugs that large values hide.
-    maxEntriesPerAppend: [1, 2, 8, 64][random.between(0, 3)] ?? 64,
-    maxAppendsInFlight: [1, 2, 8][random.between(0, 2)] ?? 8,
-    compactAfterEntries: [5, 40, 10_000, 10_000][random.between(0, 3)] ?? 40,
-    keepEntries: [0, 3, 20][random.between(0, 2)] ?? 0,
-    snapshotChunkBytes: [100, 1000, 65_536][random.between(0, 2)] ?? 1000,
+    maxEntriesPerAppend: pickOne(random, [1, 2, 8, 64]),
+    maxAppendsInFlight: pickOne(random, [1, 2, 8]),
+    compactAfterEntries: pickOne(random, [5, 40, 10_000, 10_000]),
+    keepEntries: pickOne(random, [0, 3, 20]),
+    snapshotChunkBytes: pickOne(random, [100, 1000, 65_536]),
     forwardTimeoutMs: pickOne(random, [100, 1000, 3000]),
     ...drawLimits(random),
     priorities: random.between(0, 3) === 0 ? { n1: 1, n2: 2 } : {},
@@ -160,7 +160,7 @@ function drawWorkload(random: Random, members: number, hasTails: boolean): WorkI
       workload.push(operation(random, client, `${PROBE}/${client}/${probe}`, atMs, 0));
     }
   }
-  const transfers = [0, 1, 4][random.between(0, 2)] ?? 0;
+  const transfers = pickOne(random, [0, 1, 4]);
   for (let n = 1; n <= transfers; n++) {
     const atMs = random.between(1000, FAULT_MS);
     workload.push({ atMs, to: `${CLIENTS[0] ?? ''}/client`, message: { type: 'transfer', id: `transfer/${n}` } });

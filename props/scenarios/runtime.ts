@@ -2,6 +2,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { scenario, type Scenario } from '../../sim/index.js';
 import { keeper, listener, runtimeProperties } from '../runtime/index.js';
+import { pickOne } from '../../sim/faults/draws.js';
 
 const PEERS = Object.freeze(['n1', 'n2', 'n3']);
 
@@ -19,16 +20,16 @@ export const runtimeScenario: Scenario = scenario({
   },
   setup(random) {
     // A node that writes every millisecond keeps its disk constantly busy, so its disk operations overlap.
-    const params = (): Plain => ({ peers: PEERS, tickMaxMs: [1, 6, 12][random.between(0, 2)]! });
+    const params = (): Plain => ({ peers: PEERS, tickMaxMs: pickOne(random, [1, 6, 12]) });
     return {
       nodes: PEERS.map((id) => ({ id, program: 'member', params: params(), role: 'server' as const })),
       workload: [],
       // The storage limits are smaller than in other scenarios, because simulations are short and this scenario tests
       // log rotation and checkpoints.
       storage: {
-        segmentBytes: [1, 300, 2000][random.between(0, 2)]!,
-        checkpointBytes: [200, 600, 3000][random.between(0, 2)]!,
-        batchBytes: [300, 1_048_576][random.between(0, 1)]!,
+        segmentBytes: pickOne(random, [1, 300, 2000]),
+        checkpointBytes: pickOne(random, [200, 600, 3000]),
+        batchBytes: pickOne(random, [300, 1_048_576]),
       },
     };
   },

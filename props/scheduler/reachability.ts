@@ -2,11 +2,17 @@ import { QUIET_SHARE } from '../../scheduler/dispatcher/index.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../scheduler/options.js';
 import type { Lookout } from '../../sim/properties/property.js';
 import { watching } from '../watching.js';
+import type { SchedulerObservation } from '../../scheduler/index.js';
 
-export const dispatcherChanged = (): Lookout => {
-  const dispatchers = new Set<string>();
-  return watching(['dispatcher-active'], (_fact, { node }) => dispatchers.add(node).size > 1);
-};
+/** Builds a property that is reached once two different nodes have emitted this type of observation. */
+export function onTwoNodes(type: SchedulerObservation['type']): () => Lookout {
+  return () => {
+    const nodes = new Set<string>();
+    return watching([type], (_fact, { node }) => nodes.add(node).size > 1);
+  };
+}
+
+export const dispatcherChanged = onTwoNodes('dispatcher-active');
 
 /**
  * An API actor can reserve part of a concurrency limit. This property detects that the dispatcher revoked such a
@@ -25,10 +31,7 @@ export const slotsRevoked = (): Lookout => {
 
 export const runsAssigned = (): Lookout => watching(['executions-assigned'], ({ count }) => count > 1);
 
-export const plannerChanged = (): Lookout => {
-  const planners = new Set<string>();
-  return watching(['planner-active'], (_fact, { node }) => planners.add(node).size > 1);
-};
+export const plannerChanged = onTwoNodes('planner-active');
 
 /** A node crashed while it was running an attempt. */
 export const workerDiedHoldingTask = (): Lookout => {

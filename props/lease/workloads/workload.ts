@@ -146,7 +146,7 @@ export function drawLeaseWorkload(
     const pauseMs = pickOne(random, pausesMs);
     let n = 0;
     for (let atMs = random.between(100, 1500); atMs < untilMs; atMs += random.between(1, 2 * pauseMs)) {
-      const operation = OPERATIONS[random.between(0, OPERATIONS.length - 1)] ?? 'increment';
+      const operation = pickOne(random, OPERATIONS);
       if (!operations.has(operation)) continue;
       workload.push(drawItem(random, members, member, `${member}-${++n}`, atMs, operation));
     }
@@ -172,7 +172,7 @@ function drawItem(
       return { atMs, to, message: { type: 'put-leased', key, ttlMs, keepAlives: random.between(0, 4), id } };
     }
     case 'revoke-session': {
-      const node = members[random.between(0, members.length - 1)] ?? member;
+      const node = pickOne(random, members);
       return { atMs, to, message: { type: 'revoke-session', node, id } };
     }
     case 'increment':

@@ -114,12 +114,10 @@ export function alone(setup: Setup): Setup {
   return withParams({ ...setup, nodes }, { members: ['n1'] });
 }
 
-/** Adds scheduler options to all members. */
-export function withOptions(setup: Setup, more: PlainObject): Setup {
-  return {
-    ...setup,
-    nodes: setup.nodes.map((node) => (node.role === 'server' ? withSchedulerOptions(node, more) : node)),
-  };
+/** Adds scheduler options to all members. Pass a function to give each member its own. */
+export function withOptions(setup: Setup, more: PlainObject | ((id: string) => PlainObject)): Setup {
+  const changed = (node: NodePlan) => withSchedulerOptions(node, typeof more === 'function' ? more(node.id) : more);
+  return { ...setup, nodes: setup.nodes.map((node) => (node.role === 'server' ? changed(node) : node)) };
 }
 
 /**

@@ -49,6 +49,7 @@ import { drawShortIntervals, drawLostCampaignResponses, withStoreFailures } from
 import { drawFailingTasks } from '../../scheduler/workloads/tasks/failing-tasks.js';
 import { observingWork } from '../../scheduler/workloads/instrumented.js';
 import { withLongIntervals } from '../../scheduler/drawn-options.js';
+import { pickOne } from '../../../sim/faults/draws.js';
 
 const FAULT_MS = 30_000;
 const HEAL_MS = 30_000;
@@ -200,7 +201,7 @@ function schedulerScenario(coordinator: Coordinator, world: World): Scenario {
 function setup(random: Random, params: Plain, coordinator: Coordinator['name'], world: World): Setup {
   const { stores, membersDrawn = MEMBERS_DRAWN, drawTasks = (_random, all) => all } = world;
   const { tasks, copies = 3 } = (params ?? {}) as SchedulerScenarioParams;
-  const countDrawn = membersDrawn[random.between(0, membersDrawn.length - 1)] ?? MEMBERS;
+  const countDrawn = pickOne(random, membersDrawn);
   const options = drawOptions(random, coordinator, countDrawn);
   const drawn = {
     count: countDrawn,
@@ -309,6 +310,22 @@ export const schedulerGossipScenario: Scenario = schedulerScenario(gossipCoordin
   stores: [],
   faultPoints: GOSSIP_FAULT_POINTS,
 });
+
+/** The scenarios whose coordinator has a dispatcher. */
+export const DISPATCHED_WORLDS = Object.freeze([schedulerRaftScenario, schedulerLeaseScenario, schedulerEtcdScenario]);
+
+/** Names one of `DISPATCHED_WORLDS` in each node's parameters, as the base of this seed. */
+export function inWorld({ name }: Scenario, nodes: readonly NodePlan[]): NodePlan[] {
+  return nodes.map((node) => ({ ...node, params: { ...(node.params as PlainObject | null), world: name } }));
+}
+
+/** Returns a node program that delegates to the program of the same name in the scenario that `inWorld` named. */
+export function ofWorld(program: string): Program {
+  return (node, params) => {
+    const world = DISPATCHED_WORLDS.find(({ name }) => name === (params as PlainObject)['world']);
+    return world?.programs[program]?.(node, params) ?? [];
+  };
+}
 
 /** Failing tasks with failure classes and circuit breakers, with frequent dispatcher failovers. */
 export const schedulerFailuresScenario: Scenario = Object.freeze<Scenario>({

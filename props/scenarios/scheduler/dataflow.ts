@@ -6,9 +6,8 @@ import { withResponseProperties } from '../../scheduler/clients/responses.js';
 import { sagaUndone } from '../../scheduler/workflows/sagas.js';
 import { drawDataflow } from '../../scheduler/workloads/workflows/dataflow-workload.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
-import { withSchedulerOptions } from '../../scheduler/workloads/tasks/routed-tasks.js';
 import { stepCancelled } from '../../scheduler/workflows/workflows.js';
-import { onAnyCoordinator } from './any-coordinator.js';
+import { onAnyCoordinator, withOptions } from './any-coordinator.js';
 
 const LABELS: Readonly<Record<string, readonly string[]>> = Object.freeze({
   n1: ['ssd'],
@@ -25,12 +24,8 @@ export const schedulerDataflowScenario: Scenario = onAnyCoordinator({
   coordinators: ['lease', 'lease', 'etcd', 'raft'],
   setup(random, idle, cluster) {
     // Give the workers extra slots, because a step that runs until it is cancelled occupies a slot for seconds.
-    const nodes = idle.nodes.map((node) =>
-      node.role === 'server'
-        ? withSchedulerOptions(node, { slots: 8, offer: { labels: LABELS[node.id] ?? [] } })
-        : node,
-    );
-    return withItems({ ...idle, nodes }, drawDataflow(random, cluster));
+    const labelled = withOptions(idle, (id) => ({ slots: 8, offer: { labels: LABELS[id] ?? [] } }));
+    return withItems(labelled, drawDataflow(random, cluster));
   },
   properties: (guarantees) => ({
     ...withDataflowProperties(withListProperties(withResponseProperties(simulatedProperties(guarantees), true), true)),

@@ -1,6 +1,4 @@
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
-import type { Program } from '../../../runtime/actor/actor.js';
-import type { PlainObject } from '../../../runtime/schema/data.js';
 import type { Random } from '../../../runtime/ports.js';
 import type { Scenario, Setup } from '../../../sim/index.js';
 import { withNestingProperties } from '../../scheduler/workflows/children.js';
@@ -21,9 +19,9 @@ import { drawNestedWorkflows } from '../../scheduler/workloads/workflows/nested-
 import { withOperator } from '../../scheduler/workloads/operator.js';
 import { drawRolloutTasks } from '../../scheduler/workloads/tasks/rollout-tasks.js';
 import { drawRouting } from '../../scheduler/workloads/tasks/routed-tasks.js';
-import { schedulerEtcdScenario, schedulerLeaseScenario, schedulerRaftScenario } from './basic.js';
+import { schedulerRaftScenario, DISPATCHED_WORLDS, inWorld, ofWorld } from './basic.js';
+import { pickOne } from '../../../sim/faults/draws.js';
 
-const WORLDS = Object.freeze([schedulerRaftScenario, schedulerLeaseScenario, schedulerEtcdScenario]);
 const WITH_PROPERTIES = Object.freeze([
   withFailureProperties,
   withLongWorkProperties,
@@ -33,20 +31,9 @@ const WITH_PROPERTIES = Object.freeze([
   withScheduleProperties,
 ]);
 
-/**
- * Each seed uses the Raft, lease or etcd scenario as its base, and names it in the node parameter `world`. Returns a
- * node program that delegates to that scenario's program of the same name.
- */
-function ofWorld(program: string): Program {
-  return (node, params) => {
-    const world = WORLDS.find(({ name }) => name === (params as PlainObject)['world']);
-    return world?.programs[program]?.(node, params) ?? [];
-  };
-}
-
 function setup(random: Random, worlds: readonly Scenario[]): Setup {
   const isDrawn = (): boolean => random.between(0, 1) === 0;
-  const world = worlds[random.between(0, worlds.length - 1)]!;
+  const world = pickOne(random, worlds);
   const tasks = [drawFailingTasks, drawLongTasks, drawRolloutTasks].filter(isDrawn).flatMap((draw) => draw(random));
   const { nodes, workload } = world.setup(random, { tasks });
   const clients = nodes.filter(({ role }) => role === 'client').map(({ id }) => id);
@@ -54,7 +41,7 @@ function setup(random: Random, worlds: readonly Scenario[]): Setup {
   const members = nodes.filter(({ role }) => role === 'server').length;
   const managed = isDrawn() ? drawManagedSchedules(random, members, world.faultMs) : [];
   const drawn = {
-    nodes: nodes.map((node) => ({ ...node, params: { ...(node.params as PlainObject | null), world: world.name } })),
+    nodes: inWorld(world, nodes),
     workload: [...workload, ...nested, ...managed].sort((left, right) => left.atMs - right.atMs),
   };
   const routed = isDrawn() ? drawRouting(random, drawn, world.faultMs) : drawn;
@@ -75,7 +62,7 @@ export const schedulerFeaturesScenario: Scenario = Object.freeze<Scenario>({
     member: (node, params) => [...ofWorld('member')(node, params), PROGRESS_REPORTER],
     store: ofWorld('store'),
   },
-  setup: (random) => setup(random, WORLDS),
+  setup: (random) => setup(random, DISPATCHED_WORLDS),
   simulateWork: simulateLongWork,
   properties: {
     ...whileHistoryKeeps(

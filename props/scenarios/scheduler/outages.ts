@@ -1,5 +1,3 @@
-import type { Program } from '../../../runtime/actor/actor.js';
-import type { PlainObject } from '../../../runtime/schema/data.js';
 import type { Random } from '../../../runtime/ports.js';
 import type { TaskDefinition } from '../../../scheduler/model/index.js';
 import type { PlannedFault, Scenario, Setup } from '../../../sim/index.js';
@@ -8,9 +6,9 @@ import { pacedByTwoDispatchers } from '../../scheduler/limits/rates.js';
 import { dispatcherChanged } from '../../scheduler/reachability.js';
 import { DEFAULT_TASKS, task } from '../../scheduler/workloads/tasks/default-tasks.js';
 import { withItems, withOperator } from '../../scheduler/workloads/operator.js';
-import { schedulerEtcdScenario, schedulerLeaseScenario, schedulerRaftScenario } from './basic.js';
+import { schedulerRaftScenario, DISPATCHED_WORLDS, inWorld, ofWorld } from './basic.js';
+import { pickOne } from '../../../sim/faults/draws.js';
 
-const WORLDS = Object.freeze([schedulerRaftScenario, schedulerLeaseScenario, schedulerEtcdScenario]);
 const NOW = Object.freeze({ kind: 'now' } as const);
 const PAUSED = Object.freeze(['report', 'urgent']);
 /** The time ranges in which the first and the second outage start. */
@@ -18,17 +16,6 @@ const OUTAGE_SPANS_MS = Object.freeze([
   [6_000, 10_000],
   [18_000, 21_000],
 ] as const);
-
-/**
- * Each seed uses the Raft, lease or etcd scenario as its base, and names it in the node parameter `world`. Returns a
- * node program that delegates to that scenario's program of the same name.
- */
-function ofWorld(program: string): Program {
-  return (node, params) => {
-    const world = WORLDS.find(({ name }) => name === (params as PlainObject)['world']);
-    return world?.programs[program]?.(node, params) ?? [];
-  };
-}
 
 function drawTasks(random: Random): readonly TaskDefinition[] {
   const delayed = { kind: 'delay', delayMs: random.between(1_500, 4_000) } as const;
@@ -43,12 +30,10 @@ function drawTasks(random: Random): readonly TaskDefinition[] {
 }
 
 function setup(random: Random): Setup {
-  const world = WORLDS[random.between(0, WORLDS.length - 1)]!;
+  const world = pickOne(random, DISPATCHED_WORLDS);
   const submissions = world.setup(random, { tasks: drawTasks(random), copies: 12 });
   const pauses = PAUSED.flatMap((name) => drawPause(random, name, world.faultMs));
-  const drawn = withItems(submissions, pauses);
-  const inWorld = (params: unknown): PlainObject => ({ ...(params as PlainObject | null), world: world.name });
-  return { ...drawn, nodes: drawn.nodes.map((node) => ({ ...node, params: inWorld(node.params) })) };
+  return withItems({ ...submissions, nodes: inWorld(world, submissions.nodes) }, pauses);
 }
 
 /** All members and stores lose power together. One member comes back later than the others. */
@@ -58,7 +43,7 @@ function drawOutages({ nodes }: Setup, random: Random): readonly PlannedFault[] 
   return OUTAGE_SPANS_MS.flatMap(([earliestMs, latestMs], outage) => {
     const at = { ms: random.between(earliestMs, latestMs) };
     const downMs = random.between(200, 3_500);
-    const late = members[random.between(0, members.length - 1)];
+    const late = pickOne(random, members);
     return crashing.map((node): PlannedFault => ({
       name: `outage-${outage + 1}-of-${node.id}`,
       fault: 'crash',

@@ -1,9 +1,10 @@
 import type { Random } from '../../../runtime/ports.js';
 import type { Scenario } from '../../../sim/index.js';
 import { withPrefetchProperties } from '../../scheduler/workers/prefetch.js';
-import { withSchedulerOptions } from '../../scheduler/workloads/tasks/routed-tasks.js';
 import { drawStream } from '../../scheduler/workloads/stream.js';
 import { schedulerLeaseScenario, schedulerRaftScenario } from './basic.js';
+import { withOptions } from './any-coordinator.js';
+import { withItems } from '../../scheduler/workloads/operator.js';
 
 function drawPrefetch(random: Random): number {
   return random.between(0, 2) === 0 ? 0 : random.between(1, 8);
@@ -18,12 +19,8 @@ function prefetchOn(world: Scenario, name: string): Scenario {
       const usual = world.setup(random, null);
       const members = usual.nodes.filter(({ role }) => role === 'server').length;
       const slots = members === 1 ? 8 : 3;
-      const nodes = usual.nodes.map((node) =>
-        node.role === 'server' ? withSchedulerOptions(node, { slots, prefetch: drawPrefetch(random) }) : node,
-      );
-      const client = nodes.find(({ role }) => role === 'client')!;
-      const workload = [...usual.workload, ...drawStream(random, client.id, world.faultMs)];
-      return { ...usual, nodes, workload: workload.sort((left, right) => left.atMs - right.atMs) };
+      const tuned = withOptions(usual, () => ({ slots, prefetch: drawPrefetch(random) }));
+      return withItems(tuned, drawStream(random, 'c1', world.faultMs));
     },
     properties: withPrefetchProperties(world.properties),
   });

@@ -3,8 +3,9 @@ import type { Scenario } from '../../../sim/index.js';
 import { simulatedProperties } from '../../scheduler/index.js';
 import { withRoutingProperties } from '../../scheduler/workers/routing.js';
 import { withStoreFailures } from '../../scheduler/store-failures.js';
-import { drawRouting, withSchedulerOptions } from '../../scheduler/workloads/tasks/routed-tasks.js';
+import { drawRouting } from '../../scheduler/workloads/tasks/routed-tasks.js';
 import { schedulerLeaseScenario } from './basic.js';
+import { withOptions } from './any-coordinator.js';
 
 /**
  * Workers with different capabilities and few slots, sharded tasks, and a tenant with a quota, with frequent dispatcher
@@ -16,10 +17,8 @@ export const schedulerRoutingScenario: Scenario = Object.freeze<Scenario>({
   faults: withStoreFailures(schedulerLeaseScenario),
   setup(random) {
     const idle = schedulerLeaseScenario.setup(random, { tasks: [] });
-    const nodes = idle.nodes.map((node) =>
-      node.role === 'server' ? withSchedulerOptions(node, { slots: random.between(3, 4) }) : node,
-    );
-    return drawRouting(random, { ...idle, nodes }, schedulerLeaseScenario.faultMs);
+    const small = withOptions(idle, () => ({ slots: random.between(3, 4) }));
+    return drawRouting(random, small, schedulerLeaseScenario.faultMs);
   },
   properties: withRoutingProperties({ ...simulatedProperties(leaseCoordinator.guarantees), sometimes: {} }),
 });

@@ -2,7 +2,6 @@ import { leaseCoordinator } from '../../../protocols/lease/index.js';
 import type { Scenario } from '../../../sim/index.js';
 import { simulatedProperties } from '../../scheduler/index.js';
 import { withStoppingProperties } from '../../scheduler/workers/stopping.js';
-import { withSchedulerOptions } from '../../scheduler/workloads/tasks/routed-tasks.js';
 import {
   drawStubbornWork,
   simulateSnoozes,
@@ -13,6 +12,8 @@ import { schedulerLeaseScenario } from './basic.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { withNotificationProperties } from '../../scheduler/workers/notifications.js';
 import { failing } from '../../scheduler/workloads/tasks/failing-tasks.js';
+import { withOptions } from './any-coordinator.js';
+import { withItems } from '../../scheduler/workloads/operator.js';
 
 /** Attempts that keep running after a timeout or cancellation, and attempts that snooze (ask to run again later). */
 export const schedulerStoppingScenario: Scenario = Object.freeze<Scenario>({
@@ -20,12 +21,8 @@ export const schedulerStoppingScenario: Scenario = Object.freeze<Scenario>({
   name: 'scheduler-stopping',
   setup(random) {
     const usual = schedulerLeaseScenario.setup(random, { tasks: [SNOOZING], copies: 6 });
-    const nodes = usual.nodes.map((node) =>
-      node.role === 'server' ? withSchedulerOptions(node, { abortGraceMs: STUBBORN_GRACE_MS }) : node,
-    );
-    const client = nodes.find(({ role }) => role === 'client')!;
-    const workload = [...usual.workload, ...drawStubbornWork(random, client.id, schedulerLeaseScenario.faultMs)];
-    return { ...usual, nodes, workload: workload.sort((left, right) => left.atMs - right.atMs) };
+    const tuned = withOptions(usual, { abortGraceMs: STUBBORN_GRACE_MS });
+    return withItems(tuned, drawStubbornWork(random, 'c1', schedulerLeaseScenario.faultMs));
   },
   simulateWork: simulateSnoozes,
   properties: withStoppingProperties(simulatedProperties(leaseCoordinator.guarantees)),

@@ -1,10 +1,11 @@
 import { rootRunIdOf, type StartLimit } from '../../../scheduler/model/index.js';
 import { paceOf } from '../../../scheduler/dispatcher/index.js';
-import type { Lookout, Monitor } from '../../../sim/properties/property.js';
+import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
 import { PacedStarts, START_FACTS, type Start } from './paced-starts.js';
 import { tasksOf } from '../workloads/workload.js';
+import { onTwoNodes } from '../reachability.js';
 
 /**
  * The fraction by which a dispatcher's clock may run fast. One drift fault adds 0.05%, and a node can get several in
@@ -73,7 +74,4 @@ export function findTooFast(starts: readonly Start[], limit: StartLimit): string
  * A `sometimes` property. It is reached once two different dispatchers have assigned runs with a rate limit. This shows
  * that rate limits were tested across a failover.
  */
-export const pacedByTwoDispatchers = (): Lookout => {
-  const dispatchers = new Set<string>();
-  return watching(['paced-start-sent'], (_fact, { node }) => dispatchers.add(node).size > 1);
-};
+export const pacedByTwoDispatchers = onTwoNodes('paced-start-sent');

@@ -7,6 +7,7 @@ import { ancestryOf, fanOutOf, type Ancestor } from './ancestry.js';
 import { findTooMany, type Span } from '../limits/spans.js';
 import { DUE_BEFORE_END_MS } from '../progress.js';
 import { tasksOf } from '../workloads/workload.js';
+import { onTwoNodes } from '../reachability.js';
 
 /** The observed state of a step or a workflow run. */
 interface Seen {
@@ -161,10 +162,7 @@ export function stepsEndWithTheirRun(): Monitor {
   };
 }
 
-export const conductorChanged = (): Lookout => {
-  const conductors = new Set<string>();
-  return watching(['conductor-active'], (_fact, { node }) => conductors.add(node).size > 1);
-};
+export const conductorChanged = onTwoNodes('conductor-active');
 
 /**
  * A `sometimes` property that is reached when a step is cancelled because its workflow was cancelled or passed its
