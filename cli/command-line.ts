@@ -4,172 +4,50 @@ import { EXIT } from '../terminal/exit-code.js';
 import { createColours, printable, printError } from '../terminal/terminal-text.js';
 import { isUserError, userErrorMessage } from './user-error.js';
 
-interface CommandSource {
-  readonly name: string;
-  readonly summary: string;
-  /** Loads the command's definition. Only the command being run is loaded, which keeps startup fast. */
-  register(program: Command): Promise<void>;
-}
-
-/** The commands, keyed by their heading in `orrery --help`. */
-const COMMAND_GROUPS: Readonly<Record<string, readonly CommandSource[]>> = {
-  'Manage tasks:': [
-    {
-      name: 'task',
-      summary: 'submit, list, show, retry, cancel and pause tasks',
-      register: async (program) => (await import('./commands/task/command.js')).registerTaskCommands(program),
-    },
-    {
-      name: 'schedule',
-      summary: 'list, preview, pause, resume, remove and run schedules',
-      register: async (program) => (await import('./commands/schedule/command.js')).registerScheduleCommands(program),
-    },
-    {
-      name: 'workflow',
-      summary: 'list, show and retry workflow runs',
-      register: async (program) => (await import('./commands/workflow/command.js')).registerWorkflowCommands(program),
-    },
-    {
-      name: 'rollout',
-      summary: 'show how each task version performs, and roll one back',
-      register: async (program) => (await import('./commands/rollout/command.js')).registerRolloutCommands(program),
-    },
-    {
-      name: 'service',
-      summary: 'register, list, watch and choose service instances',
-      register: async (program) => (await import('./commands/service/command.js')).registerServiceCommands(program),
-    },
-    {
-      name: 'quota',
-      summary: 'set, list and remove namespace quotas',
-      register: async (program) => (await import('./commands/quota/command.js')).registerQuotaCommands(program),
-    },
-    {
-      name: 'import',
-      summary: 'convert a crontab to a task file',
-      register: async (program) => (await import('./commands/import/command.js')).registerImportCommands(program),
-    },
-  ],
-  'Operate a cluster:': [
-    {
-      name: 'node',
-      summary: 'run a scheduler node',
-      register: async (program) => (await import('./commands/node/command.js')).registerNodeCommand(program),
-    },
-    {
-      name: 'worker',
-      summary: 'run shell, script and HTTP tasks for a cluster, without holding its data',
-      register: async (program) => (await import('./commands/worker/command.js')).registerWorkerCommand(program),
-    },
-    {
-      name: 'status',
-      summary: "show a node's role, its peers and any problems",
-      register: async (program) => (await import('./commands/status/command.js')).registerStatusCommand(program),
-    },
-    {
-      name: 'member',
-      summary: 'list, add, remove and replace cluster members',
-      register: async (program) => (await import('./commands/member/command.js')).registerMemberCommands(program),
-    },
-    {
-      name: 'certificates',
-      summary: 'generate TLS certificates for a cluster',
-      register: async (program) =>
-        (await import('./commands/certificates/command.js')).registerCertificatesCommand(program),
-    },
-    {
-      name: 'token',
-      summary: 'create, list and revoke API tokens',
-      register: async (program) => (await import('./commands/token/command.js')).registerTokenCommands(program),
-    },
-    {
-      name: 'backup',
-      summary: 'back up a running cluster to a file',
-      register: async (program) => (await import('./commands/backup/command.js')).registerBackupCommand(program),
-    },
-    {
-      name: 'restore',
-      summary: 'create a new cluster from a backup',
-      register: async (program) => (await import('./commands/restore/command.js')).registerRestoreCommand(program),
-    },
-  ],
-  'Test your tasks in the simulator:': [
-    {
-      name: 'simulate',
-      summary: 'test your schedules, workflows and sagas on a simulated cluster with faults',
-      register: async (program) => (await import('./commands/simulate/command.js')).registerSimulateCommand(program),
-    },
-    {
-      name: 'compare',
-      summary: 'compare how your tasks behave under each coordinator when faults occur',
-      register: async (program) => (await import('./commands/compare/command.js')).registerCompareCommand(program),
-    },
-  ],
-  'Find and debug bugs in the simulator:': [
-    {
-      name: 'hunt',
-      summary: 'run many seeds of a scenario to find one that fails',
-      register: async (program) => (await import('./commands/hunt/command.js')).registerHuntCommand(program),
-    },
-    {
-      name: 'replay',
-      summary: 'reproduce a run from an artifact or a seed',
-      register: async (program) => (await import('./commands/replay/command.js')).registerReplayCommand(program),
-    },
-    {
-      name: 'explain',
-      summary: 'show the events that led to a failure',
-      register: async (program) => (await import('./commands/explain/command.js')).registerExplainCommand(program),
-    },
-    {
-      name: 'minimise',
-      summary: 'shrink a failing run to a minimal one',
-      register: async (program) => (await import('./commands/minimise/command.js')).registerMinimiseCommand(program),
-    },
-    {
-      name: 'ui',
-      summary: 'debug a run in the browser: step forwards and backwards, and edit its faults',
-      register: async (program) => (await import('./commands/ui/command.js')).registerUiCommand(program),
-    },
-    {
-      name: 'regressions',
-      summary: 'rerun saved failures and check that they stay fixed',
-      register: async (program) =>
-        (await import('./commands/regressions/command.js')).registerRegressionsCommand(program),
-    },
-    {
-      name: 'verify',
-      summary: 'check that a scenario is deterministic',
-      register: async (program) => (await import('./commands/verify/command.js')).registerVerifyCommand(program),
-    },
-    {
-      name: 'mutants',
-      summary: 'inject known bugs and check that the properties catch them',
-      register: async (program) => (await import('./commands/mutants/command.js')).registerMutantsCommand(program),
-    },
-  ],
-  'Test real systems:': [
-    {
-      name: 'chaos',
-      summary: 'inject faults into a local cluster and check its properties',
-      register: async (program) => (await import('./commands/chaos/command.js')).registerChaosCommand(program),
-    },
-    {
-      name: 'load',
-      summary: 'measure latency and leader failover time on a local cluster',
-      register: async (program) => (await import('./commands/load/command.js')).registerLoadCommand(program),
-    },
-    {
-      name: 'recording',
-      summary: 'replay and check recordings of real nodes, or turn them into a scenario',
-      register: async (program) => (await import('./commands/recording/command.js')).registerRecordingCommands(program),
-    },
-    {
-      name: 'check',
-      summary: 'check recorded histories for linearizability or transaction isolation',
-      register: async (program) => (await import('./commands/check/command.js')).registerCheckCommand(program),
-    },
-  ],
+/**
+ * The summary of each command, under its heading in `orrery --help`. The command NAME is defined by the function
+ * `register` in `commands/NAME/command.ts`.
+ */
+const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'Manage tasks:': {
+    task: 'submit, list, show, retry, cancel and pause tasks',
+    schedule: 'list, preview, pause, resume, remove and run schedules',
+    workflow: 'list, show and retry workflow runs',
+    rollout: 'show how each task version performs, and roll one back',
+    service: 'register, list, watch and choose service instances',
+    quota: 'set, list and remove namespace quotas',
+    import: 'convert a crontab to a task file',
+  },
+  'Operate a cluster:': {
+    node: 'run a scheduler node',
+    worker: 'run shell, script and HTTP tasks for a cluster, without holding its data',
+    status: "show a node's role, its peers and any problems",
+    member: 'list, add, remove and replace cluster members',
+    certificates: 'generate TLS certificates for a cluster',
+    token: 'create, list and revoke API tokens',
+    backup: 'back up a running cluster to a file',
+    restore: 'create a new cluster from a backup',
+  },
+  'Test your tasks in the simulator:': {
+    simulate: 'test your schedules, workflows and sagas on a simulated cluster with faults',
+    compare: 'compare how your tasks behave under each coordinator when faults occur',
+  },
+  'Find and debug bugs in the simulator:': {
+    hunt: 'run many seeds of a scenario to find one that fails',
+    replay: 'reproduce a run from an artifact or a seed',
+    explain: 'show the events that led to a failure',
+    minimise: 'shrink a failing run to a minimal one',
+    ui: 'debug a run in the browser: step forwards and backwards, and edit its faults',
+    regressions: 'rerun saved failures and check that they stay fixed',
+    verify: 'check that a scenario is deterministic',
+    mutants: 'inject known bugs and check that the properties catch them',
+  },
+  'Test real systems:': {
+    chaos: 'inject faults into a local cluster and check its properties',
+    load: 'measure latency and leader failover time on a local cluster',
+    recording: 'replay and check recordings of real nodes, or turn them into a scenario',
+    check: 'check recorded histories for linearizability or transaction isolation',
+  },
 };
 
 const HELP = `
@@ -181,7 +59,7 @@ Getting started:
   orrery replay orrery-out/mine-17.json  reproduce the failure that the hunt found
   orrery COMMAND --help                  show a command's options and examples`;
 
-/** Builds the program with the full definition of the command being run, and only a summary of the others. */
+/** Builds the program. Only the command being run is loaded, which keeps startup fast. The others get a summary. */
 async function programFor(args: readonly string[]): Promise<Command> {
   const program = new Command('orrery')
     .description(
@@ -197,11 +75,11 @@ async function programFor(args: readonly string[]): Promise<Command> {
   } else {
     program.option('-V, --version', 'print the version');
   }
-  const commands = Object.values(COMMAND_GROUPS).flat();
-  const called = args.find((arg) => commands.some(({ name }) => name === arg));
+  const names = Object.values(COMMAND_GROUPS).flatMap((group) => Object.keys(group));
+  const called = args.find((arg) => names.includes(arg));
   for (const [heading, group] of Object.entries(COMMAND_GROUPS)) {
-    for (const { name, summary, register } of group) {
-      if (name === called) await register(program);
+    for (const [name, summary] of Object.entries(group)) {
+      if (name === called) (await loadCommand(name)).register(program);
       else program.command(name);
       program.commands.at(-1)!.summary(summary).helpGroup(heading);
     }
@@ -209,6 +87,11 @@ async function programFor(args: readonly string[]): Promise<Command> {
   program.commandsGroup('Other:').helpCommand('help [command]', "show a command's options and examples");
   addUsageHints(program, 'orrery');
   return program;
+}
+
+function loadCommand(name: string): Promise<{ register(program: Command): void }> {
+  // Vitest would turn a relative template into a search for `.js` files, which the sources lack.
+  return import(new URL(`commands/${name}/command.js`, import.meta.url).href);
 }
 
 /** Makes a usage error point to the help of the command or subcommand that was misused. */

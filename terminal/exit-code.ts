@@ -15,6 +15,8 @@ export const EXIT = Object.freeze({
   interrupted: 130,
 });
 
+export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
+
 /**
  * Chooses the exit code. From highest to lowest priority, it reports nondeterminism, a failed property, an unreached
  * `sometimes` property, or an interruption.

@@ -49,6 +49,21 @@ export function describeRate(state: HuntState, elapsedMs: number, from: Baseline
   ].join(', ');
 }
 
+/** A bar that disappears when it stops. `format` is a template of `cli-progress`. */
+export function progressBar(stream: NodeJS.WriteStream, format: string): SingleBar {
+  return new SingleBar({
+    stream,
+    format,
+    barsize: 24,
+    barCompleteChar: '#',
+    barIncompleteChar: '-',
+    hideCursor: true,
+    clearOnComplete: true,
+    linewrap: false,
+    stopOnComplete: false,
+  });
+}
+
 class Display implements ProgressDisplay {
   private bar: SingleBar | undefined;
   private label: string | undefined;
@@ -87,17 +102,7 @@ class Display implements ProgressDisplay {
   }
 
   private startBar({ label, wanted }: HuntState): SingleBar {
-    const bar = new SingleBar({
-      stream: this.stream,
-      format: `${printable(label)} [{bar}] {value}/{total} {rate}`,
-      barsize: 24,
-      barCompleteChar: '#',
-      barIncompleteChar: '-',
-      hideCursor: true,
-      clearOnComplete: true,
-      linewrap: false,
-      stopOnComplete: false,
-    });
+    const bar = progressBar(this.stream, `${printable(label)} [{bar}] {value}/{total} {rate}`);
     bar.start(wanted, 0, { rate: '' });
     return bar;
   }

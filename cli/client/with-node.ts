@@ -2,7 +2,7 @@ import { readConfig } from '../../service/config/config.js';
 import { ControlClient, ControlError } from '../../service/control/control-client.js';
 import type { Result } from '../../service/control/control-protocol.js';
 import { refusalOfOldNode } from '../../service/control/old-releases.js';
-import { EXIT } from '../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../terminal/exit-code.js';
 import { processOutput, type Output } from '../../terminal/output.js';
 import type { NodeFlags, TaskFlags } from './flags.js';
 import type { RemoteClient } from './remote-client.js';
@@ -19,8 +19,8 @@ export const REFUSED = EXIT.propertyFailed;
  */
 export async function withNode(
   flags: TaskFlags,
-  work: (client: NodeClient, output: Output) => Promise<number>,
-): Promise<number> {
+  work: (client: NodeClient, output: Output) => Promise<ExitCode>,
+): Promise<ExitCode> {
   const { json } = flags;
   const output = processOutput();
   const printError = ({ message, mayHaveHappened }: ControlError): void =>

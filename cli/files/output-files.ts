@@ -1,8 +1,9 @@
 import { writeAtomically } from '../../sim/artifact/atomic-write.js';
 import { EXIT } from '../../terminal/exit-code.js';
-import type { Output } from '../../terminal/output.js';
+import { processOutput, type Output } from '../../terminal/output.js';
 import { isStdout, writeDocumentToStdout } from '../../terminal/standard-output.js';
 import { describeWriteError } from '../user-error.js';
+import { checkOutputFile } from './output-path.js';
 
 /**
  * Writes a command's output files. Results are printed first, so a write error such as a full disk cannot hide them. A
@@ -49,4 +50,17 @@ export class OutputFiles {
   exitCode(code: number): number {
     return code === EXIT.fine && this.writeErrors.size > 0 ? EXIT.wrongUse : code;
   }
+}
+
+/**
+ * Prepares a command's output, as in `openOutputs({ '--json': flags.json })`. Call it before doing the work.
+ * @throws UsageError if a file cannot be written.
+ */
+export function openOutputs(fileByOption: Readonly<Record<string, string | undefined>>): {
+  readonly output: Output;
+  readonly files: OutputFiles;
+} {
+  for (const [option, file] of Object.entries(fileByOption)) checkOutputFile(option, file);
+  const output = processOutput(...Object.values(fileByOption));
+  return { output, files: new OutputFiles(output) };
 }

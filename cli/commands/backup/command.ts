@@ -14,7 +14,7 @@ The backup contains task inputs, including any secrets, so only the file's owner
 Exit codes: 0 the backup is complete and on disk, 1 the cluster did not respond, or the file was written without
 the archive, 2 the file cannot be created.`;
 
-export function registerBackupCommand(program: Command): void {
+export function register(program: Command): void {
   addNodeOptions(program.command('backup'))
     .argument('<file>', 'the backup file to create on this machine')
     .description(

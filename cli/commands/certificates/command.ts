@@ -16,7 +16,7 @@ Requires openssl.
 
 Exit codes: 0 all files were written, 2 the files cannot be created.`;
 
-export function registerCertificatesCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('certificates')
     .argument('<node...>', 'node names with the addresses or host names that peers connect to: NODE=HOST[,HOST]')

@@ -13,7 +13,7 @@ Only the processes that this command starts are affected. Ctrl-C heals the clust
 
 Exit codes: 0 all properties held, 1 a property failed, 2 usage error, 130 interrupted.`;
 
-export function registerChaosCommand(program: Command): void {
+export function register(program: Command): void {
   const time = (flag: string, meaning: string, usual: string): Option =>
     new Option(flag, meaning).argParser(durationMs).default(durationMs(usual), usual);
   program

@@ -1,8 +1,7 @@
 import { interruptible } from '../../../terminal/interruptible.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import { openOutputs } from '../../files/output-files.js';
 import { orreryCommand } from '../../../terminal/orrery-command.js';
-import { formatDuration, formatNumber, processOutput, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
 import { reportVerdicts, trialDocument } from '../../../props/trials/cluster/report.js';
 import { Trial, type Verdict } from '../../../props/trials/cluster/trial.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -19,7 +18,6 @@ type Round = Verdict & Partial<RoundFigures> & { readonly seed: number };
 
 /** Runs `orrery chaos` and returns the exit code. */
 export async function runChaos(flags: ChaosFlags): Promise<number> {
-  checkOutputFile('--json', flags.json);
   const roundCount = Math.ceil(flags.for / flags.round);
   const roundMs = Math.ceil(flags.for / roundCount);
   // The `+ 1` allows for the test's cron schedule, which adds about one record per second to the store.
@@ -28,7 +26,7 @@ export async function runChaos(flags: ChaosFlags): Promise<number> {
       `a round is limited to ${formatNumber(ROUND_TASKS_MAX)} tasks. Shorten --round or lower --rate.`,
     );
   }
-  const output = processOutput(flags.json);
+  const { output, files } = openOutputs({ '--json': flags.json });
   return interruptible(async (signal) => {
     const rounds: Round[] = [];
     let failed: ChaosFlags | undefined;
@@ -43,7 +41,6 @@ export async function runChaos(flags: ChaosFlags): Promise<number> {
     printRounds(output, rounds);
     const code = reportVerdicts(output, rounds, signal.aborted);
     if (failed !== undefined) output.print(`to repeat the same faults: ${commandOf(failed)}`);
-    const files = new OutputFiles(output);
     files.write(flags.json, trialDocument({ coordinator: flags.coordinator, rounds }));
     return files.exitCode(code);
   });

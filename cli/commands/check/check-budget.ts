@@ -20,18 +20,15 @@ export class CheckBudget {
   private startedMs: number | undefined;
   private readonly bytesMax = MACHINE_SHARE * Math.min(process.constrainedMemory() || Infinity, totalmem());
 
-  constructor(
-    readonly totalMs: number,
-    private readonly nowMs: () => number = () => performance.now(),
-  ) {}
+  constructor(readonly totalMs: number) {}
 
   get elapsedMs(): number {
-    return this.spentMs + (this.startedMs === undefined ? 0 : this.nowMs() - this.startedMs);
+    return this.spentMs + (this.startedMs === undefined ? 0 : performance.now() - this.startedMs);
   }
 
   /** Runs `work` and charges its duration to the budget. Time between calls is not charged. */
   spend<T>(work: () => T): T {
-    this.startedMs = this.nowMs();
+    this.startedMs = performance.now();
     try {
       return work();
     } finally {

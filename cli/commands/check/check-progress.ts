@@ -16,20 +16,19 @@ export class SearchProgress {
   constructor(
     private readonly label: string,
     private readonly budgetMs: number,
-    private readonly stream: NodeJS.WriteStream = process.stderr,
   ) {}
 
   show({ steps, parts, partsDone }: CheckProgress, elapsedMs: number): void {
-    const everyMs = this.stream.isTTY ? TERMINAL_EVERY_MS : PLAIN_EVERY_MS;
+    const everyMs = process.stderr.isTTY ? TERMINAL_EVERY_MS : PLAIN_EVERY_MS;
     if (elapsedMs < SILENT_MS || elapsedMs - this.printedMs < everyMs) return;
     this.printedMs = elapsedMs;
     const left = `at most ${formatDuration(this.budgetMs - elapsedMs)} left`;
     const done = parts > 1 ? `, ${partsDone} of ${formatCount(parts, 'partition')} done` : '';
     const text = `${printable(this.label)}: ${formatNumber(steps)} steps tried${done}, ${left}`;
-    this.stream.write(this.stream.isTTY ? `\x1b[2K\r${text}` : `${text}\n`);
+    process.stderr.write(process.stderr.isTTY ? `\x1b[2K\r${text}` : `${text}\n`);
   }
 
   clear(): void {
-    if (this.stream.isTTY && this.printedMs > 0) this.stream.write('\x1b[2K\r');
+    if (process.stderr.isTTY && this.printedMs > 0) process.stderr.write('\x1b[2K\r');
   }
 }

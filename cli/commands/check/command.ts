@@ -38,7 +38,7 @@ Examples:
 
 Exit codes: 0 all histories are legal, 1 one is illegal, 2 bad input, 4 one was undecided within its budget.`;
 
-export function registerCheckCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('check')
     .description(

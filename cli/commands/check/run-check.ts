@@ -1,8 +1,6 @@
 import type { CheckFlags } from './flags.js';
 import { EXIT } from '../../../terminal/exit-code.js';
-import { processOutput } from '../../../terminal/output.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import { openOutputs, type OutputFiles } from '../../files/output-files.js';
 import { checkDocument } from './check-document.js';
 import type { CheckedHistory } from './checked-history.js';
 import { historyWarning } from './history-warning.js';
@@ -12,9 +10,7 @@ import { printChecked } from './print-check.js';
 
 /** Runs `orrery check` and returns the exit code. All files are read before any is checked. */
 export async function runCheck(files: readonly string[], flags: CheckFlags): Promise<number> {
-  checkOutputFile('--json', flags.json);
-  checkOutputFile('--picture', flags.picture);
-  const output = processOutput(flags.json, flags.picture);
+  const { output, files: written } = openOutputs({ '--json': flags.json, '--picture': flags.picture });
   const opened: OpenedHistory[] = [];
   for (const file of files) opened.push(await openHistory(file, flags));
   const checked = opened.map((one, index) => checkHistory(one, flags, `${one.file} (${index + 1} of ${files.length})`));
@@ -24,7 +20,6 @@ export async function runCheck(files: readonly string[], flags: CheckFlags): Pro
     const warning = history === undefined ? undefined : historyWarning(history);
     if (warning !== undefined) output.note(`warning: ${file}: ${warning}`);
   }
-  const written = new OutputFiles(output);
   if (flags.picture !== undefined) await writePicture(written, flags.picture, checked, output.note);
   written.write(flags.json, () => `${JSON.stringify(checkDocument(checked), null, 1)}\n`);
   return written.exitCode(exitCodeFor(checked));

@@ -18,7 +18,7 @@ Examples:
 Exit codes: 0 all properties held and the fingerprints match, 1 a property failed, 2 usage error,
 3 the fingerprints differ.`;
 
-export function registerCompareCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('compare')
     .description(

@@ -22,9 +22,9 @@ import { interruptible } from '../../../terminal/interruptible.js';
 import { madeByThis } from '../../../sim/artifact/made-by.js';
 import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import { openScenario } from '../../runs/open-run.js';
-import { formatCount, processOutput, type Output } from '../../../terminal/output.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile, checkOutputFolder } from '../../files/output-path.js';
+import { formatCount, type Output } from '../../../terminal/output.js';
+import { openOutputs, type OutputFiles } from '../../files/output-files.js';
+import { checkOutputFolder } from '../../files/output-path.js';
 import { progressDisplay } from '../../../terminal/progress.js';
 import { orreryCommand } from '../../../terminal/orrery-command.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -54,10 +54,8 @@ interface Hunted {
 
 /** Runs `orrery compare` and returns the exit code. */
 export async function runCompare(flags: CompareFlags, pool: HuntPool): Promise<number> {
-  checkOutputFile('--json', flags.json);
-  checkOutputFile('--report', flags.report);
   checkOutputFolder('--out', flags.out);
-  const output = processOutput(flags.json, flags.report);
+  const { output, files } = openOutputs({ '--json': flags.json, '--report': flags.report });
   const params = readParams(flags.tasks);
   const contestants: Contestant[] = [];
   for (const coordinator of COORDINATORS.filter(({ name }) => flags.coordinators.includes(name))) {
@@ -65,7 +63,6 @@ export async function runCompare(flags: CompareFlags, pool: HuntPool): Promise<n
     contestants.push({ coordinator, scenario: { ...scenario, reference: { ...scenario.reference, params } } });
   }
   return interruptible(async (signal) => {
-    const files = new OutputFiles(output);
     const hunted = await huntAll(pool, contestants, flags, output, files, signal);
     const figures = hunted.reports.map((report, index) => figuresOf(contestants[index]!, report, hunted));
     printComparison(output, figures);

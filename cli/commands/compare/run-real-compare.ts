@@ -1,9 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { countSeeds, parseSeedRange } from '../../../sim/hunt/seed-range.js';
 import { interruptible } from '../../../terminal/interruptible.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
-import { formatDuration, processOutput, renderTable } from '../../../terminal/output.js';
+import { openOutputs } from '../../files/output-files.js';
+import { formatDuration, renderTable } from '../../../terminal/output.js';
 import { progressDisplay } from '../../../terminal/progress.js';
 import { reportVerdicts, trialDocument } from '../../../props/trials/cluster/report.js';
 import { Trial, type Verdict } from '../../../props/trials/cluster/trial.js';
@@ -16,8 +15,7 @@ import { simulatedRun } from '../../../props/trials/compare/simulated-run.js';
 
 /** Runs `orrery compare --real` and returns the exit code. */
 export async function runRealCompare(flags: CompareFlags & { readonly runs: number }): Promise<number> {
-  checkOutputFile('--json', flags.json);
-  const output = processOutput(flags.json);
+  const { output, files } = openOutputs({ '--json': flags.json });
   return interruptible(async (signal) => {
     const verdicts: Verdict[] = [];
     const coordinators = [];
@@ -41,7 +39,6 @@ export async function runRealCompare(flags: CompareFlags & { readonly runs: numb
     for (const { coordinator, figures } of coordinators) {
       output.print(`\n${renderTable(output, [coordinator, 'simulated', 'real', 'ratio'], figures.map(rowOf))}`);
     }
-    const files = new OutputFiles(output);
     files.write(flags.json, trialDocument({ coordinators, failures: verdicts.flatMap(({ failures }) => failures) }));
     return files.exitCode(reportVerdicts(output, verdicts, signal.aborted));
   });

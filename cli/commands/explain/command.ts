@@ -1,7 +1,7 @@
-import { InvalidArgumentError, Option, type Command } from 'commander';
-import { parseSeed } from '../../../sim/hunt/seed-range.js';
+import { Option, type Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { EXPLAIN_BUDGET_S, EXPLAIN_BUDGET_STEPS, type ExplainFlags } from './flags.js';
+import { seedNumber } from '../../runs/seed-option.js';
 
 const EXAMPLES = `
 Examples:
@@ -16,7 +16,7 @@ continue from that event.
 
 Exit codes: 0 the failure was explained, 2 usage error or the run does not fail, 3 the run is not deterministic.`;
 
-export function registerExplainCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('explain')
     .description('Shows the faults, messages and observations that led to a violation, step by step.')
@@ -44,10 +44,4 @@ export function registerExplainCommand(program: Command): void {
       const { runExplain } = await import('./run-explain.js');
       process.exitCode = await runExplain(what, flags);
     });
-}
-
-function seedNumber(text: string): number {
-  const seed = parseSeed(text);
-  if (seed === undefined) throw new InvalidArgumentError('Expected a seed: a whole number, 0 or greater.');
-  return seed;
 }

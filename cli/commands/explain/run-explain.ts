@@ -1,10 +1,8 @@
-import { minimiseFailure, type MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
+import type { MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { interruptible } from '../../../terminal/interruptible.js';
-import { minimiseDisplay } from '../minimise/progress.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
-import { processOutput } from '../../../terminal/output.js';
+import { minimiseWithProgress } from '../minimise/progress.js';
+import { openOutputs } from '../../files/output-files.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { recordedCause } from '../../../sim/artifact/artifact.js';
@@ -26,10 +24,7 @@ const RUNS_MAX = 5000;
 /** Runs `orrery explain` and returns the exit code. */
 export async function runExplain(what: string, flags: ExplainFlags): Promise<number> {
   const { json, out, budgetS, budgetSteps } = flags;
-  checkOutputFile('--json', json);
-  checkOutputFile('--out', out);
-  const output = processOutput(json, out);
-  const files = new OutputFiles(output);
+  const { output, files } = openOutputs({ '--json': json, '--out': out });
   return failOnProcessExit('explanation', () =>
     interruptible(async (signal) => {
       const effort = { untilMs: performance.now() + budgetS * 1000, steps: budgetSteps, output, signal };
@@ -76,9 +71,8 @@ async function minimiseRun(
   { untilMs, steps, output, signal }: Effort,
 ): Promise<MinimisedRun | 'nondeterministic' | undefined> {
   const maxSteps = artifact.limits?.maxSteps;
-  const display = minimiseDisplay();
   output.note('minimising the run');
-  const found = await minimiseFailure({
+  const found = await minimiseWithProgress({
     scenario: scenario.reference,
     original: runCase,
     ...(maxSteps === undefined ? {} : { maxSteps }),
@@ -87,8 +81,7 @@ async function minimiseRun(
     budgetSteps: steps * MINIMISING_SHARE.steps,
     budgetMs: (untilMs - performance.now()) * MINIMISING_SHARE.time,
     signal,
-    onProgress: (progress) => display.show(progress),
-  }).finally(() => display.clear());
+  });
   if (found.ending === 'passes') return undefined;
   if (found.ending === 'nondeterministic') {
     output.print(output.colours.red(found.message));

@@ -33,7 +33,7 @@ Exit codes: 0 all seeds passed, 1 a property failed, 2 usage error, 3 a run is n
 a check of a built-in scenario excused everything in 100 seeds, or there was a warning with --fail-on-warnings.
 If several apply, the precedence is 3, 1, 4.`;
 
-export function registerHuntCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('hunt')
     .description('Runs many seeds of one or more scenarios in parallel. Each scenario stops at its first failure.')

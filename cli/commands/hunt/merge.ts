@@ -8,9 +8,8 @@ import type { HuntFlags } from './flags.js';
 import { reportFailure, reportScenario, type HuntSummary } from './report.js';
 import { isVacuous } from './vacuous.js';
 import { textOfDocuments } from './run-hunt.js';
-import { processOutput, type Output } from '../../../terminal/output.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import type { Output } from '../../../terminal/output.js';
+import { openOutputs } from '../../files/output-files.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 
 const BYTES_MAX = 500_000_000;
@@ -25,13 +24,10 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
       `--merge ${files.join(' ')}: the files already name their scenarios. Remove ${names.join(' ')} from the command.`,
     );
   }
-  checkOutputFile('--json', flags.json);
-  checkOutputFile('--report', flags.report);
-  const output = processOutput(flags.json, flags.report);
+  const { output, files: written } = openOutputs({ '--json': flags.json, '--report': flags.report });
   const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, BYTES_MAX)) }));
   const merged = mergeDocuments(read);
   const summaries = merged.map((one) => report(output, flags, one));
-  const written = new OutputFiles(output);
   written.write(flags.json, () => textOfDocuments(merged.length === 1, merged));
   written.write(flags.report, () => huntPage(merged));
   const has = (verdicts: readonly string[]): boolean =>

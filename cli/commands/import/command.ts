@@ -11,7 +11,7 @@ Nothing is submitted: review the file, then run "orrery task submit tasks.yaml".
 
 Exit codes: 0 every job was imported, 1 some lines were left out, 2 the file or an option is unusable.`;
 
-export function registerImportCommands(program: Command): void {
+export function register(program: Command): void {
   program
     .command('import')
     .description("Converts another scheduler's jobs to a task file.")

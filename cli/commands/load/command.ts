@@ -12,7 +12,7 @@ from when a task was due to be sent.
 
 Exit codes: 0 every task sent was completed, 1 some were not, 2 usage error, 130 interrupted.`;
 
-export function registerLoadCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('load')
     .description(

@@ -1,7 +1,6 @@
 import { interruptible } from '../../../terminal/interruptible.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
-import { formatNumber, processOutput } from '../../../terminal/output.js';
+import { openOutputs } from '../../files/output-files.js';
+import { formatNumber } from '../../../terminal/output.js';
 import { reportVerdicts, trialDocument } from '../../../props/trials/cluster/report.js';
 import { Trial } from '../../../props/trials/cluster/trial.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -20,7 +19,7 @@ const LEADER_CHANGE_MS = 10_000;
 /** Runs `orrery load` and returns the exit code. */
 export async function runLoad(flags: LoadFlags): Promise<number> {
   checkFlags(flags);
-  const output = processOutput(flags.json, flags.report);
+  const { output, files } = openOutputs({ '--json': flags.json, '--report': flags.report });
   return interruptible(async (signal) => {
     const trials = [];
     for (const mode of new Set(flags.modes)) {
@@ -28,7 +27,6 @@ export async function runLoad(flags: LoadFlags): Promise<number> {
     }
     const modes = trials.flatMap(({ result }) => result ?? []);
     printSummary(output, modes);
-    const files = new OutputFiles(output);
     const isReported = files.write(flags.report, () => loadPage(modes, flags.nodes));
     if (flags.report !== undefined && isReported) output.print(`report: ${flags.report}`);
     const failures = trials.flatMap((trial) => trial.failures);
@@ -37,9 +35,7 @@ export async function runLoad(flags: LoadFlags): Promise<number> {
   });
 }
 
-function checkFlags({ json, report, nodes, leaderChanges, rate, for: forMs }: LoadFlags): void {
-  checkOutputFile('--json', json);
-  checkOutputFile('--report', report);
+function checkFlags({ nodes, leaderChanges, rate, for: forMs }: LoadFlags): void {
   if (nodes < 3 && leaderChanges > 0) {
     throw new UsageError(
       'a cluster with fewer than 3 members cannot survive losing its leader. Raise --nodes, or add "--leader-changes 0".',

@@ -19,7 +19,7 @@ Exit codes: 0 the change was committed, 1 it was not, 2 the node is not running 
 
 const NO_LIST = 'only a Raft cluster has a member list. Use "orrery status" to list the nodes.';
 
-export function registerMemberCommands(program: Command): void {
+export function register(program: Command): void {
   const member = program
     .command('member')
     .description('Changes the membership of a running Raft cluster.')

@@ -14,7 +14,7 @@ runs: \`orrery replay SMALL\` replays the minimised run, and adding --original r
 
 Exit codes: 0 the minimised run was written, 2 usage error or the run does not fail, 3 the run is not deterministic.`;
 
-export function registerMinimiseCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('minimise')
     .description('Removes everything that a failure does not depend on, and writes the result as a new artifact.')

@@ -1,33 +1,35 @@
-import { SingleBar } from 'cli-progress';
-import type { MinimiseProgress } from '../../../sim/hunt/minimise-failure.js';
+import { type MinimiseProgress, minimiseFailure } from '../../../sim/hunt/minimise-failure.js';
 import { formatCount, formatDuration } from '../../../terminal/output.js';
-
-/**
- * Shows minimisation progress on stderr. A terminal gets a bar for the time budget. Any other stream gets a line at
- * regular intervals.
- */
-export interface MinimiseDisplay {
-  show(progress: MinimiseProgress): void;
-  clear(): void;
-}
+import { progressBar } from '../../../terminal/progress.js';
 
 const PLAIN_EVERY_MS = 10_000;
 
-export function minimiseDisplay(stream: NodeJS.WriteStream = process.stderr): MinimiseDisplay {
-  return stream.isTTY === true ? new BarDisplay(stream) : new PlainDisplay(stream);
+/**
+ * Runs `minimiseFailure`, and shows its progress on stderr. A terminal gets a bar for the time budget. Any other stream
+ * gets a line at regular intervals.
+ */
+export function minimiseWithProgress(order: Parameters<typeof minimiseFailure>[0]): ReturnType<typeof minimiseFailure> {
+  const { stderr } = process;
+  const bar = stderr.isTTY ? progressBar(stderr, '[{bar}] {value}/{total} s {what}') : undefined;
+  let printedMs = 0;
+  const onProgress = (progress: MinimiseProgress): void => {
+    const { elapsedMs, budgetMs } = progress;
+    if (bar !== undefined) {
+      if (!bar.isActive) bar.start(Math.ceil(budgetMs / 1000), 0, { what: '' });
+      bar.update(Math.floor(elapsedMs / 1000), { what: describeProgress(progress) });
+    } else if (elapsedMs - printedMs >= PLAIN_EVERY_MS) {
+      printedMs = elapsedMs;
+      stderr.write(`${describeProgress(progress)}\n`);
+    }
+  };
+  return minimiseFailure({ ...order, onProgress }).finally(() => bar?.stop());
 }
 
 /** For example `removing requests: 3 faults, 41 requests, 5 nodes left after 87 runs, 4.2 s`. */
-export function describeProgress(progress: MinimiseProgress): string {
-  const { phase, runs, elapsedMs } = progress;
-  const left = describeSize(progress);
-  return `${DOING[phase]}: ${left} left after ${formatCount(runs, 'run')}, ${formatDuration(elapsedMs)}`;
-}
-
-function describeSize(size: Pick<MinimiseProgress, 'faults' | 'requests' | 'nodes'>): string {
-  const { faults, requests, nodes } = size;
+function describeProgress({ phase, runs, elapsedMs, faults, requests, nodes }: MinimiseProgress): string {
   const workload = requests === 0 ? [] : [formatCount(requests, 'request')];
-  return [formatCount(faults, 'fault'), ...workload, formatCount(nodes, 'node')].join(', ');
+  const left = [formatCount(faults, 'fault'), ...workload, formatCount(nodes, 'node')].join(', ');
+  return `${DOING[phase]}: ${left} left after ${formatCount(runs, 'run')}, ${formatDuration(elapsedMs)}`;
 }
 
 const DOING = {
@@ -40,49 +42,3 @@ const DOING = {
   moments: 'adjusting timing',
   done: 'done',
 } as const;
-
-class BarDisplay implements MinimiseDisplay {
-  private bar: SingleBar | undefined;
-
-  constructor(private readonly stream: NodeJS.WriteStream) {}
-
-  show(progress: MinimiseProgress): void {
-    const seconds = Math.floor(progress.elapsedMs / 1000);
-    if (this.bar === undefined) this.start(Math.ceil(progress.budgetMs / 1000));
-    this.bar?.update(seconds, { what: describeProgress(progress) });
-  }
-
-  clear(): void {
-    this.bar?.stop();
-    this.bar = undefined;
-  }
-
-  private start(budgetS: number): void {
-    this.bar = new SingleBar({
-      stream: this.stream,
-      format: '[{bar}] {value}/{total} s {what}',
-      barsize: 24,
-      barCompleteChar: '#',
-      barIncompleteChar: '-',
-      hideCursor: true,
-      clearOnComplete: true,
-      linewrap: false,
-      stopOnComplete: false,
-    });
-    this.bar.start(budgetS, 0, { what: '' });
-  }
-}
-
-class PlainDisplay implements MinimiseDisplay {
-  private printedMs = 0;
-
-  constructor(private readonly stream: NodeJS.WriteStream) {}
-
-  show(progress: MinimiseProgress): void {
-    if (progress.elapsedMs - this.printedMs < PLAIN_EVERY_MS) return;
-    this.printedMs = progress.elapsedMs;
-    this.stream.write(`${describeProgress(progress)}\n`);
-  }
-
-  clear(): void {}
-}

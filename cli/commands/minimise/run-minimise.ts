@@ -1,5 +1,5 @@
 import { formatArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
-import { minimiseFailure, type MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
+import type { MinimisedRun } from '../../../sim/hunt/minimise-failure.js';
 import { describeFaultsLeft } from '../../../sim/minimise/describe-faults.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
 import { describeMoment, describeTarget } from '../../../sim/trace/trace-lines.js';
@@ -7,17 +7,9 @@ import { EXIT } from '../../../terminal/exit-code.js';
 import { minimisedArtifact } from '../../../sim/saved-run/failure-artifact.js';
 import { interruptible } from '../../../terminal/interruptible.js';
 import type { MinimiseFlags } from './flags.js';
-import { minimiseDisplay } from './progress.js';
-import {
-  formatCount,
-  formatDuration,
-  formatNumber,
-  processOutput,
-  renderTable,
-  type Output,
-} from '../../../terminal/output.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import { minimiseWithProgress } from './progress.js';
+import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
+import { openOutputs, type OutputFiles } from '../../files/output-files.js';
 import { orreryCommand, quoted, shortest } from '../../../terminal/orrery-command.js';
 import { causeOfRun } from '../../runs/run-cause.js';
 import { isStdout } from '../../../terminal/standard-output.js';
@@ -31,10 +23,7 @@ const SCHEMA_VERSION = 1;
 
 /** Runs `orrery minimise` and returns the exit code. */
 export async function runMinimise(file: string, flags: MinimiseFlags): Promise<number> {
-  checkOutputFile('--json', flags.json);
-  checkOutputFile('--out', flags.out);
-  const output = processOutput(flags.json, flags.out);
-  const files = new OutputFiles(output);
+  const { output, files } = openOutputs({ '--json': flags.json, '--out': flags.out });
   return failOnProcessExit('search', async () => {
     const code = await interruptible((signal) => minimiseArtifact(file, flags, output, files, signal));
     return files.exitCode(code);
@@ -56,8 +45,7 @@ export async function minimiseArtifact(
     throw new UsageError(`${file}: this run is not deterministic (${artifact.nondeterminism}). Fix that first.`);
   const target = chooseViolation('minimise', file, artifact.violations, flags.property);
   const scenario = await saved.openScenario();
-  const display = minimiseDisplay();
-  const found = await minimiseFailure({
+  const found = await minimiseWithProgress({
     scenario: scenario.reference,
     original: saved.spec,
     ...(artifact.limits?.maxSteps === undefined ? {} : { maxSteps: artifact.limits.maxSteps }),
@@ -65,8 +53,7 @@ export async function minimiseArtifact(
     runsMax: flags.runs,
     budgetMs: flags.budgetS * 1000,
     signal,
-    onProgress: (progress) => display.show(progress),
-  }).finally(() => display.clear());
+  });
   if (found.ending === 'passes') {
     throw new UsageError(`${file}: ${found.message}. Use \`orrery replay ${file}\` to see what changed.`);
   }

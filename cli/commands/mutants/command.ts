@@ -21,7 +21,7 @@ With --simulator or --regressions, a bug counts as caught if its test fails with
 
 Exit codes: 0 every bug was caught, 1 a bug was not, 2 usage error or the corpus no longer matches the sources.`;
 
-export function registerMutantsCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('mutants')
     .description('Mutation testing: injects each bug from a corpus into a scratch copy of the build and hunts for it.')

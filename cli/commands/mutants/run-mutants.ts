@@ -3,9 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { MutantsFlags } from './flags.js';
-import { formatDuration, formatNumber, processOutput, renderTable, type Output } from '../../../terminal/output.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import { formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
+import { openOutputs } from '../../files/output-files.js';
 import { corpusFilesUnder, readCorpus, type PlantedBug } from '../../../props/mutation/corpus.js';
 import { huntMutant, type MutantOutcome } from '../../../props/mutation/mutant-hunt.js';
 import { isSmallEnough, minimiseMutant, type MinimisedMutant } from '../../../props/mutation/minimised-mutant.js';
@@ -22,9 +21,7 @@ interface MutantReport extends MutantOutcome, Verification {
 
 /** Injects each known bug, searches for a failing seed, and replays that seed. Returns the exit code. */
 export async function runMutants(flags: MutantsFlags): Promise<number> {
-  checkOutputFile('--json', flags.json);
-  const output = processOutput(flags.json);
-  const files = new OutputFiles(output);
+  const { output, files } = openOutputs({ '--json': flags.json });
   const projectRoot = findProjectRoot('mutants');
   const bugs = selectBugs(readCorpus(flags.corpus ?? corpusFilesUnder(projectRoot)), flags).map((bug) =>
     flags.ignoreFoundAt === true ? { ...bug, foundAt: undefined } : bug,
@@ -130,21 +127,14 @@ function printReports(output: Output, reports: readonly MutantReport[]): void {
 
 function printMinimised(output: Output, reports: readonly MutantReport[]): void {
   const { green, red } = output.colours;
-  const rows = reports.map(({ bug, found, minimised }) => [
-    bug.name,
-    minimised === undefined ? '' : String(minimised.faultsFound),
-    minimised === undefined ? '' : String(minimised.faults),
-    bug.leastFaults === undefined ? '' : String(bug.leastFaults),
-    minimised === undefined ? '' : String(minimised.requests),
-    minimised === undefined ? '' : String(minimised.nodes),
-    minimised === undefined ? '' : formatNumber(minimised.runs),
-    minimised === undefined ? '' : formatDuration(minimised.wallMs),
-    !found
-      ? ''
-      : isSmallEnough(bug, minimised)
-        ? green('small')
-        : red(minimised === undefined ? 'NOT MINIMISED' : 'TOO LARGE'),
-  ]);
+  const rows = reports.map(({ bug, found, minimised }) => {
+    const { faultsFound, faults, requests, nodes } = minimised ?? {};
+    const counts = [faultsFound, faults, bug.leastFaults, requests, nodes].map((count) => String(count ?? ''));
+    const effort =
+      minimised === undefined ? ['', ''] : [formatNumber(minimised.runs), formatDuration(minimised.wallMs)];
+    const verdict = isSmallEnough(bug, minimised) ? green('small') : red(minimised ? 'TOO LARGE' : 'NOT MINIMISED');
+    return [bug.name, ...counts, ...effort, found ? verdict : ''];
+  });
   const heads = ['bug', 'original faults', 'faults', 'fewest known', 'requests', 'nodes', 'runs', 'time', 'verdict'];
   output.print(renderTable(output, heads, rows, [1, 2, 3, 4, 5, 6, 7]));
 }

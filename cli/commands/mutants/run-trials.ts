@@ -1,8 +1,7 @@
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { MutantsFlags } from './flags.js';
-import { formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { openOutputs } from '../../files/output-files.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import {
   readTestedCorpus,
@@ -29,9 +28,7 @@ export async function runTrials(flags: MutantsFlags): Promise<number> {
     const mode = isSimulator ? '--simulator' : '--regressions';
     throw new UsageError(`--minimise cannot be combined with ${mode}, which runs tests instead of hunts`);
   }
-  checkOutputFile('--json', flags.json);
-  const output = processOutput(flags.json);
-  const files = new OutputFiles(output);
+  const { output, files } = openOutputs({ '--json': flags.json });
   const root = findProjectRoot('mutants');
   const all: readonly Bug[] = isSimulator
     ? readTestedCorpus(flags.corpus ?? [simulatorCorpusUnder(root)])

@@ -36,7 +36,7 @@ interface NodeCommandFlags {
   readonly findLeaks?: true;
 }
 
-export function registerNodeCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('node')
     .description(

@@ -13,7 +13,7 @@ Examples:
 
 Exit codes: 0 success, 1 the cluster rejected the request or timed out, 2 usage error.`;
 
-export function registerQuotaCommands(program: Command): void {
+export function register(program: Command): void {
   const quota = program
     .command('quota')
     .description('Limits the combined usage of all tasks in a namespace, across the whole cluster.')

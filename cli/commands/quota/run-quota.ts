@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../runtime/parsing/duration.js';
 import type { Quota } from '../../../scheduler/index.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
@@ -28,13 +28,11 @@ export function quotaOf({ atOnce, starts, per: perMs, open, weight }: QuotaFlags
   return Object.fromEntries(given);
 }
 
-/** Returns the exit code. */
-export function setQuota(namespace: string, quota: Quota, flags: TaskFlags): Promise<number> {
+export function setQuota(namespace: string, quota: Quota, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, (client, output) => applyQuota(client, output, namespace, quota, flags));
 }
 
-/** Returns the exit code. */
-export function removeQuota(namespace: string, flags: TaskFlags): Promise<number> {
+export function removeQuota(namespace: string, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const { quotas } = (await client.ask({ verb: 'quotas', namespace })) as Result<'quotas'>;
     if (quotas.length === 0)
@@ -49,7 +47,7 @@ async function applyQuota(
   namespace: string,
   quota: Quota,
   { json }: TaskFlags,
-): Promise<number> {
+): Promise<ExitCode> {
   const result = await client.ask({ verb: 'set-quota', namespace, quota });
   if (json === true) output.print(JSON.stringify(result, null, 2));
   else if (result.type === 'rejected') output.note(`the quota of ${namespace} was not changed: ${result.reason}`);
@@ -58,8 +56,7 @@ async function applyQuota(
   return result.type === 'quota-set' ? EXIT.fine : REFUSED;
 }
 
-/** Returns the exit code. */
-export function listQuotas(flags: TaskFlags): Promise<number> {
+export function listQuotas(flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const all: Result<'quotas'>['quotas'][number][] = [];
     let after: string | undefined;

@@ -16,7 +16,7 @@ Exit codes: 0 success, 1 a property failed, 2 usage error, 3 a replay differs fr
 
 const DIRECTORIES = 'the nodes\' data directories, or copies of their "recording" folders';
 
-export function registerRecordingCommands(program: Command): void {
+export function register(program: Command): void {
   const ownProgram = new Option('--program <file>', 'for your own actors: a module whose default export creates them');
   const recording = program
     .command('recording')

@@ -16,7 +16,7 @@ nothing, or a minimised run fails when it continues to the end of the scenario.
 
 Exit codes: 0 none fails, 1 one fails or hangs, 2 usage error, 5 one diverged (or may be stale, with --fail-on-warnings).`;
 
-export function registerRegressionsCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('regressions')
     .description('Replays a folder of artifacts that were saved because they once failed.')

@@ -8,10 +8,9 @@ import { isSameFailure } from '../../../sim/properties/broken-property.js';
 import { readRegressions, type KeptRegression } from '../../../sim/artifact/regressions.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { originOf } from '../../../sim/saved-run/failure-artifact.js';
-import { formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { quoted } from '../../../terminal/orrery-command.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import { openOutputs } from '../../files/output-files.js';
 import type { RegressionsFlags } from './flags.js';
 import { checkRegression, type RegressionReport } from './check-regression.js';
 import { describeMisses } from '../../../sim/saved-run/staleness.js';
@@ -25,9 +24,8 @@ const NAME = /^[a-z0-9-]{3,80}$/;
 
 /** Runs `orrery regressions` and returns the exit code. */
 export async function runRegressions(given: string | undefined, flags: RegressionsFlags): Promise<number> {
-  checkOutputFile('--json', flags.json);
   checkFlags(flags);
-  const output = processOutput(flags.json);
+  const { output, files } = openOutputs({ '--json': flags.json });
   const folder = given ?? defaultFolder(output);
   if (flags.keep !== undefined) return keep(output, folder, flags.keep, flags);
   const all = selected(readRegressions(folder), flags.only);
@@ -40,7 +38,6 @@ export async function runRegressions(given: string | undefined, flags: Regressio
   const reports: RegressionReport[] = [];
   for (const kept of all) reports.push(await checkRegression(kept, flags.seedTimeout));
   print(output, reports);
-  const files = new OutputFiles(output);
   files.write(flags.json, () => documentOf(reports));
   return files.exitCode(exitCodeFor(reports, flags));
 }

@@ -1,7 +1,7 @@
-import { InvalidArgumentError, type Command } from 'commander';
-import { parseSeed } from '../../../sim/hunt/seed-range.js';
+import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import type { ReplayFlags } from './flags.js';
+import { seedNumber } from '../../runs/seed-option.js';
 
 const EXAMPLES = `
 Examples:
@@ -22,7 +22,7 @@ For an artifact, the result is "reproduces", "reproduces at another step", "no l
 Exit codes: 0 all properties held, 1 a property failed, 2 usage error, 3 the run is not deterministic,
 5 the run diverged from the artifact, so the result is inconclusive.`;
 
-export function registerReplayCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('replay')
     .description('Reproduces one run and shows the events that led to its violation.')
@@ -73,10 +73,4 @@ export function registerReplayCommand(program: Command): void {
       const { runReplay } = await import('./run-replay.js');
       process.exitCode = await runReplay(what, flags);
     });
-}
-
-function seedNumber(text: string): number {
-  const seed = parseSeed(text);
-  if (seed === undefined) throw new InvalidArgumentError('Expected a seed: a whole number, 0 or greater.');
-  return seed;
 }

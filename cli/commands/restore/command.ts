@@ -15,7 +15,7 @@ Stop the old cluster first, or both clusters will run the same tasks.
 
 Exit codes: 0 the data directory was created, 2 the backup is damaged or the directory already contains data.`;
 
-export function registerRestoreCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('restore')
     .argument('<file>', 'a file written by "orrery backup"')

@@ -12,7 +12,7 @@ Examples:
 
 Exit codes: 0 success, 1 the cluster rejected the request or timed out, 2 usage error.`;
 
-export function registerRolloutCommands(program: Command): void {
+export function register(program: Command): void {
   const rollout = program
     .command('rollout')
     .description('Manages tasks that have several versions.')

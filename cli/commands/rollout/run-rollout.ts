@@ -1,5 +1,5 @@
 import type { RolloutStatus, VersionChange, VersionStatus } from '../../../scheduler/requests/index.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { expectResult } from '../../client/expect-result.js';
 import type { TaskFlags } from '../../client/flags.js';
@@ -16,8 +16,7 @@ const RECENT_SHOWN = 20;
 const NONE_COUNTED = 'no attempts have been recorded for any task with versions';
 const BY_ITS_NAME = 'if the rollout has its own name, use that name instead of the task id';
 
-/** Returns the exit code. */
-export async function listRollouts(name: string | undefined, flags: TaskFlags): Promise<number> {
+export async function listRollouts(name: string | undefined, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const rollouts: RolloutStatus[] = [];
     let after: string | undefined;
@@ -61,8 +60,7 @@ function formatRollback(output: Output, { rolledBack }: VersionStatus): string {
   return `${output.colours.red('rolled back')} ${formatTime(output, rolledBack.atMs)}: ${rolledBack.reason}`;
 }
 
-/** Returns the exit code. */
-export async function changeVersion(wanted: VersionChange, flags: ChangeFlags): Promise<number> {
+export async function changeVersion(wanted: VersionChange, flags: ChangeFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const result = await expectResult(
       client,

@@ -1,4 +1,4 @@
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatCount } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode } from '../../client/with-node.js';
@@ -9,8 +9,7 @@ export interface BackfillFlags extends TaskFlags {
   readonly to: number;
 }
 
-/** Returns the exit code. */
-export async function backfillSchedule(taskId: string, flags: BackfillFlags): Promise<number> {
+export async function backfillSchedule(taskId: string, flags: BackfillFlags): Promise<ExitCode> {
   const { from: fromMs, to: endMs } = flags;
   const [from, to] = [fromMs, endMs].map((ms) => new Date(ms).toISOString());
   return withNode(flags, async (client, output) => {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ScheduleChange } from '../../../scheduler/requests/index.js';
 import type { ControlResult } from '../../../service/control/control-protocol.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import type { Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode } from '../../client/with-node.js';
@@ -10,8 +10,7 @@ import { IN_FILE, nextOf } from './format-schedule.js';
 
 const DONE = Object.freeze({ pause: 'paused', resume: 'resumed', remove: 'removed' });
 
-/** Returns the exit code. */
-export async function changeSchedule(taskId: string, change: ScheduleChange, flags: TaskFlags): Promise<number> {
+export async function changeSchedule(taskId: string, change: ScheduleChange, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const known = change === 'pause' ? undefined : await readSchedule(client, taskId);
     const result = await client.ask({ verb: 'change-schedule', taskId, change });
@@ -30,15 +29,20 @@ export async function changeSchedule(taskId: string, change: ScheduleChange, fla
   });
 }
 
-/** Returns the exit code. */
-export async function runSchedule(taskId: string, flags: TaskFlags): Promise<number> {
+export async function runSchedule(taskId: string, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const result = await client.ask({ verb: 'run-schedule', taskId, submissionId: randomUUID() });
     return printResult(output, flags, taskId, result, result.type === 'accepted' ? result.executionId : '');
   });
 }
 
-function printResult(output: Output, { json }: TaskFlags, taskId: string, result: ControlResult, done: string): number {
+function printResult(
+  output: Output,
+  { json }: TaskFlags,
+  taskId: string,
+  result: ControlResult,
+  done: string,
+): ExitCode {
   const isDone = result.type === 'schedule-changed' || result.type === 'accepted';
   if (json === true) output.print(JSON.stringify(result, null, 2));
   else if (isDone) output.print(done);

@@ -38,7 +38,7 @@ const VERBS = {
   ],
 } as const;
 
-export function registerScheduleCommands(program: Command): void {
+export function register(program: Command): void {
   const schedule = program
     .command('schedule')
     .description('Manages the schedules of a running cluster.')

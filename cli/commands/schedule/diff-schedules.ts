@@ -1,7 +1,7 @@
 import { createCalendar } from '../../../runtime/node/index.js';
 import { readChanges, type DeclaredChange } from '../../../service/definitions/declared-schedules.js';
 import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import type { NamespaceFlags } from '../../client/flags.js';
 import { asTasksOf } from '../../client/namespaced-tasks.js';
 import { statusOf, withNode } from '../../client/with-node.js';
@@ -17,8 +17,7 @@ const WORDS: Readonly<Record<DeclaredChange['change'], string>> = Object.freeze(
   reject: 'would be rejected, because gossip does not support',
 });
 
-/** Returns the exit code. */
-export async function diffSchedules(file: string, flags: NamespaceFlags): Promise<number> {
+export async function diffSchedules(file: string, flags: NamespaceFlags): Promise<ExitCode> {
   const defined = readDefinitionsFile(file, createCalendar(), { mayBeEmpty: true });
   return withNode(flags, async (client, output) => {
     const { confinedTo, coordinator } = await statusOf(client);

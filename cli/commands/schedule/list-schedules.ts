@@ -1,15 +1,14 @@
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import type { SchedulerAnswer } from '../../../scheduler/index.js';
 import { allSchedules, type readChanges } from '../../../service/definitions/declared-schedules.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 import type { NamespaceFlags, TaskFlags } from '../../client/flags.js';
 import { formatCron } from '../task/list-tasks.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import { nextOf, formatSchedule } from './format-schedule.js';
 
-/** Returns the exit code. */
-export async function listSchedules(flags: NamespaceFlags): Promise<number> {
+export async function listSchedules(flags: NamespaceFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const schedules = await readSchedules(client, flags.namespace);
     if (flags.json === true) output.print(JSON.stringify(schedules, null, 2));
@@ -18,8 +17,7 @@ export async function listSchedules(flags: NamespaceFlags): Promise<number> {
   });
 }
 
-/** Returns the exit code. */
-export async function showSchedule(taskId: string, flags: TaskFlags): Promise<number> {
+export async function showSchedule(taskId: string, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const schedule = (await readSchedule(client, taskId)) ?? null;
     if (flags.json === true) output.print(JSON.stringify(schedule, null, 2));

@@ -14,7 +14,7 @@ Examples:
 
 Exit codes: 0 success, 1 the request was rejected or timed out or no instance is healthy, 2 usage error.`;
 
-export function registerServiceCommands(program: Command): void {
+export function register(program: Command): void {
   const services = program
     .command('service')
     .description('Manages the service registry of a running cluster.')

@@ -1,7 +1,7 @@
 import type { Balanced } from '../../../scheduler/model/index.js';
 import type { ServiceInstance } from '../../../scheduler/requests/index.js';
 import { watchInstances } from '../../../service/client/service-instances.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { interruptible } from '../../../terminal/interruptible.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 import { expectResult } from '../../client/expect-result.js';
@@ -14,8 +14,7 @@ export interface ListFlags extends TaskFlags {
 }
 export type ChooseFlags = TaskFlags & Balanced;
 
-/** Returns the exit code. */
-export async function listInstances(service: string | undefined, flags: ListFlags): Promise<number> {
+export async function listInstances(service: string | undefined, flags: ListFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const list = (unlike: string): Promise<Result<'instances'>> =>
       expectResult(client, { verb: 'instances', service, unlike }, 'instances');
@@ -42,8 +41,7 @@ function tableOf(output: Output, instances: readonly ServiceInstance[]): string 
   return renderTable(output, ['SERVICE', 'INSTANCE', 'URL', 'LOAD', 'HEALTH', 'REASON'], rows, [3]);
 }
 
-/** Returns the exit code. */
-export async function chooseInstance(service: string, flags: ChooseFlags): Promise<number> {
+export async function chooseInstance(service: string, flags: ChooseFlags): Promise<ExitCode> {
   const { balance, hashKey } = flags;
   return withNode(flags, async (client, output) => {
     const { chosen } = await expectResult(

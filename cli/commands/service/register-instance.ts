@@ -2,7 +2,7 @@ import { formatDuration } from '../../../runtime/parsing/duration.js';
 import { validateRegistration } from '../../../scheduler/discovery/index.js';
 import { DEFAULT_TTL_MS, type Registration } from '../../../scheduler/requests/index.js';
 import { checkOf, keepRenewing } from '../../../service/client/service-instances.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { interruptible } from '../../../terminal/interruptible.js';
 import { processOutput } from '../../../terminal/output.js';
 import { expectResult } from '../../client/expect-result.js';
@@ -23,8 +23,10 @@ export interface RegisterFlags extends TaskFlags {
 
 type Names = Pick<Registration, 'service' | 'instance'>;
 
-/** Returns the exit code. */
-export async function registerInstance(named: Names & { readonly url: string }, flags: RegisterFlags): Promise<number> {
+export async function registerInstance(
+  named: Names & { readonly url: string },
+  flags: RegisterFlags,
+): Promise<ExitCode> {
   const {
     ttl: ttlMs = DEFAULT_TTL_MS,
     load,
@@ -50,7 +52,7 @@ export async function registerInstance(named: Names & { readonly url: string }, 
  * Registers the instance or renews its registration. Each call opens a new connection, so that renewals continue after
  * the node restarts.
  */
-function registerOnce(registration: Registration, flags: TaskFlags, isFirst: boolean): Promise<number> {
+function registerOnce(registration: Registration, flags: TaskFlags, isFirst: boolean): Promise<ExitCode> {
   const { service, instance, ttlMs } = registration;
   return withNode(flags, async (client, output) => {
     const result = await expectResult(client, { verb: 'register-instance', registration }, 'instance-registered');
@@ -60,8 +62,7 @@ function registerOnce(registration: Registration, flags: TaskFlags, isFirst: boo
   });
 }
 
-/** Returns the exit code. */
-export async function deregisterInstance({ service, instance }: Names, flags: TaskFlags): Promise<number> {
+export async function deregisterInstance({ service, instance }: Names, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const result = await expectResult(
       client,

@@ -14,7 +14,7 @@ Examples:
 
 Exit codes: 0 success, 1 an expectation failed, 2 usage error, 3 a run is not deterministic, 4 a task never ran.`;
 
-export function registerSimulateCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('simulate')
     .description(

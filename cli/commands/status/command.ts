@@ -9,7 +9,7 @@ Examples:
 
 Exit codes: 0 the node is serving, 1 it is not serving or the store is full, 2 it cannot be reached.`;
 
-export function registerStatusCommand(program: Command): void {
+export function register(program: Command): void {
   addNodeOptions(program.command('status'))
     .description("Shows a running node's role, which peers it can reach, and anything that stops it from serving.")
     .addHelpText('after', EXAMPLES)

@@ -4,7 +4,7 @@ import type { NodeOverview } from '../../../service/http/api/node-overview.js';
 import { adviceOn, clusterNodes, type NodeStatus } from '../../../service/status/node-status.js';
 import { readConfig } from '../../../service/config/config.js';
 import type { Diagnosis } from '../../../service/status/diagnosis.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
@@ -21,8 +21,7 @@ const NODE_STATES = {
 const REMOTE_WORKERS_SHOWN = 20;
 const CAUSES: Readonly<Record<string, string>> = { 'a worker was lost at work': 'a worker was lost during a run' };
 
-/** Returns the exit code. */
-export async function showStatus(flags: TaskFlags): Promise<number> {
+export async function showStatus(flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const { status, diagnosis, nodes } = await readView(client, flags);
     const { capacity } = diagnosis;

@@ -1,4 +1,4 @@
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode } from '../../client/with-node.js';
 
@@ -6,8 +6,7 @@ export interface CancelFlags extends TaskFlags {
   readonly force?: boolean;
 }
 
-/** Returns the exit code. */
-export async function cancelTask(executionId: string, flags: CancelFlags): Promise<number> {
+export async function cancelTask(executionId: string, flags: CancelFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const result = await client.ask({ verb: 'cancel', executionId, ...(flags.force === true && { force: true }) });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));

@@ -2,7 +2,7 @@ import { SingleBar } from 'cli-progress';
 import { validateMatching, type MatchingChange, type RunOutcome } from '../../../service/client/matching-runs.js';
 import type { Gap } from '../../../service/client/node-archive.js';
 import type { RetryPreview } from '../../../service/client/retry-preview.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatCount } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { stripControls } from '../../client/format.js';
@@ -15,11 +15,10 @@ type Outcome = RunOutcome & { readonly preview?: RetryPreview };
 
 const PLAIN_PROGRESS_MS = 10_000;
 
-/** Returns the exit code. */
 export async function changeMatchingRuns(
   change: MatchingChange['change'],
   flags: MatchingFlags & Pick<MatchingChange, 'force' | 'fromFailedStep'>,
-): Promise<number> {
+): Promise<ExitCode> {
   const { dryRun, force, fromFailedStep, json } = flags;
   const request = { change, dryRun, force, fromFailedStep, ...filterOf(flags) };
   const invalid = validateMatching(request);

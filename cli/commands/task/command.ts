@@ -42,7 +42,7 @@ Examples:
 
 Exit codes: 0 success, 1 the cluster rejected the request or timed out, 2 usage error.`;
 
-export function registerTaskCommands(program: Command): void {
+export function register(program: Command): void {
   const task = program
     .command('task')
     .description('Manages the tasks of a running cluster.')

@@ -6,7 +6,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import { placeInList, type PlaceInList } from '../../../scheduler/requests/index.js';
 import { isPaused } from '../../../scheduler/store/index.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { noteGaps } from '../../client/missing-history.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -16,8 +16,7 @@ import { stripControls } from '../../client/format.js';
 import { filterOf, pastTimeMs } from '../../client/search-options.js';
 import { withNode, type NodeClient, type Result } from '../../client/with-node.js';
 
-/** Returns the exit code. */
-export async function listTasks(flags: ListFlags): Promise<number> {
+export async function listTasks(flags: ListFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const listed = await fetchList(client, flags);
     if (flags.json === true) output.print(JSON.stringify(listed, null, 2));

@@ -1,12 +1,11 @@
 import { DEFAULT_QUEUE } from '../../../scheduler/model/index.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import { statusOf, withNode, type Result } from '../../client/with-node.js';
 
-/** Returns the exit code. */
-export function listWorkers(flags: TaskFlags): Promise<number> {
+export function listWorkers(flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const { workers } = (await client.ask({ verb: 'workers' })) as Result<'workers'>;
     const rows = workers.map(({ node, slots, offer: { queues = [DEFAULT_QUEUE], labels = [], types = ['any'] } }) => [

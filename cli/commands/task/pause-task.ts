@@ -1,7 +1,7 @@
 import type { TaskChange } from '../../../scheduler/requests/index.js';
 import { FULL_ID_FORM, isFullTaskId, qualified } from '../../../scheduler/model/index.js';
 import { readPausedNames } from '../../../service/control/held-back.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode } from '../../client/with-node.js';
@@ -10,8 +10,7 @@ export interface PauseFlags extends TaskFlags {
   readonly namespace?: string;
 }
 
-/** Returns the exit code. */
-export function changeTask(given: string, change: TaskChange, flags: PauseFlags): Promise<number> {
+export function changeTask(given: string, change: TaskChange, flags: PauseFlags): Promise<ExitCode> {
   const name = qualified(flags.namespace ?? '', given);
   if (!isFullTaskId(name)) throw new UsageError(`${JSON.stringify(name)} is not a task name; use ${FULL_ID_FORM}`);
   return withNode(flags, async (client, output) => {
@@ -26,8 +25,7 @@ export function changeTask(given: string, change: TaskChange, flags: PauseFlags)
   });
 }
 
-/** Returns the exit code. */
-export function listPausedTasks(flags: PauseFlags): Promise<number> {
+export function listPausedTasks(flags: PauseFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const names = await readPausedNames((request) => client.ask(request), flags.namespace);
     if (flags.json === true) output.print(JSON.stringify(names, null, 2));

@@ -1,13 +1,12 @@
 import { RETRY_ACTION_LABELS, type RetryPreview } from '../../../service/client/retry-preview.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatCount, renderTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { stripControls } from '../../client/format.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import type { RetryFlags } from './retry-run.js';
 
-/** Returns the exit code. */
-export function previewRetry(runId: string, flags: RetryFlags): Promise<number> {
+export function previewRetry(runId: string, flags: RetryFlags): Promise<ExitCode> {
   if (flags.fromFailedStep !== true || (flags.with ?? flags.input) !== undefined) {
     throw new UsageError(
       'with a run id, --dry-run needs --from-failed-step, and takes no --with or --input; a plain retry of a durable run keeps no step',

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import type { RunRecord } from '../../../scheduler/model/index.js';
 import { ControlError } from '../../../service/control/control-client.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
@@ -18,8 +18,7 @@ export interface RetryFlags extends TaskFlags {
   readonly dryRun?: boolean;
 }
 
-/** Returns the exit code. */
-export async function retryRun(runId: string, { with: file, input, ...flags }: RetryFlags): Promise<number> {
+export async function retryRun(runId: string, { with: file, input, ...flags }: RetryFlags): Promise<ExitCode> {
   const corrected = file === undefined ? {} : { task: taskInFile('--with', file, runId) };
   const changed = input === undefined ? {} : { input: jsonOption('--input', input) };
   return withNode(flags, async (client, output) => {

@@ -2,7 +2,7 @@ import { isFullTaskId, reasonOf, waitOf, type RunRecord } from '../../../schedul
 import type { Attempt } from '../../../scheduler/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
@@ -15,8 +15,7 @@ export interface ShowFlags extends TaskFlags {
   readonly steps: number;
 }
 
-/** Returns the exit code. */
-export async function showTask(executionId: string, flags: ShowFlags): Promise<number> {
+export async function showTask(executionId: string, flags: ShowFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const { execution: run } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
     const read = run?.task.durable === true ? await fetchSteps(client, executionId) : undefined;

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { dedupedRunId, isFullTaskId, storedKey } from '../../../scheduler/model/index.js';
 import type { Signal } from '../../../scheduler/requests/index.js';
 import type { ControlRequestBody } from '../../../service/control/control-protocol.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
@@ -18,8 +18,7 @@ export interface SignalFlags extends TaskFlags {
   readonly submit?: string;
 }
 
-/** Returns the exit code. */
-export async function signalRun(id: string, name: string, flags: SignalFlags): Promise<number> {
+export async function signalRun(id: string, name: string, flags: SignalFlags): Promise<ExitCode> {
   const request = requestOf(id, name, flags);
   return withNode(flags, async (client, output) => {
     const result = await client.ask(request);

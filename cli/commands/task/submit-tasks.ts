@@ -8,7 +8,7 @@ import { submissionIdOf } from '../../../service/definitions/declared-schedules.
 import { mapInBatches } from '../../../service/client/map-in-batches.js';
 import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../../scheduler/model/index.js';
 import { traceOfProcess } from '../../../service/tracing/variables.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import { readSchedule } from '../schedule/list-schedules.js';
 import { IN_FILE, nextOf } from '../schedule/format-schedule.js';
@@ -19,8 +19,7 @@ import type { SubmitFlags } from '../../client/flags.js';
 import { asTasksOf } from '../../client/namespaced-tasks.js';
 import { REFUSED, withNode, type NodeClient } from '../../client/with-node.js';
 
-/** Returns the exit code. */
-export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
+export async function submitTasks(file: string, flags: SubmitFlags): Promise<ExitCode> {
   const fileWarnings: string[] = [];
   const warn = (id: string, message: string): void => {
     if (flags.only?.includes(id) ?? true) fileWarnings.push(`${id}: ${message}`);

@@ -1,5 +1,5 @@
 import type { TaskStats, TaskStatsQuery } from '../../../service/client/node-archive.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { expectResult } from '../../client/expect-result.js';
@@ -19,8 +19,7 @@ export interface StatsFlags extends NamespaceFlags {
 const DAY_MS = 86_400_000;
 const HEADS = ['TASK', 'SUCCEEDED', 'FAILED', 'CANCELLED', 'TYPICAL', 'BEFORE', 'CHANGE', 'RECENT', 'LAST FAILURE'];
 
-/** Returns the exit code. */
-export async function printTaskStats(flags: StatsFlags): Promise<number> {
+export async function printTaskStats(flags: StatsFlags): Promise<ExitCode> {
   const { limit, sort, name, namespace, until: toMs = Date.now(), since: fromMs = toMs - DAY_MS } = flags;
   if (fromMs >= toMs) throw new UsageError('--since must be earlier than --until.');
   return withNode(flags, async (client, output) => {

@@ -28,7 +28,7 @@ Otherwise they edit the file named by "http.tokens" in the configuration, which 
 
 Exit codes: 0 success, 1 the cluster refused the change, 2 usage error.`;
 
-export function registerTokenCommands(program: Command): void {
+export function register(program: Command): void {
   const token = program
     .command('token')
     .description("Manages the tokens that give access to a node's dashboard and API.")

@@ -14,7 +14,7 @@ For a simulated run, the HTML contains the source of the scenario and of everyth
 
 Exit codes: 0 the debugger was written or served, 2 usage error or bad input.`;
 
-export function registerUiCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('ui')
     .description(

@@ -3,9 +3,8 @@ import { statSync } from 'node:fs';
 import { debuggerPage } from '../../../web/debugger/file/debugger-page.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { interruptible } from '../../../terminal/interruptible.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
-import { formatCount, formatNumber, processOutput, type Output } from '../../../terminal/output.js';
+import { openOutputs } from '../../files/output-files.js';
+import { formatCount, formatNumber, type Output } from '../../../terminal/output.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { UiFlags } from './flags.js';
@@ -15,8 +14,7 @@ import { simulationData, type DebuggerData } from './simulation-data.js';
 
 /** Runs `orrery ui` and returns the exit code. */
 export async function runUi(what: readonly string[], flags: UiFlags): Promise<number> {
-  checkOutputFile('--html', flags.html);
-  const output = processOutput(flags.html);
+  const { output, files } = openOutputs({ '--html': flags.html });
   const { data, rerun } = await failOnProcessExit('run', () => dataOf(what, flags, output));
   const page = await debuggerPage(data);
   const { timeline, fingerprint, summary } = data.run;
@@ -25,7 +23,6 @@ export async function runUi(what: readonly string[], flags: UiFlags): Promise<nu
   );
   output.print(`  ${summary}`);
   if (flags.html !== undefined) {
-    const files = new OutputFiles(output);
     if (files.write(flags.html, page))
       output.note(`${flags.html}: ${formatNumber(Buffer.byteLength(page) / 1000)} kB; open it in a browser`);
     return files.exitCode(EXIT.fine);

@@ -17,7 +17,7 @@ Examples:
 
 Exit codes: 0 every seed always gave the same fingerprint, 2 usage error, 3 a seed gave different fingerprints.`;
 
-export function registerVerifyCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('verify')
     .description(

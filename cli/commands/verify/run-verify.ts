@@ -9,9 +9,8 @@ import { traceLine } from '../../../sim/trace/trace-lines.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import { openScenario } from '../../runs/open-run.js';
-import { formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
-import { OutputFiles } from '../../files/output-files.js';
-import { checkOutputFile } from '../../files/output-path.js';
+import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { openOutputs } from '../../files/output-files.js';
 import { progressDisplay, type ProgressDisplay } from '../../../terminal/progress.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { VerifyFlags } from './flags.js';
@@ -48,8 +47,7 @@ export async function runVerify(names: readonly string[], flags: VerifyFlags): P
   if (flags.nodes !== undefined || flags.fetch === true || flags.shard !== undefined || flags.resume !== undefined) {
     throw new UsageError('--nodes, --fetch, --shard and --resume require --matrix');
   }
-  checkOutputFile('--json', flags.json);
-  const output = processOutput(flags.json);
+  const { output, files } = openOutputs({ '--json': flags.json });
   const all: Compared[] = [];
   for (const name of names) {
     const verifier = new Verifier(await openScenario(name), flags, progressDisplay());
@@ -64,7 +62,6 @@ export async function runVerify(names: readonly string[], flags: VerifyFlags): P
         output.print(`  seed ${seed}: ${await verifier.explain(seed, way)}`);
     }
   }
-  const files = new OutputFiles(output);
   files.write(flags.json, () => documentOf(all));
   const isEqual = all.every((found) => found.ways.every(({ bySeed }) => differences(found, bySeed).length === 0));
   return files.exitCode(isEqual ? EXIT.fine : EXIT.nondeterminism);

@@ -24,7 +24,7 @@ function leaseMs(text: string): number {
   throw new InvalidArgumentError(`Expected a duration from ${leaseMsMin / 1000}s to ${leaseMsMax / 60_000}m.`);
 }
 
-export function registerWorkerCommand(program: Command): void {
+export function register(program: Command): void {
   program
     .command('worker')
     .description('Runs shell, script and HTTP tasks for a cluster. The worker holds no data and opens no port.')

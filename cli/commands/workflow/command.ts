@@ -17,7 +17,7 @@ Examples:
 
 Exit codes: 0 success, 1 the cluster rejected the request or timed out, 2 usage error.`;
 
-export function registerWorkflowCommands(program: Command): void {
+export function register(program: Command): void {
   const workflow = program
     .command('workflow')
     .description('Manages the workflow runs of a running cluster.')

@@ -1,5 +1,5 @@
 import { isTerminal, reasonOf, type RunRecord } from '../../../scheduler/model/index.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';
 import { noteGaps } from '../../client/missing-history.js';
@@ -7,8 +7,7 @@ import { fetchList, colouredState, formatPlace, formatTime } from '../task/list-
 import { stripControls } from '../../client/format.js';
 import { withNode } from '../../client/with-node.js';
 
-/** Returns the exit code. */
-export async function listWorkflows(flags: ListFlags): Promise<number> {
+export async function listWorkflows(flags: ListFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const { open, done, next, gaps } = await fetchList(client, flags, { workflows: true });
     noteGaps(output, gaps);

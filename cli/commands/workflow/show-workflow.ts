@@ -1,6 +1,6 @@
 import { reasonOf, stepsIn, type RunRecord } from '../../../scheduler/model/index.js';
 import { stepsOf } from '../../../service/client/workflow-steps.js';
-import { EXIT } from '../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { colouredState } from '../task/list-tasks.js';
@@ -21,8 +21,7 @@ const UNDO_WORDS = Object.freeze({
  */
 const STEPS_QUERIED_MAX = 50;
 
-/** Returns the exit code. */
-export async function showWorkflow(runId: string, flags: TaskFlags): Promise<number> {
+export async function showWorkflow(runId: string, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const { execution: run } = (await client.ask({ verb: 'show', executionId: runId })) as Result<'shown'>;
     const isRun = run?.task.executor.kind === 'workflow';

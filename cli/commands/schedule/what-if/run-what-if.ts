@@ -4,7 +4,7 @@ import { inNamespace, type RunRecord } from '../../../../scheduler/model/index.j
 import { readConfig } from '../../../../service/config/config.js';
 import { membersOf } from '../../../../service/config/topology.js';
 import { readDefinitionsFile } from '../../../../service/definitions/definitions-file.js';
-import { EXIT } from '../../../../terminal/exit-code.js';
+import { EXIT, type ExitCode } from '../../../../terminal/exit-code.js';
 import { processOutput } from '../../../../terminal/output.js';
 import { selectsNode, withDefaultNode } from '../../../client/flags.js';
 import { namespaceOfToken, withNode } from '../../../client/with-node.js';
@@ -32,7 +32,7 @@ export async function runWhatIf(file: string | undefined, given: WhatIfFlags): P
     history: readonly RunRecord[],
     namespace?: string,
     paused: ReadonlySet<string> = new Set(),
-  ): number => {
+  ): ExitCode => {
     const placed = (all: readonly TaskDefinition[]): readonly TaskDefinition[] =>
       all.map((task) => inNamespace(task, namespace)).filter(({ id }) => !paused.has(id));
     const variants = variantsOf({ name: 'today', ...size, tasks: placed(tasks) }, flags, changed && placed(changed));
