@@ -1,5 +1,7 @@
+import type { Context } from '../runtime/actor/context.js';
 import { observationReader } from '../runtime/actor/observation.js';
 import type { AttemptOutcome, RunRecord, RunState, TickOutcome } from './model/run/records.js';
+import { withSnoozes } from './model/run/snooze.js';
 
 /**
  * The events that the scheduler emits. Each node's auditor reports every store change that it sees (`tick-recorded`,
@@ -270,85 +272,17 @@ export type ExecutionChanged = {
 /** Reads scheduler observations, narrowed by their `type`. */
 export const schedulerObservation = observationReader<SchedulerObservation>();
 
-const observation = (fields: SchedulerObservation): SchedulerObservation => fields;
-const ofLeader = (type: `${'planner' | 'dispatcher' | 'conductor'}-${'active' | 'inactive'}`) => (token: number) =>
-  observation({ type, token });
-const ofAttempt =
-  (type: 'attempt-started' | 'report-refused' | 'effect-applied') =>
-  (executionId: string, attempt: number, token: number) =>
-    observation({ type, executionId, attempt, token });
+/** Like `context.observe`, but checks the event's fields at compile time. */
+export function observe(context: Pick<Context<never>, 'observe'>, observation: SchedulerObservation): void {
+  context.observe(observation);
+}
 
-/** Constructors for the scheduler's observations. */
-export const observed = Object.freeze({
-  taskAccepted: (fields: Omit<TaskAccepted, 'type'>) => observation({ type: 'task-accepted', ...fields }),
-  taskRejected: (submissionId: string, reason: string, isOverQuota?: true) =>
-    observation({ type: 'task-rejected', submissionId, reason, ...(isOverQuota && { isOverQuota }) }),
-
-  plannerActive: ofLeader('planner-active'),
-  plannerInactive: ofLeader('planner-inactive'),
-  dispatcherActive: ofLeader('dispatcher-active'),
-  dispatcherAnnounced: (token: number, revision: number) =>
-    observation({ type: 'dispatcher-announced', token, revision }),
-  dispatcherInactive: ofLeader('dispatcher-inactive'),
-  conductorActive: ofLeader('conductor-active'),
-  conductorInactive: ofLeader('conductor-inactive'),
-  executionsAssigned: (token: number, revision: number, count: number) =>
-    observation({ type: 'executions-assigned', token, revision, count }),
-  workOffered: (revision: number) => observation({ type: 'work-offered', revision }),
-  workUnoffered: (executionId: string, attempt: number, among: readonly string[]) =>
-    observation({ type: 'work-unoffered', executionId, attempt, among }),
-  shardRouted: (shard: string, owner: string, among: readonly string[]) =>
-    observation({ type: 'shard-routed', shard, owner, among }),
-  pacedStartSent: (executionId: string, attempt: number, sentMs: number) =>
-    observation({ type: 'paced-start-sent', executionId, attempt, sentMs }),
-  breakersStored: (open: readonly string[]) => observation({ type: 'breakers-stored', open }),
-  executionTakenBack: (token: number, revision: number, lost: LostAttempt) =>
-    observation({ type: 'execution-taken-back', token, revision, ...lost }),
-  planCommitted: (token: number, revision: number, taskId: string, tickCount: number, caughtUp: number) =>
-    observation({ type: 'plan-committed', token, revision, taskId, tickCount, caughtUp }),
-  planRefused: (token: number, taskId: string) => observation({ type: 'plan-refused', token, taskId }),
-  executionReaped: (token: number, revision: number, lost: LostAttempt) =>
-    observation({ type: 'execution-reaped', token, revision, ...lost }),
-
-  attemptClaimed: (
-    executionId: string,
-    attempt: number,
-    token: number,
-    dispatcherToken?: number,
-  ): SchedulerObservation =>
+export function attemptClaimed(run: RunRecord, token: number): SchedulerObservation {
+  const { executionId, attempt, claim } = run;
+  const dispatcherToken = claim?.dispatcherToken;
+  const event: SchedulerObservation =
     dispatcherToken === undefined
       ? { type: 'attempt-claimed', executionId, attempt, token }
-      : { type: 'attempt-claimed', executionId, attempt, token, dispatcherToken },
-  attemptStarted: ofAttempt('attempt-started'),
-  attemptPreempted: (executionId: string, attempt: number, token: number, reason: string) =>
-    observation({ type: 'attempt-preempted', executionId, attempt, token, reason }),
-  attemptReported: (fields: Omit<AttemptReported, 'type'>) => observation({ type: 'attempt-reported', ...fields }),
-  reportRefused: ofAttempt('report-refused'),
-  leaseStage: (leaseId: string, stage: string) => observation({ type: 'worker-lease', leaseId, stage }),
-
-  effectApplied: ofAttempt('effect-applied'),
-  effectRefused: (executionId: string, attempt: number, token: number, reason: 'stale' | 'duplicate') =>
-    observation({ type: 'effect-refused', executionId, attempt, token, reason }),
-
-  scheduleChanged: (taskId: string, generation: number, startMs: number, throughMs: number, revision: number) =>
-    observation({ type: 'schedule-changed', taskId, generation, startMs, throughMs, revision }),
-  tickRecorded: (fields: Omit<TickRecorded, 'type'>) => observation({ type: 'tick-recorded', ...fields }),
-  ticksAudited: (taskId: string, generation: number, throughMs: number, unaccounted: number) =>
-    observation({ type: 'ticks-audited', taskId, generation, throughMs, unaccounted }),
-  tickUnaccounted: (taskId: string, generation: number, nominalMs: number) =>
-    observation({ type: 'tick-unaccounted', taskId, generation, nominalMs }),
-  tickUnknown: (taskId: string, generation: number, nominalMs: number) =>
-    observation({ type: 'tick-unknown', taskId, generation, nominalMs }),
-  executionChanged: (fields: Omit<ExecutionChanged, 'type'>) => observation({ type: 'execution-changed', ...fields }),
-  clusterTime: (clusterMs: number) => observation({ type: 'cluster-time', clusterMs }),
-  scheduleNotUnderstood: (taskId: string, reason: string) =>
-    observation({ type: 'schedule-not-understood', taskId, reason }),
-  versionReached: (version: number) => observation({ type: 'version-reached', version }),
-  recordsMigrated: (migration: string, { converted, left }: { readonly converted: number; readonly left: number }) =>
-    observation({ type: 'records-migrated', migration, converted, left }),
-  versionWaits: (version: number, nodes: string) => observation({ type: 'version-waits', version, nodes }),
-  auditPaused: (recordsMax: number) => observation({ type: 'audit-paused', recordsMax }),
-  retentionWaits: (revision?: number) =>
-    observation({ type: 'retention-waits', ...(revision !== undefined && { revision }) }),
-  recordDamaged: (key: string) => observation({ type: 'record-damaged', key }),
-});
+      : { type: 'attempt-claimed', executionId, attempt, token, dispatcherToken };
+  return withSnoozes(event, run);
+}

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { observed } from '../../scheduler/observations.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import { checkRealRun, type RealRunCheck } from './check-real-run.js';
 
@@ -16,14 +15,14 @@ function record(node: string, lamport: number, observation: ObservedRecord['obse
  * These records show a healthy scheduler with an active planner. Any violation must therefore come from the side
  * effects that a test adds.
  */
-const quiet = [record('n1', 1, observed.plannerActive(1))];
+const quiet = [record('n1', 1, { type: 'planner-active', token: 1 })];
 
 describe('checking a real run', () => {
   it('accepts a correct run and lists the checked properties', () => {
     const records = [
       ...quiet,
-      record('sink', 5, observed.effectApplied('report=1', 1, 7)),
-      record('sink', 6, observed.effectRefused('report=1', 2, 9, 'duplicate')),
+      record('sink', 5, { type: 'effect-applied', executionId: 'report=1', attempt: 1, token: 7 }),
+      record('sink', 6, { type: 'effect-refused', executionId: 'report=1', attempt: 2, token: 9, reason: 'duplicate' }),
     ];
     const { violations, judged, seen } = checkRun(records, 10_000);
     expect(violations).toEqual([]);
@@ -34,8 +33,8 @@ describe('checking a real run', () => {
   it('detects an effect that was applied twice', () => {
     const records = [
       ...quiet,
-      record('sink', 5, observed.effectApplied('report=1', 1, 7)),
-      record('sink', 6, observed.effectApplied('report=1', 2, 9)),
+      record('sink', 5, { type: 'effect-applied', executionId: 'report=1', attempt: 1, token: 7 }),
+      record('sink', 6, { type: 'effect-applied', executionId: 'report=1', attempt: 2, token: 9 }),
     ];
     expect(checkRun(records, 10_000).violations).toEqual([
       expect.objectContaining({ property: 'effect-at-most-once', step: 'sink:6' }),
@@ -52,7 +51,7 @@ describe('checking a real run', () => {
   });
 
   it('checks liveness only up to the time when the run settled', () => {
-    const records = [...quiet, record('n2', 20, observed.plannerActive(2))];
+    const records = [...quiet, record('n2', 20, { type: 'planner-active', token: 2 })];
     expect(checkRun(records, 10_000).violations).toEqual([]);
     expect(checkRun(records, 30_000).violations).toEqual([
       expect.objectContaining({ property: 'one-planner-at-last' }),

@@ -1,6 +1,7 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
 import { FULL_ID_FORM, isFullTaskId, isIn, qualified } from '../model/namespaces/names.js';
+import { observe } from '../observations.js';
 import { KEYS, lastPartOf, pausedTaskKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
 import { LIST_LIMIT, type RequestOf } from '../requests/messages.js';
@@ -38,7 +39,8 @@ export function pauseSettled(context: ApiContext, _state: ApiState, settled: Com
   const { kind, continuation, revision, results } = settled;
   if (continuation.kind === 'change-task') {
     const { name, change } = continuation;
-    if (kind === 'done') context.observe({ type: change === 'pause' ? 'task-paused' : 'task-resumed', name, revision });
+    if (kind === 'done')
+      observe(context, { type: change === 'pause' ? 'task-paused' : 'task-resumed', name, revision });
     return respond(context, continuation, { type: 'task-changed', name, change, isDuplicate: kind !== 'done' });
   }
   const { entries, more } = entriesIn(results);

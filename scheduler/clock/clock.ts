@@ -4,7 +4,7 @@ import type { Context } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema/schema.js';
 import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
-import { observed } from '../observations.js';
+import { observe } from '../observations.js';
 import {
   CLOCK_TOLERANCE_MS,
   forgetClocks,
@@ -173,7 +173,7 @@ function settle(context: ClockContext, state: ClockState): void {
   const quorum = waitsForQuorum ? Math.floor(memberCount / 2) + 1 : 1;
   if (!settleTime(time, quorum, context.node, context.nowMs()) || time.epochMs === null) return;
   const { epochMs } = time;
-  context.observe(observed.clusterTime(Math.floor(context.nowMs() + epochMs)));
+  observe(context, { type: 'cluster-time', clusterMs: Math.floor(context.nowMs() + epochMs) });
   const update: TimeUpdate = { type: 'cluster-time', epochMs };
   for (const user of clusterTimeUsers(options.assigns)) context.send(addressOf<TimeUpdate>(context.node, user), update);
 }

@@ -6,7 +6,6 @@ import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { askForTime, clusterMs } from '../clock/cluster-time-user.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
-import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import { followPausedTasks } from '../store/paused-tasks.js';
@@ -40,8 +39,7 @@ const store = storeHandlers<DispatcherState, DispatcherContext>(onStore, (contex
 
 const election = leaderElection<DispatcherState, DispatcherContext>({
   key: KEYS.dispatcherElection,
-  active: observed.dispatcherActive,
-  inactive: observed.dispatcherInactive,
+  name: 'dispatcher',
   mirrors: [
     ...Object.values(MIRRORS),
     QUOTAS_MIRROR,

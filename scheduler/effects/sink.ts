@@ -2,7 +2,7 @@ import { actor, type Actor } from '../../runtime/actor/actor.js';
 import type { Context } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
-import { observed } from '../observations.js';
+import { observe } from '../observations.js';
 import { judgeEffect, newFencedSink, remember, type FencedSink } from './fenced-sink.js';
 
 export const effectType = {
@@ -66,9 +66,9 @@ function onEffect(context: Context<SinkMessage>, state: SinkState, effect: SinkM
   if (verdict.kind === 'applied') {
     state.applied++;
     context.storage.append({ executionId, attempt, fencingToken, taskId, position: state.applied });
-    context.observe(observed.effectApplied(executionId, attempt, fencingToken));
+    observe(context, { type: 'effect-applied', executionId, attempt, token: fencingToken });
   } else {
-    context.observe(observed.effectRefused(executionId, attempt, fencingToken, verdict.kind));
+    observe(context, { type: 'effect-refused', executionId, attempt, token: fencingToken, reason: verdict.kind });
   }
   const position = positionOf(state, executionId);
   context.reply({ type: 'effect-judged', executionId, fencingToken, verdict: verdict.kind, position });

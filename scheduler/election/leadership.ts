@@ -8,7 +8,7 @@ import {
 import { closeMirror } from '../../protocols/recipes/client/mirror.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { assert } from '../../runtime/assert.js';
-import type { SchedulerObservation } from '../observations.js';
+import { observe } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 
 /*
@@ -40,9 +40,8 @@ type Answer<Type> = Extract<CoordinatorAnswer, { type: Type }>;
 interface Role<State extends Candidate, C> {
   /** The election's key in the store. */
   readonly key: string;
-  /** The events to emit at the start and at the end of a leadership term. */
-  readonly active: (token: number) => SchedulerObservation;
-  readonly inactive: (token: number) => SchedulerObservation;
+  /** Names the events at the start and at the end of a leadership term. */
+  readonly name: 'planner' | 'dispatcher' | 'conductor';
   /** When the actor stops being the leader, these watch caches are closed and these timers are cancelled. */
   readonly mirrors: readonly string[];
   readonly timers: readonly string[];
@@ -81,7 +80,7 @@ export function leaderElection<State extends Candidate, C extends ElectionContex
   function stepDown(context: C, state: State): void {
     const ended = state.leadership;
     if (ended === null) return;
-    context.observe(role.inactive(ended.token));
+    observe(context, { type: `${role.name}-inactive`, token: ended.token });
     state.leadership = null;
     forgetRequests(context, state.store);
     for (const mirror of role.mirrors) closeMirror(context, state.store, mirror);
@@ -105,7 +104,7 @@ export function leaderElection<State extends Candidate, C extends ElectionContex
         if (token === state.resignedToken) return sendToCoordinator(context, { type: 'resign', election, token });
         stepDown(context, state);
         context.cancelTimer('campaign');
-        context.observe(role.active(token));
+        observe(context, { type: `${role.name}-active`, token });
         role.onElected(context, state, { token, guard });
         assert(state.leadership?.token === token, 'an elected actor records its leadership');
       },

@@ -2,7 +2,7 @@ import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { closeMirror, openMirror } from '../../protocols/recipes/client/mirror.js';
 import { followDispatcher } from '../dispatcher/reservation/protocol.js';
 import type { Offer } from '../model/routing/offer.js';
-import type { SchedulerObservation } from '../observations.js';
+import { observe } from '../observations.js';
 import { KEYS, REMOTE_WORK_PREFIX, sessionKey } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import { newRunnerState, WORK_MIRROR, type RunnerState } from '../worker/assigned/state.js';
@@ -66,7 +66,7 @@ export function addSession(
   });
   state.inheriting.add(connecting.session);
   const type = connecting.epoch === 1 ? 'session-opened' : 'session-resumed';
-  context.observe({ type, ...refOf(connecting), revision } satisfies SchedulerObservation);
+  observe(context, { type, ...refOf(connecting), revision });
   if (state.store.mirrors.has(WORK_MIRROR)) return;
   // All sessions share these watches, so the number of watches does not grow with the number of workers.
   openMirror(context, state.store, WORK_MIRROR, REMOTE_WORK_PREFIX);
@@ -137,5 +137,5 @@ export function release(context: SessionsContext, session: Session, why: 'sessio
   }
   for (const name of timers) cancelSessionTimer(context, session, name);
   const executionIds = [...runner.attempts].flatMap(([id, { phase }]) => (phase === 'over' ? [] : [id]));
-  context.observe({ type: why, ...refOf(session), executionIds } satisfies SchedulerObservation);
+  observe(context, { type: why, ...refOf(session), executionIds });
 }

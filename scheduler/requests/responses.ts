@@ -1,7 +1,7 @@
 import type { Settled } from '../../protocols/recipes/client/client.js';
 import type { Context, ReplyTo } from '../../runtime/actor/context.js';
 import { t } from '../../runtime/schema/schema.js';
-import { observed } from '../observations.js';
+import { observe } from '../observations.js';
 import type { SchedulerAnswer } from './messages.js';
 import type { SubmittedMany } from './batch.js';
 
@@ -61,10 +61,10 @@ export function rejectSubmission(
   context: Responder,
   caller: Submitter,
   reason: string,
-  { isOverQuota }: { readonly isOverQuota?: true } = {},
+  marks: { readonly isOverQuota?: true } = {},
 ): void {
   const { submissionId } = caller;
-  context.observe(observed.taskRejected(submissionId.slice(0, 128), reason, isOverQuota));
+  observe(context, { type: 'task-rejected', submissionId: submissionId.slice(0, 128), reason, ...marks });
   respond(context, caller, { type: 'rejected', submissionId, reason });
 }
 

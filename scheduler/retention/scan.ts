@@ -1,6 +1,7 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { batchLimit, readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import { plainEqual } from '../../protocols/store/index.js';
+import { observe } from '../observations.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
@@ -15,7 +16,6 @@ import { scanFinished } from './reminder.js';
 import { endedRunOf, isNeededForUndo, retainedBytesOf } from '../store/ended-runs.js';
 import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
-import { observed } from '../observations.js';
 import { ifUnchanged, removalOfOther } from './other-records.js';
 import { noteRevision } from './revision-ages.js';
 import {
@@ -122,7 +122,7 @@ function proceed(context: RetentionContext, state: RetentionState, round: Round)
 /** Lets the archive read the finished runs before any is deleted. */
 function askArchive(context: RetentionContext, round: Round): void {
   round.archive = 'asked';
-  context.observe(observed.retentionWaits());
+  observe(context, { type: 'retention-waits' });
   context.setTimer('archive', ARCHIVE_TIMEOUT_MS, { type: 'archive-ready' });
 }
 

@@ -16,7 +16,7 @@ import {
 } from '../../protocols/recipes/client/mirror.js';
 import { assert } from '../../runtime/assert.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { observed } from '../observations.js';
+import { observe } from '../observations.js';
 import { endedRunsIn } from '../store/ended-runs.js';
 import { doneKey, finishedMsOf, KEYS } from '../store/keys.js';
 import { foundIn, put } from '../store/operations.js';
@@ -172,7 +172,7 @@ function select(
     options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
   if (!needsArchive) return proceed(context, state, pass);
   pass.awaitedRevision = trim.runs.newestRevision;
-  context.observe(observed.retentionWaits(pass.awaitedRevision));
+  observe(context, { type: 'retention-waits', revision: pass.awaitedRevision });
   limitArchiveWait(context, state, pass);
 }
 
@@ -214,7 +214,7 @@ function proceed(context: RetentionContext, state: RetentionState, pass: Pass): 
     return commit(context, state, pass, [{ kind: 'delete', key: KEYS.spaceWanted }]);
   }
   const batchesMax = sentMs === null ? 1 : batchesAfter(context.nowMs() - sentMs);
-  if (sentMs === null && dropsHistory(state, removals)) context.observe({ type: 'history-dropped' });
+  if (sentMs === null && dropsHistory(state, removals)) observe(context, { type: 'history-dropped' });
   pass.sentMs = context.nowMs();
   while (removals.length > 0 && pass.batchesInFlight < batchesMax) sendBatch(context, state, pass);
 }

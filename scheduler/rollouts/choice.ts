@@ -11,7 +11,7 @@ import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import type { StoredPlaced } from '../store/places.js';
 import { ROLLOUT_CONTROLLER_ACTOR } from '../requests/rollouts.js';
-import type { RolloutObservation } from '../observations.js';
+import { observe, type RolloutObservation } from '../observations.js';
 import type { ControllerMessage } from './controller.js';
 
 type Attributes = NonNullable<TaskDefinition['attributes']>;
@@ -115,7 +115,7 @@ export function startVersion(context: WorkerContext, { value: { execution: run }
   const version = versionOf(run);
   if (version === undefined || task.rollout === undefined) return run;
   const started = { rollout: task.rollout.name, version, executionId, attempt, revision };
-  context.observe({ type: 'version-started', ...started } satisfies RolloutObservation);
+  observe(context, { type: 'version-started', ...started } satisfies RolloutObservation);
   return inItsVersion(run);
 }
 

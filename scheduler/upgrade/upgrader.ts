@@ -3,7 +3,6 @@ import { addressOf, nodeOf, type Address, type NodeId } from '../../runtime/acto
 import type { Context } from '../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 import { clusterVersionOf, coordinatorAnswers } from '../../protocols/coordinator/index.js';
-import { observed } from '../observations.js';
 import {
   newStoreClient,
   readStore,
@@ -12,6 +11,7 @@ import {
   type Settled,
   type StoreClient,
 } from '../../protocols/recipes/client/client.js';
+import { observe } from '../observations.js';
 import { KEYS, understoodVersionKey } from '../store/keys.js';
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
 import { isUnchanged, put } from '../store/operations.js';
@@ -249,7 +249,7 @@ function adopt(context: UpgraderContext, state: UpgraderState, version: number):
   }
   if (version <= state.reached) return;
   state.reached = version;
-  context.observe(observed.versionReached(version));
+  observe(context, { type: 'version-reached', version });
 }
 
 function announce(context: UpgraderContext, state: UpgraderState): void {
@@ -288,7 +288,7 @@ function waitFor(context: UpgraderContext, state: UpgraderState, nodes: readonly
   const waitsFor = [...nodes].sort().join(', ');
   if (waitsFor === state.waitsFor) return;
   state.waitsFor = waitsFor;
-  context.observe(observed.versionWaits(nextVersion(state), waitsFor));
+  observe(context, { type: 'version-waits', version: nextVersion(state), nodes: waitsFor });
 }
 
 function writeVersion(context: UpgraderContext, state: UpgraderState, version: number, kind: 'found' | 'raise'): void {

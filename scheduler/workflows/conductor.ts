@@ -3,7 +3,6 @@ import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/r
 import { actor, type Actor } from '../../runtime/actor/actor.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { askForTime } from '../clock/cluster-time-user.js';
-import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { forgetAllDue, forgetDue, setDue } from '../../runtime/collections/timer-heap.js';
 import { KEYS, lastPartOf } from '../store/keys.js';
@@ -38,8 +37,7 @@ const REPEAT_DELAY_MS = 100;
 
 const election = leaderElection<ConductorState, ConductorContext>({
   key: KEYS.conductorElection,
-  active: observed.conductorActive,
-  inactive: observed.conductorInactive,
+  name: 'conductor',
   mirrors: [...Object.values(MIRRORS), WORKERS_MIRROR, NEW_WORKERS_MIRROR],
   timers: ['review'],
   onElected,

@@ -1,5 +1,5 @@
 import { judgeEffect, newFencedSink, type Effect } from '../../../scheduler/index.js';
-import { observed, type SchedulerObservation } from '../../../scheduler/observations.js';
+import type { SchedulerObservation } from '../../../scheduler/observations.js';
 import { submittedRunId } from '../../../scheduler/model/index.js';
 import type { TrialTask } from './tasks.js';
 import { nowMs } from './waiting.js';
@@ -64,13 +64,13 @@ export class Ledger {
     const { kind } = judgeEffect(this.#sink, effect, null);
     if (kind !== 'applied') {
       this.repetitions.push({ executionId, atMs: nowMs() });
-      return observed.effectRefused(executionId, attempt, fencingToken, kind);
+      return { type: 'effect-refused', executionId, attempt, token: fencingToken, reason: kind };
     }
     const submission = this.#submissions.get(executionId);
     if (submission !== undefined) {
       submission.effectMs = nowMs();
       this.#doneCount++;
     }
-    return observed.effectApplied(executionId, attempt, fencingToken);
+    return { type: 'effect-applied', executionId, attempt, token: fencingToken };
   }
 }

@@ -2,7 +2,7 @@ import type { Operation } from '../../../protocols/coordinator/index.js';
 import { transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { scheduleKey } from '../../store/keys.js';
 import { withMissedTicks } from '../../store/tick-timing.js';
 import { isPresent, isAbsent, put } from '../../store/operations.js';
@@ -69,7 +69,7 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
   if (isDone || (found !== undefined && adopted === undefined && isKnown(found.value, task, submissionId))) {
     const isDuplicate = !isDone;
     const generation = isDuplicate && found !== undefined ? found.value.generation : request.generation;
-    context.observe(observed.taskAccepted({ submissionId, taskId, executionId: '', isDuplicate }));
+    observe(context, { type: 'task-accepted', submissionId, taskId, executionId: '', isDuplicate });
     const accepted = { submissionId, taskId, executionId: '', generation, isDuplicate };
     return respond(context, request, { type: 'accepted', ...accepted });
   }

@@ -2,6 +2,7 @@ import type { Compare, KeyValue, Operation, OperationResult } from '../../../pro
 import { MERGE, transact, type Merging, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { addToLane, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
+import { observe } from '../../observations.js';
 import { isToBeRemembered } from '../../retention/remembered-key.js';
 import { expiringKeyIn, readSuccessor } from '../../store/expiring-key.js';
 import { idKeys, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
@@ -17,7 +18,6 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { goFirst, joinLine } from './order-lines.js';
 import type { CreateContinuation, FurtherWrites } from '../continuations.js';
-import { observed } from '../../observations.js';
 import { isSubmissionKey, KEY_FORM } from '../../model/limits.js';
 import { releaseLoad, respond } from '../../requests/responses.js';
 import {
@@ -190,7 +190,7 @@ export function accept(
   const { submissionId, signal } = submission;
   const taskId = submission.execution.task.id;
   releaseLoad(submission);
-  context.observe(observed.taskAccepted({ submissionId, taskId, executionId, isDuplicate }));
+  observe(context, { type: 'task-accepted', submissionId, taskId, executionId, isDuplicate });
   if (signal !== undefined && isDuplicate) return signalExisting(context, state, submission, executionId, signal);
   respond(context, submission, { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate });
 }

@@ -5,7 +5,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { claimed } from '../../model/run/run.js';
 import { workTypeOf } from '../../model/routing/offer.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { learnRollbacks, withVersion } from '../../rollouts/choice.js';
 import { isQueueOfClass } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
@@ -183,13 +183,15 @@ function assignmentPart(
     merging: task.limit === undefined ? MERGE : undefined,
   };
   const isPaced = countStart(state, run, name, part, context.nowMs());
-  if (isPaced) context.observe(observed.pacedStartSent(executionId, run.attempt + 1, context.nowMs()));
+  if (isPaced)
+    observe(context, { type: 'paced-start-sent', executionId, attempt: run.attempt + 1, sentMs: context.nowMs() });
   if (task.route === undefined && !acceptsUnrouted(worker, workTypeOf(task.executor))) {
     const among = roster.workers.filter((one) => one.announcement.offer !== undefined).map((one) => one.name);
-    context.observe(observed.workUnoffered(executionId, run.attempt + 1, among));
+    observe(context, { type: 'work-unoffered', executionId, attempt: run.attempt + 1, among });
   }
   const shard = task.route?.shard;
-  if (shard !== undefined) context.observe(observed.shardRouted(shard, name, matchingWorkers(roster, task)));
+  if (shard !== undefined)
+    observe(context, { type: 'shard-routed', shard, owner: name, among: matchingWorkers(roster, task) });
   return part;
 }
 
@@ -235,7 +237,12 @@ export function assignmentSettled(
   if (isStart && settled.kind === 'done') assignments.assignedInBatch++;
   if (settled.left > 0) return;
   if (settled.kind !== 'failed' && assignments.assignedInBatch > 0) {
-    context.observe(observed.executionsAssigned(leadership.token, settled.revision, assignments.assignedInBatch));
+    observe(context, {
+      type: 'executions-assigned',
+      token: leadership.token,
+      revision: settled.revision,
+      count: assignments.assignedInBatch,
+    });
   }
   assignments.assignedInBatch = 0;
   retryOutdated(context, state);

@@ -8,7 +8,7 @@ import { announcementType, decode, shortLeaseType, type Claim } from '../../mode
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker } from '../../model/worker-messages.js';
-import { lostAttemptOf, observed } from '../../observations.js';
+import { lostAttemptOf, observe } from '../../observations.js';
 import { holdIn, releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
@@ -136,7 +136,7 @@ export function reclaimSettled(
   // Any failed compare restarts the grace period, because it may mean that the worker has returned.
   if (settled.kind === 'lost') leadership.reclaims.abandoned.delete(key);
   if (settled.kind !== 'done' || lost === undefined) return;
-  context.observe(observed.executionTakenBack(leadership.token, settled.revision, lost));
+  observe(context, { type: 'execution-taken-back', token: leadership.token, revision: settled.revision, ...lost });
 }
 
 /*

@@ -2,7 +2,7 @@ import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { assert } from '../../../runtime/assert.js';
 import { decode, openBreakersType } from '../../model/run/records.js';
-import { observed, type BreakerChanged } from '../../observations.js';
+import { observe, type BreakerChanged } from '../../observations.js';
 import { KEYS } from '../../store/keys.js';
 import { foundIn, isUnchanged, put } from '../../store/operations.js';
 import type { DispatcherContext } from '../messages.js';
@@ -96,7 +96,7 @@ export function breakersStored(
   breakers.isStoring = false;
   if (settled.kind === 'done') {
     breakers.revision = settled.revision;
-    context.observe(observed.breakersStored(open));
+    observe(context, { type: 'breakers-stored', open });
     return storeBreakers(context, state);
   }
   if (settled.kind === 'lost') breakers.revision = settled.results.map(foundIn)[0]?.modRevision ?? 0;

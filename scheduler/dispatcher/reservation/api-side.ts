@@ -11,7 +11,7 @@ import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { workTypeOf } from '../../model/routing/offer.js';
 import { isRouted } from '../../model/routing/route-class.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import type { SchedulerOptions } from '../../options.js';
 import { type IdKeys } from '../../store/keys.js';
 import { isNotPaused } from '../../store/paused-tasks.js';
@@ -265,7 +265,12 @@ export function countGiven(
   }
   if (settled.left > 0 || given.count === 0) return;
   if (settled.kind !== 'failed') {
-    context.observe(observed.executionsAssigned(given.token, settled.revision, given.count));
+    observe(context, {
+      type: 'executions-assigned',
+      token: given.token,
+      revision: settled.revision,
+      count: given.count,
+    });
   }
   given.count = 0;
 }

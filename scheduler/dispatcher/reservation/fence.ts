@@ -1,7 +1,7 @@
 import { transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { readMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { assert } from '../../../runtime/assert.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { mirrorRevision, MIRRORS } from '../base-state.js';
@@ -112,7 +112,7 @@ export function writeLeaderRecord(context: DispatcherContext, { store, leadershi
 export function leaderRecordSettled(context: DispatcherContext, state: LeaderState, settled: Outcome): void {
   if (settled.kind === 'failed') context.setTimer('leader-record', RETRY_MS, { type: 'write-leader-record' });
   if (settled.kind !== 'done') return;
-  context.observe(observed.dispatcherAnnounced(state.leadership.token, settled.revision));
+  observe(context, { type: 'dispatcher-announced', token: state.leadership.token, revision: settled.revision });
   const { fence, limited } = state.leadership.reservations;
   fence.revision = settled.revision;
   fence.quietUntilMs = null;

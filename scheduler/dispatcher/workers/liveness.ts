@@ -2,6 +2,7 @@ import { openMirror, type Change } from '../../../protocols/recipes/client/mirro
 import { nodeOf } from '../../../runtime/actor/address.js';
 import { clockType, decode } from '../../model/run/records.js';
 import type { RunnerRequest } from '../../model/worker-messages.js';
+import { observe } from '../../observations.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import type { LeaderWith } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
@@ -151,7 +152,7 @@ export function clocksChanged(context: DispatcherContext, state: State, changes:
       const count = earlier?.session === session && earlier.incarnation === incarnation ? earlier.count + 1 : 1;
       contact.clockWrites = { session, incarnation, count };
       if (count < CLOCK_WRITES_NEEDED) continue;
-      if (count === CLOCK_WRITES_NEEDED) context.observe({ type: 'worker-unreachable', worker: node });
+      if (count === CLOCK_WRITES_NEEDED) observe(context, { type: 'worker-unreachable', worker: node });
       contact.session = session;
       contact.trustedUntilMs = context.nowMs() + 1.5 * state.options.clockEveryMs;
     }

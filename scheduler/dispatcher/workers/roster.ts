@@ -9,6 +9,7 @@ import { ownerOf, ringOf, type Ring } from '../../model/routing/ring.js';
 import { DEFAULT_QUEUE } from '../../model/routing/route.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker, RUNNER_ACTOR, SESSIONS_ACTOR, type RunnerRequest } from '../../model/worker-messages.js';
+import { observe } from '../../observations.js';
 import { lastPartOf, workerOfKey } from '../../store/keys.js';
 import { addTo, MIRRORS, type LeaderWith } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
@@ -215,7 +216,7 @@ export function reportMissingHandlers(context: DispatcherContext, roster: Roster
       roster.missingHandlers.delete(name);
     } else if (reportAtMs <= context.nowMs()) {
       roster.missingHandlers.set(name, Infinity);
-      context.observe({ type: 'handler-missing', name });
+      observe(context, { type: 'handler-missing', name });
     }
   }
 }

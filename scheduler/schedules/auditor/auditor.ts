@@ -3,7 +3,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { combineMessages, messages, type MessageOf } from '../../../runtime/schema/schema.js';
 import { coordinatorAnswers, type KeyValue } from '../../../protocols/coordinator/index.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { decodeRun } from '../../store/stored-run.js';
 import { settledRanges, ticksIn, type SettledRange } from './audit.js';
 import { continuesFromMs, validateTimetables, isInFuture } from '../../store/schedule.js';
@@ -147,7 +147,7 @@ function recordsCopied(state: AuditorState): number {
 function pause(context: AuditorContext, state: AuditorState): void {
   for (const name of Object.keys(copiesOf(state))) closeMirror(context, state.store, name);
   for (const kept of [state.missing, state.recorded, state.moved]) kept.clear();
-  context.observe(observed.auditPaused(state.options.auditRecordsMax));
+  observe(context, { type: 'audit-paused', recordsMax: state.options.auditRecordsMax });
   context.setTimer('again', RESYNC_MS, { type: 'audit-again' });
 }
 
@@ -176,9 +176,16 @@ function reportSchedule(
   after: KeyValue,
 ): void {
   const cursor = decodeCursor(after)?.value;
-  if (cursor === undefined) return context.observe(observed.recordDamaged(after.key));
+  if (cursor === undefined) return observe(context, { type: 'record-damaged', key: after.key });
   const { task, generation, startMs, throughMs } = cursor;
-  context.observe(observed.scheduleChanged(task.id, generation, startMs, throughMs, after.modRevision));
+  observe(context, {
+    type: 'schedule-changed',
+    taskId: task.id,
+    generation,
+    startMs,
+    throughMs,
+    revision: after.modRevision,
+  });
   const earlier = before === undefined ? undefined : decodeCursor(before)?.value;
   if (isUnsupported(context, state, cursor) || (earlier !== undefined && isUnsupported(context, state, earlier)))
     return;
@@ -192,7 +199,7 @@ function isUnsupported(context: AuditorContext, state: AuditorState, cursor: Cur
   const { id } = cursor.task;
   const reason = validateTimetables(cursor, context.calendar);
   if (reason === undefined) return false;
-  if (state.unsupported.get(id) !== reason) context.observe(observed.scheduleNotUnderstood(id, reason));
+  if (state.unsupported.get(id) !== reason) observe(context, { type: 'schedule-not-understood', taskId: id, reason });
   state.unsupported.set(id, reason);
   state.recorded.delete(id);
   return true;
@@ -271,11 +278,11 @@ function isOfOtherGeneration(state: AuditorState, { taskId, generation, nominalM
 function reportTick(context: AuditorContext, state: AuditorState, after: KeyValue): void {
   stopMissing(state, after.key);
   const tick = decode(tickType, after)?.value;
-  if (tick === undefined) return context.observe(observed.recordDamaged(after.key));
+  if (tick === undefined) return observe(context, { type: 'record-damaged', key: after.key });
   const { taskId, nominalMs, generation, outcome, executionId, plannerToken } = tick;
   const { version, modRevision: revision } = after;
   const fields = { taskId, nominalMs, generation, outcome, executionId, plannerToken, version, revision };
-  context.observe(observed.tickRecorded(fields));
+  observe(context, { type: 'tick-recorded', ...fields });
   const recorded = state.recorded.get(taskId) ?? new Map<string, TickIdentity>();
   state.recorded.set(taskId, recorded.set(after.key, { taskId, generation, nominalMs }));
 }
@@ -288,7 +295,7 @@ function reportRun(
   fencingToken: number,
   version: number = after.version,
 ): void {
-  if (run === undefined) return context.observe(observed.recordDamaged(after.key));
+  if (run === undefined) return observe(context, { type: 'record-damaged', key: after.key });
   const { executionId, task, state, attempt, nominalMs, generation, notBeforeMs, history } = run;
   const revision = after.modRevision;
   const token = state === 'RUNNING' ? fencingToken : 0;
@@ -311,7 +318,7 @@ function reportRun(
     ...(run.snooze?.isUrgent === true && { isUrgent: true }),
     ...(isDueBeforeMade(run) && { createdMs: run.createdMs }),
   };
-  context.observe(observed.executionChanged(withSnoozes(withHandOvers(fields, run), run)));
+  observe(context, { type: 'execution-changed', ...withSnoozes(withHandOvers(fields, run), run) });
 }
 
 /**
@@ -332,7 +339,7 @@ function reportUnknown(context: AuditorContext, state: AuditorState, taskId: str
   for (const [key, { generation, nominalMs }] of recorded) {
     if (generation !== range.generation || nominalMs > range.throughMs) continue;
     recorded.delete(key);
-    if (nominalMs > range.afterMs) context.observe(observed.tickUnknown(taskId, generation, nominalMs));
+    if (nominalMs > range.afterMs) observe(context, { type: 'tick-unknown', taskId, generation, nominalMs });
   }
 }
 
@@ -354,10 +361,21 @@ function auditNow(context: AuditorContext, state: AuditorState): void {
     if (tick.isReported) continue;
     tick.isReported = true;
     auditAgain(state, tick.taskId);
-    context.observe(observed.tickUnaccounted(tick.taskId, tick.generation, tick.nominalMs));
+    observe(context, {
+      type: 'tick-unaccounted',
+      taskId: tick.taskId,
+      generation: tick.generation,
+      nominalMs: tick.nominalMs,
+    });
   }
   for (const [taskId, { generation, throughMs }] of state.moved) {
-    context.observe(observed.ticksAudited(taskId, generation, throughMs, unaccounted.get(taskId) ?? 0));
+    observe(context, {
+      type: 'ticks-audited',
+      taskId,
+      generation,
+      throughMs,
+      unaccounted: unaccounted.get(taskId) ?? 0,
+    });
   }
   state.moved.clear();
 }

@@ -1,6 +1,5 @@
 import { actor, type Actor } from '../../../runtime/actor/actor.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { observed } from '../../observations.js';
 import { readStore, type Settled } from '../../../protocols/recipes/client/client.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { leaderElection, type Leadership } from '../../election/leadership.js';
@@ -45,8 +44,7 @@ const SCHEDULES_RESYNC = 12;
 
 const election = leaderElection<PlannerState, PlannerContext>({
   key: KEYS.plannerElection,
-  active: observed.plannerActive,
-  inactive: observed.plannerInactive,
+  name: 'planner',
   mirrors: Object.values(MIRRORS),
   timers: ['plan'],
   onElected,

@@ -1,4 +1,4 @@
-import { lostAttemptOf, observed } from '../../observations.js';
+import { lostAttemptOf, observe } from '../../observations.js';
 import { transact, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { workerLost } from '../../model/run/run.js';
 import { claimKey, lastPartOf, openKey } from '../../store/keys.js';
@@ -69,5 +69,6 @@ export function reapSettled(
 ): void {
   state.reaping.delete(lost.executionId);
   state.orphans.delete(lost.executionId);
-  if (doneRevision !== undefined) context.observe(observed.executionReaped(state.leadership.token, doneRevision, lost));
+  if (doneRevision !== undefined)
+    observe(context, { type: 'execution-reaped', token: state.leadership.token, revision: doneRevision, ...lost });
 }

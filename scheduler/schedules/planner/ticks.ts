@@ -3,7 +3,7 @@ import { TRANSACTIONS_MAX, transactTogether } from '../../../protocols/recipes/c
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { assert } from '../../../runtime/assert.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { decodeRun } from '../../store/stored-run.js';
 import { forgetDue, nextDue, setDue, takeDue } from '../../../runtime/collections/timer-heap.js';
 import {
@@ -111,7 +111,7 @@ function planIfDue(context: PlannerContext, state: LeaderState, taskId: string, 
   const entry = entriesOf(state.store, MIRRORS.schedules).get(scheduleKey(taskId));
   const shown = entry === undefined ? undefined : decodeCursor(entry);
   if (shown === undefined) {
-    if (entry !== undefined) context.observe(observed.recordDamaged(entry.key));
+    if (entry !== undefined) observe(context, { type: 'record-damaged', key: entry.key });
     return;
   }
   const planning = planningOf(state, taskId);
@@ -296,7 +296,14 @@ export function planDone(context: PlannerContext, state: LeaderState, plan: Plan
   planning.awaitedRevision = revision;
   planning.written = plan.goesOnFrom && { value: plan.goesOnFrom, revision };
   planning.pausedUntilMs = context.nowMs() + PAUSE_PER_RUN_MS * plan.executionIds.length;
-  context.observe(observed.planCommitted(state.leadership.token, revision, plan.taskId, plan.tickCount, plan.caughtUp));
+  observe(context, {
+    type: 'plan-committed',
+    token: state.leadership.token,
+    revision,
+    taskId: plan.taskId,
+    tickCount: plan.tickCount,
+    caughtUp: plan.caughtUp,
+  });
   checkSoon(context, state, plan.taskId);
 }
 
@@ -313,7 +320,7 @@ export function planLost(
   const planning = planningOf(state, plan.taskId);
   planning.inFlight = false;
   planning.refused++;
-  context.observe(observed.planRefused(state.leadership.token, plan.taskId));
+  observe(context, { type: 'plan-refused', token: state.leadership.token, taskId: plan.taskId });
   const [cursor, last, ...runs] = results.map(foundIn);
   planning.openRunId = last === undefined ? '' : lastPartOf(last.key);
   planning.early = undefined;

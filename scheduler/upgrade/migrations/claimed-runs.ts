@@ -1,5 +1,5 @@
 import { isTerminal, workerLost } from '../../model/run/run.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { listingEnd } from '../../store/end-run.js';
 import { claimKey, KEYS } from '../../store/keys.js';
 import { isAbsent, isUnchanged } from '../../store/operations.js';
@@ -19,7 +19,7 @@ export const claimedRuns: Migration = Object.freeze<Migration>({
   convert(context, entry) {
     if (placeIn(entry) !== undefined) return undefined;
     const run = decodeRun(entry)?.value;
-    if (run === undefined) return void context.observe(observed.recordDamaged(entry.key));
+    if (run === undefined) return void observe(context, { type: 'record-damaged', key: entry.key });
     const isSame = isUnchanged(entry.key, entry.modRevision);
     if (run.state === 'PENDING') return { compare: [isSame], then: putInPlace(run, entry.version, 0), else: [] };
     // There is no cluster time yet, because the clock actor also waits for the migrations.

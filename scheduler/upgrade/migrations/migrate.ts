@@ -10,7 +10,7 @@ import {
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { foundIn, isAbsent, put } from '../../store/operations.js';
 import { consumePage, nextPage, startScan, type Reading } from '../../store/pages.js';
 import { claimedRuns } from './claimed-runs.js';
@@ -69,7 +69,8 @@ export function migrate(context: MigrationContext, state: Migrating): void {
   const scan = (state.scan ??= newScan(migration));
   if (scan.isRefused && !migration.isRequired) return startNext(context, state);
   if (scan.reading !== undefined) return readStore(context, store, nextPage(scan.reading), { kind: 'read-page' });
-  if (scan.converted + scan.left > 0) context.observe(observed.recordsMigrated(migration.name, scan));
+  const { converted, left } = scan;
+  if (converted + left > 0) observe(context, { type: 'records-migrated', migration: migration.name, converted, left });
   if (scan.left > 0) {
     state.scan = null;
     return retryLater(context);

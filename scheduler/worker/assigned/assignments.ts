@@ -7,8 +7,7 @@ import { requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
 import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { withSnoozes } from '../../model/run/snooze.js';
-import { observed, type SchedulerObservation } from '../../observations.js';
+import { attemptClaimed, observe } from '../../observations.js';
 import { startVersion } from '../../rollouts/choice.js';
 import { holdIn, type StoredHold } from '../../store/cancellation-hold.js';
 import { lastPartOf, openKey } from '../../store/keys.js';
@@ -47,11 +46,11 @@ export function applyAssignments(context: RunnerContext, state: RunnerState, cha
 
 function accept(context: RunnerContext, state: RunnerState, key: string, assignment: StoredPlaced): void {
   const { execution: run } = assignment.value;
-  const { executionId, attempt: number, task, claim } = run;
+  const { executionId, task, claim } = run;
   const token = tokenOf(assignment);
   if (state.epochMs === null && claim !== null)
     state.minEpochMs = Math.max(state.minEpochMs, claim.claimedMs - context.nowMs());
-  context.observe(withSnoozes(observed.attemptClaimed(executionId, number, token, claim?.dispatcherToken), run));
+  context.observe(attemptClaimed(run, token));
   const attempt: AssignedAttempt = Object.assign(newAttempt(run, token), { key, assignment });
   state.attempts.set(executionId, attempt);
   state.busySlots = Math.max(state.busySlots, state.attempts.size);
@@ -139,13 +138,7 @@ export function checkpointRead(
   const progress = progressIn(left);
   if (progress !== undefined) attempt.progress = progress;
   const { executionId, attempt: number } = attempt.execution;
-  const confirmed: SchedulerObservation = {
-    type: 'attempt-confirmed',
-    executionId,
-    attempt: number,
-    token: read.token,
-  };
-  context.observe(confirmed);
+  observe(context, { type: 'attempt-confirmed', executionId, attempt: number, token: read.token });
   attempt.input = inputIn(input);
   attempt.stepResult = stepResultIn(step);
   if (attempt.input === undefined && detachedBytesOf(attempt.execution) > 0) {
@@ -244,7 +237,7 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
     else {
       context.cancelWork(attempt.workId);
       const error = leaseNotRenewed(attempt.execution, nowMs - Math.max(checkedMs, attempt.startedMs));
-      context.observe({ ...preempted(attempt, error), isLeaseLost: true });
+      observe(context, { ...preempted(attempt, error), isLeaseLost: true });
       machine.fail(context, state, attempt, { ok: false, error, mayHaveHappened: true, outcome: 'lost' });
     }
   }

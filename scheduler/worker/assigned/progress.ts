@@ -1,7 +1,7 @@
 import type { Compare } from '../../../protocols/coordinator/index.js';
 import type { Outcome, Transaction } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
-import type { SchedulerObservation } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { openKey, progressKey } from '../../store/keys.js';
 import { isUnchanged, put } from '../../store/operations.js';
 import { findAttempt } from '../attempt/state.js';
@@ -36,8 +36,7 @@ export function progressSettled(
   { kind: _kind, ...write }: ProgressContinuation,
   outcome: Outcome,
 ): void {
-  if (outcome.kind === 'done')
-    context.observe({ type: 'progress-stored', ...write, revision: outcome.revision } satisfies SchedulerObservation);
+  if (outcome.kind === 'done') observe(context, { type: 'progress-stored', ...write, revision: outcome.revision });
   const attempt = findAttempt(state, write, 'running');
   if (attempt === undefined) return;
   attempt.isWritingProgress = false;

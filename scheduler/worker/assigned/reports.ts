@@ -4,7 +4,7 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
 import { isTerminal } from '../../model/run/run.js';
 import type { RunRecord, Stored } from '../../model/run/records.js';
-import type { SchedulerObservation } from '../../observations.js';
+import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
 import { lastPartOf } from '../../store/keys.js';
@@ -85,8 +85,7 @@ export function releaseSettled(
 ): void {
   if (outcome.kind === 'failed') return release(context, state, hold, isStillRunning);
   const executionId = lastPartOf(hold.key);
-  if (outcome.kind === 'done')
-    context.observe({ type: 'hold-released', executionId, token: hold.heldToken } satisfies SchedulerObservation);
+  if (outcome.kind === 'done') observe(context, { type: 'hold-released', executionId, token: hold.heldToken });
   const attempt = state.attempts.get(executionId);
   if (attempt?.hold?.revision !== hold.revision || attempt.phase !== 'reporting') return;
   setPhase(state, attempt, 'over');

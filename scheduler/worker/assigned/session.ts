@@ -3,8 +3,8 @@ import type { Compare, Operation } from '../../../protocols/coordinator/index.js
 import { readMirror } from '../../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../../protocols/store/index.js';
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
-import { observed } from '../../observations.js';
 import type { Offer } from '../../model/routing/offer.js';
+import { observe } from '../../observations.js';
 import { shortLeaseKey, workerKey } from '../../store/keys.js';
 import type { Announcement } from '../../model/run/records.js';
 import { dropLease, leaseFor, resumeRenewals, revoke, revokeAll } from '../attempt/leases.js';
@@ -62,7 +62,7 @@ export function announcementSettled(
   settled: Settled,
 ): void {
   if (settled.kind !== 'failed') state.announcedRevision = Math.max(state.announcedRevision, settled.revision);
-  if (settled.kind === 'done') context.observe(observed.workOffered(settled.revision));
+  if (settled.kind === 'done') observe(context, { type: 'work-offered', revision: settled.revision });
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (settled.kind === 'done') confirmRegistration(context, state, leaseId, settled.revision);
   if (state.announcedUnder !== leaseId) return;

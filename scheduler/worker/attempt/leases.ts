@@ -3,7 +3,7 @@ import { askCoordinator, sendToCoordinator } from '../../../protocols/recipes/cl
 import { tagOf } from '../../../protocols/recipes/client/tags.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
-import { observed } from '../../observations.js';
+import { observe } from '../../observations.js';
 import type { SchedulerOptions } from '../../options.js';
 
 export const leaseTimers = messages('worker-lease', { 'lease-due': { ttlMs: t.int } });
@@ -240,7 +240,7 @@ function updateStage(context: LeaseContext, lease: WorkerLease): void {
   const stage = leaseStage(context.nowMs(), lease.confirmedMs, lease.ttlMs);
   if (stage === lease.stage) return;
   lease.stage = stage;
-  context.observe(observed.leaseStage(lease.leaseId, stage));
+  observe(context, { type: 'worker-lease', leaseId: lease.leaseId, stage });
 }
 
 function loseLease(state: HoldsLeases, lease: WorkerLease): string {

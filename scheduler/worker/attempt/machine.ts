@@ -19,7 +19,7 @@ import {
   type AttemptResult,
 } from '../../model/executors/work.js';
 import { storedValue, type ValueTypes } from '../../model/values/value-types.js';
-import { lostAttemptOf, observed, type SchedulerObservation } from '../../observations.js';
+import { lostAttemptOf, observe, type SchedulerObservation } from '../../observations.js';
 import { reportOutcome } from '../../rollouts/choice.js';
 import { isStorable, withProgress } from '../../store/progress.js';
 import {
@@ -69,8 +69,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     setPhase(state, attempt, 'running');
     if (progress !== undefined) {
       const from = { fromAttempt: progress.attempt, sequence: progress.sequence };
-      const resumed: SchedulerObservation = { type: 'attempt-resumed', executionId, attempt: number, token, ...from };
-      context.observe(resumed);
+      observe(context, { type: 'attempt-resumed', executionId, attempt: number, token, ...from });
     }
     const tag = workTag.make({ executionId, token });
     attempt.startedMs = context.nowMs();
@@ -79,7 +78,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const input = workInput(run, token, startedMs, details);
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
-    context.observe(observed.attemptStarted(executionId, number, token));
+    observe(context, { type: 'attempt-started', executionId, attempt: number, token });
   }
 
   /** Signals the handler to stop. The attempt keeps its slot until the handler stops or the grace period expires. */
@@ -182,7 +181,13 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const stored = outcome.kind === 'lost' ? this.source.findRun(outcome.results) : undefined;
     if (outcome.kind === 'done') context.observe(reportStored(after, id.token, outcome.revision));
     else if (stored && isSameEnd(stored.value, after)) context.observe(reportStored(after, id.token, stored.revision));
-    else context.observe(observed.reportRefused(id.executionId, execution.attempt, id.token));
+    else
+      observe(context, {
+        type: 'report-refused',
+        executionId: id.executionId,
+        attempt: execution.attempt,
+        token: id.token,
+      });
     setPhase(state, attempt, 'over');
     return attempt;
   }
@@ -196,6 +201,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   }
 }
 
+type Preempted = Extract<SchedulerObservation, { type: 'attempt-preempted' }>;
 type AttemptContext = Pick<Context, 'nowMs' | 'wallMs' | 'observe' | 'cancelWork'>;
 
 /** Ends an attempt that no longer owns its run. A running handler is cancelled, and no result is stored. */
@@ -204,8 +210,8 @@ export function abandon(context: AttemptContext, state: BaseWorkerState, attempt
   setPhase(state, attempt, 'over');
 }
 
-export function preempted({ execution, token }: Attempt, reason: string): ReturnType<typeof observed.attemptPreempted> {
-  return observed.attemptPreempted(execution.executionId, execution.attempt, token, reason);
+export function preempted({ execution, token }: Attempt, reason: string): Preempted {
+  return { type: 'attempt-preempted', executionId: execution.executionId, attempt: execution.attempt, token, reason };
 }
 
 /** Keeps the attempt's latest progress in memory, to be stored with the next progress write or the result. */
@@ -280,5 +286,5 @@ function reportStored(after: RunRecord, token: number, revision: number): Schedu
   if (isSnoozing(after)) return { type: 'attempt-snoozed', executionId, attempt: attempt + 1, token, revision };
   const outcome = lastOutcome(after);
   const report = { executionId, attempt, token, revision, outcome, state };
-  return observed.attemptReported(outcome === 'lost' ? { ...report, ...lostAttemptOf(after) } : report);
+  return { type: 'attempt-reported', ...(outcome === 'lost' ? { ...report, ...lostAttemptOf(after) } : report) };
 }

@@ -4,8 +4,7 @@ import { plainEqual } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { claimed, withoutDetails } from '../../model/run/run.js';
 import type { RunRecord, Stored } from '../../model/run/records.js';
-import { withSnoozes } from '../../model/run/snooze.js';
-import { observed } from '../../observations.js';
+import { attemptClaimed } from '../../observations.js';
 import { doneKey, openKey } from '../../store/keys.js';
 import { claimRun, endAttempt, forgetOpen, foundIn, isAbsent } from '../../store/operations.js';
 import { runIn } from '../../store/stored-run.js';
@@ -67,7 +66,7 @@ function addAttempt(state: WorkerState, run: RunRecord, { leaseId, ttlMs }: Work
 function startClaimed(context: WorkerContext, state: WorkerState, attempt: ClaimedAttempt, token: number): void {
   const { execution: run, ttlMs, leaseId } = attempt;
   attempt.token = token;
-  context.observe(withSnoozes(observed.attemptClaimed(run.executionId, run.attempt, token), run));
+  context.observe(attemptClaimed(run, token));
   if (isLeaseAlive(context, state, ttlMs, leaseId)) machine.start(context, state, attempt);
   else preempt(context, state, attempt, 'the lease ended while the claim was in flight');
 }
