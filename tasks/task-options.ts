@@ -281,7 +281,6 @@ export function retryOver(inherited: Retry, own: Partial<Retry> = {}): Retry {
   return { ...inherited, maxMs: Math.max(inherited.maxMs, own.initialMs ?? 0), ...own };
 }
 
-/** Builds the definition of a task that calls the function `handler`. */
 export function definitionOf(
   id: string,
   handler: string,

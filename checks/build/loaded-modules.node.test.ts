@@ -95,5 +95,7 @@ it('orrery/coordinator loads nothing of a real node, so that actors can import i
     loadedBy(...script(`import ${JSON.stringify(join(root, 'dist', entry))};`)).urls;
   const pure = new Set(importsOf('protocols/recipes/index.js'));
   const added = importsOf('protocols/node/coordinator/index.js').filter((url) => !pure.has(url));
-  expect(added.filter((url) => /^node:|runtime.node/.test(url))).toEqual([expect.stringMatching(/request-error.js$/)]);
+  const ofRequests = /runtime.node.(request-error.js$|requests.)/;
+  expect(added.filter((url) => ofRequests.test(url))).not.toEqual([]);
+  expect(added.filter((url) => /^node:|runtime.node/.test(url) && !ofRequests.test(url))).toEqual([]);
 });

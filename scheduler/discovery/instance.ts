@@ -36,7 +36,6 @@ export function instancesIn(entries: Iterable<KeyValue>): readonly ServiceInstan
     .map(({ registration, health, reason }) => ({ ...registration, health, reason }));
 }
 
-/** Returns the URL of the health check, or undefined if there is none. */
 export function checkedUrl({ url, check }: Registration): string | undefined {
   return check && url + check.path;
 }

@@ -1,6 +1,5 @@
 export { validateInput } from '../definitions/validate/validate-definition.js';
-export { runIdOfScope, scopeOf, stableScope } from '../model/durable/durable-run.js';
-export { childRunId } from '../model/durable/child-ids.js';
+export { childRunId, runIdOfScope, scopeOf, stableScope } from '../model/durable/durable-run.js';
 export { DURABLE_LIMITS } from '../model/durable/limits.js';
 export type {
   DurableEnd,

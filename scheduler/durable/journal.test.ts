@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import { MAIL } from '../api-actor/member.fixture.js';
-import { childRunId } from '../model/durable/child-ids.js';
-import { scopeOf, waitOf } from '../model/durable/durable-run.js';
+import { childRunId, scopeOf, waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import { KEYS } from '../store/keys.js';
 import { randomStream } from '../../runtime/random.js';

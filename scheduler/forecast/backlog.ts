@@ -69,7 +69,6 @@ export class Backlog {
     this.#waiting.set(run.executionId, { execution: run, queue, sinceMs: this.nowMs, heldBeforeMs: queue.heldMs });
   }
 
-  /** Returns undefined if the run was not waiting. */
   remove(runId: string): Wait | undefined {
     const waiting = this.#waiting.get(runId);
     if (waiting === undefined) return undefined;

@@ -113,14 +113,14 @@ export {
   runIdOfSubmission,
   hasReusableKey,
 } from './task.js';
-export { stepRetryId } from './durable/child-ids.js';
-export { waitOf } from './durable/durable-run.js';
+export { stepRetryId, waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export {
   bytesOfValue,
   expandedRun,
   expandedValue,
   formOf,
+  functionCall,
   opaqueValue,
   ownTypesOf,
   parsedText,
@@ -128,14 +128,14 @@ export {
   withInput,
   type Measure,
 } from './values/opaque.js';
-export { functionCall } from './values/function-call.js';
-export { findNotKept, whyNotKept } from './values/not-kept.js';
 export {
+  ABSENT_INPUT,
+  findNotKept,
   hasBytes,
   jsonLength,
-  ABSENT_INPUT,
   storedValue,
   typesAt,
+  whyNotKept,
   type StoredValue,
   type TypedResult,
   type ValueTypes,

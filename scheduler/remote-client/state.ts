@@ -28,7 +28,6 @@ export type RemoteWorkerEvent =
 export interface RemoteWorkerPort {
   /** Monotonic time in milliseconds. */
   nowMs(): number;
-  /** A random number in [0, 1). */
   random(): number;
   /** Sends a request to the address with this index. Pass the response, or a refusal, to `receiveResponse`. */
   send(requestId: number, address: number, request: WorkerRequest): void;
@@ -77,7 +76,6 @@ export interface PendingRequest {
   readonly workIds: readonly number[];
   /** For a report: the number of results and progress values. */
   readonly items: number;
-  /** For a `call`: its calls. */
   readonly calls?: readonly JournalCall[];
 }
 

@@ -92,7 +92,6 @@ export function batchOf(submissions: readonly Submit[]): SubmitMany {
   return { type: 'submit-many', task: shared, keepsSchedule, runs };
 }
 
-/** The submissions that a batch stands for. */
 export function submissionsIn({ task, keepsSchedule, runs }: SubmitMany): readonly Submit[] {
   const hasKeys = (task.fairnessKey ?? task.orderKey) !== undefined || task.dedupeKey !== '';
   return runs.map((run) => {

@@ -56,7 +56,6 @@ export function reject(context: Responder, caller: Caller, reason: string): void
   respond(context, caller, { type: 'rejected', submissionId: '', reason });
 }
 
-/** Rejects a submission and emits `task-rejected`. */
 export function rejectSubmission(
   context: Responder,
   caller: Submitter,

@@ -3,11 +3,11 @@ import { combineMessages, messages, t, type MessageOf } from '../../runtime/sche
 import { compareType, coordinatorAnswers, type Compare, type Operation } from '../../protocols/coordinator/index.js';
 import { storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import type { SchedulerOptions } from '../options.js';
+import type { PrunedRuns } from '../store/ended-runs.js';
 import type { Reminder } from './reminder.js';
 import { writtenMsOf, type RevisionAges } from './revision-ages.js';
 import type { Reading } from '../store/pages.js';
 import type { AgeSample } from './age-sample.js';
-import type { PrunedRuns } from '../store/pruned-runs.js';
 import { revisionUpdates, timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { FinishedRuns } from './finished-runs.js';
 import type { Removal } from './selection.js';
@@ -131,7 +131,6 @@ export interface Pass {
   hasFailed: boolean;
 }
 
-/** The state of `trim.ts`. */
 export interface Trim {
   /** The planner's leadership condition, or null if this node is not known to lead. */
   guard: Compare | null;

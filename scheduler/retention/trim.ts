@@ -17,7 +17,7 @@ import {
 import { assert } from '../../runtime/assert.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { observe } from '../observations.js';
-import { endedRunsIn } from '../store/ended-runs.js';
+import { endedRunsIn, prunedRunsIn } from '../store/ended-runs.js';
 import { doneKey, finishedMsOf, KEYS } from '../store/keys.js';
 import { foundIn, put } from '../store/operations.js';
 import { applyChange, noFinishedRuns } from './finished-runs.js';
@@ -36,7 +36,6 @@ import {
   type TrimContinuation,
 } from './state.js';
 import { plainEqual } from '../../protocols/store/index.js';
-import { prunedRunsIn } from '../store/pruned-runs.js';
 import { LEVELS } from '../capacity/gate.js';
 import { FOR_RUNS } from './requests.js';
 

@@ -48,7 +48,6 @@ export function updateRollout(before: Stored<RolloutRecord>, after: RolloutRecor
 
 export type StatusUpdate = { readonly before: RolloutStatus; readonly after: RolloutStatus };
 
-/** Returns the observations to emit for a record that was updated at `revision`. */
 export function observationsOf({ before, after }: StatusUpdate, revision: number): readonly RolloutObservation[] {
   const observations: RolloutObservation[] = [];
   const wereRolledBack = rolledBackIn(before);

@@ -1,8 +1,9 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { Merging, Transaction } from '../../protocols/recipes/client/client.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
+import { t, type Infer } from '../../runtime/schema/schema.js';
 import { isTerminal } from '../model/run/run.js';
-import type { RunRecord } from '../model/run/records.js';
+import { decode, type RunRecord } from '../model/run/records.js';
 import { bytesOfValue } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import { endedKey, KEYS } from './keys.js';
@@ -83,4 +84,15 @@ export function endedRunsIn({ value }: KeyValue): readonly EndedRun[] {
     hasDetachedInput: input !== '',
     isForUndo: undo !== '',
   }));
+}
+
+/**
+ * The highest revision and the latest end time among the finished runs that retention has deleted. An archive whose
+ * cursor is behind this record may have missed runs.
+ */
+const prunedRunsType = t.object({ revision: t.int, endedMs: t.int });
+export type PrunedRuns = Infer<typeof prunedRunsType>;
+
+export function prunedRunsIn(entry: KeyValue | undefined): PrunedRuns | undefined {
+  return entry && decode(prunedRunsType, entry)?.value;
 }

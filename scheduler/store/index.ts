@@ -1,4 +1,5 @@
 export { holdIn } from './cancellation-hold.js';
+export { prunedRunsIn, type PrunedRuns } from './ended-runs.js';
 export { expiringKeyIn } from './expiring-key.js';
 export {
   doneKey,
@@ -17,7 +18,6 @@ export {
 export { foundIn, isUnchanged, put } from './operations.js';
 export { awaitsOrderKey, orderQueueOf } from './order-keys.js';
 export { consumePage, nextPage, startScan, withoutPages } from './pages.js';
-export { prunedRunsIn, type PrunedRuns } from './pruned-runs.js';
 export { pauseNamesOf } from './paused-tasks.js';
 export { decodePlaced, placeIn, POSITIONS, revisionOfToken, tokenOf } from './places.js';
 export { isPaused, pausedInBackup, NEVER_MS, nextTickOf } from './schedule.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAIL, Member } from '../api-actor/member.fixture.js';
-import { functionCall } from '../model/values/function-call.js';
+import { functionCall } from '../model/values/opaque.js';
 import { inputKey, KEYS } from './keys.js';
 
 const input = { text: 'needle'.padEnd(20_000, 'x') };

@@ -66,7 +66,6 @@ export function inputIn(entry: Pick<KeyValue, 'value'> | undefined): StoredValue
   return storedType.check(value, 'input') === undefined ? (value as StoredValue) : undefined;
 }
 
-/** Finds the result of `readInput` among the results of a request. */
 export function inputAmong(results: readonly OperationResult[]): StoredValue | undefined {
   return inputIn(results.map(foundIn).find((entry) => entry?.key.startsWith(KEYS.inputs)));
 }

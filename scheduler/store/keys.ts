@@ -27,7 +27,7 @@ export const KEYS = Object.freeze({
   loans: 'scheduler-loans/',
   /** The ids of the runs that others wait for, because they have spent the reserve. Only status reads it. */
   reserveHolders: 'scheduler-reserve',
-  /** How far retention has deleted finished runs. See `pruned-runs.ts`. */
+  /** How far retention has deleted finished runs. See `PrunedRuns`. */
   pruned: 'scheduler-pruned',
   claims: 'scheduler/claims/',
   /** Waiting runs, ordered by due time. */
@@ -48,11 +48,9 @@ export const KEYS = Object.freeze({
   rates: 'scheduler/rates/',
   /** A last start that counts for every rate limit. See `upgrade/migrations/rate-baseline.ts`. */
   rateBaseline: 'scheduler/rates/-',
-  /** The names of the tasks that are paused. */
   pausedTasks: 'scheduler/paused/',
   /** The statistics of each rollout's versions. */
   rollouts: 'scheduler/rollouts/',
-  /** The rolled-back versions of each rollout. */
   rolledBack: 'scheduler/rolled-back/',
   /** Dedupe keys that expire, and the duplicate submissions that matched them. */
   expiringKeys: 'scheduler/dedupe/',
@@ -60,7 +58,6 @@ export const KEYS = Object.freeze({
   outboxes: 'scheduler/outboxes/',
   /** Service instances. Each key is attached to its own lease. */
   services: 'scheduler/services/',
-  /** The quota of each namespace. */
   quotas: 'scheduler/quotas/',
   /** One key per namespace, written whenever runs are admitted under its quota. */
   admissions: 'scheduler/admissions/',
@@ -89,7 +86,6 @@ export const KEYS = Object.freeze({
   clocks: 'scheduler/clocks/',
   /** Cluster-wide keys that do not belong to the scheduler. */
   cluster: 'cluster/',
-  /** The cluster version. */
   clusterVersion: CLUSTER_VERSION_KEY,
   /** The newest version that each member supports. */
   understoodVersions: 'cluster/understands/',
@@ -193,7 +189,6 @@ export function endedKey(finishedMs: number, runId: string): string {
   return `${KEYS.ended}${inKey(finishedMs)}/${runId}`;
 }
 
-/** The end time in a key built by `endedKey`. */
 export function finishedMsOf(key: string): number {
   return Number(key.slice(KEYS.ended.length, KEYS.ended.length + TIME_DIGITS));
 }
@@ -253,7 +248,6 @@ export function queuedKey(queue: string, notBeforeMs: number, runId: string): st
   return `${queue}${inKey(notBeforeMs)}/${runId}`;
 }
 
-/** The queue prefix of a key built by `queuedKey`. */
 export function queueOf(key: string): string {
   return key.slice(0, key.lastIndexOf('/') - TIME_DIGITS);
 }
@@ -263,7 +257,6 @@ export function endOfQueue(queue: string): string {
   return `${queue}~`;
 }
 
-/** The due time in the key of a waiting run. */
 export function dueMsOf(key: string): number {
   const end = key.lastIndexOf('/');
   return Number(key.slice(end - TIME_DIGITS, end));
@@ -293,7 +286,6 @@ export function isQueueOfRetries(queue: string): boolean {
   return queue.includes(RETRIES);
 }
 
-/** The worker in the key of an assigned run. */
 export function workerOfKey(key: string): string {
   return key.slice(KEYS.work.length, key.lastIndexOf('/'));
 }

@@ -120,7 +120,6 @@ function replaceOpen(after: RunRecord): readonly Operation[] {
   return [{ kind: 'delete', key: openKey(executionId) }, release, put(doneKey(executionId), after), ...notify];
 }
 
-/** The entry that a `get` returned, if any. */
 export function foundIn(result: OperationResult): KeyValue | undefined {
   return result.kind === 'get' && result.found !== null ? result.found : undefined;
 }

@@ -12,12 +12,10 @@ import { isAbsent, put } from './operations.js';
  * lost worker cannot let a later run start. The store checks every step, and no clock or cache can break the order.
  */
 
-/** The queue of a task's order key, or undefined if it has none. */
 export function orderQueueOf({ id, orderKey }: TaskDefinition): string | undefined {
   return orderKey === undefined ? undefined : orderQueuePrefix(namespaceOf(id), orderKey);
 }
 
-/** Whether a run is still in the queue of its order key. */
 export function awaitsOrderKey({ task, holdsOrderKey }: RunRecord): boolean {
   return task.orderKey !== undefined && holdsOrderKey !== true;
 }

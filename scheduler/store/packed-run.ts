@@ -2,9 +2,8 @@ import { packedText, plainEqual } from '../../protocols/store/index.js';
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
 import type { Attempt, RunRecord } from '../model/run/records.js';
-import { functionCall } from '../model/values/function-call.js';
 import { storedValue } from '../model/values/value-types.js';
-import { formOf, inputOf } from '../model/values/opaque.js';
+import { formOf, functionCall, inputOf } from '../model/values/opaque.js';
 
 /*
  * Packs a run into a short JSON array. The array omits field names, common values and the id (which is in the key).

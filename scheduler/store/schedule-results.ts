@@ -38,7 +38,6 @@ export function deleteResults(taskId: string, states: readonly RunState[] = RESU
   return states.map((state) => ({ kind: 'delete', key: resultKey(state, taskId) }));
 }
 
-/** Decodes a schedule's results from entries of the store, given by key. */
 export function scheduleResultsIn(entries: ReadonlyMap<string, KeyValue>, taskId: string): ScheduleResults {
   const found = RESULT_STATES.map((state) => entries.get(resultKey(state, taskId)));
   const [success, failure, cancellation] = found.map((entry) => entry && decode(scheduleResultType, entry)?.value);

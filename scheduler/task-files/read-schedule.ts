@@ -47,7 +47,6 @@ export function readSchedule(context: ScheduleContext, schedule: Field): Schedul
   return { kind: 'delay', ...reader.scalars(FIELDS.delay, fields) };
 }
 
-/** Applies a task's `enabled` field to its schedule. */
 export function withEnabled(reader: FieldReader, enabled: Field | undefined, schedule: Schedule): Schedule {
   if (enabled === undefined || reader.boolean(enabled) !== false) return schedule;
   if (schedule.kind === 'cron') return { ...schedule, rules: { ...schedule.rules, isDisabled: true } };

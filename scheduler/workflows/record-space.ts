@@ -3,10 +3,9 @@ import { isPlain } from '../../runtime/schema/data.js';
 import { hasChildren, stepsIn } from '../model/workflow/sub-workflows.js';
 import { stepRunId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
-import { whyNotKept } from '../model/values/not-kept.js';
 import { shortened, type ElementRun, type StepRun } from '../model/workflow/steps.js';
 import { branchesOf, mapBranches } from '../model/workflow/tree.js';
-import type { TypedResult } from '../model/values/value-types.js';
+import { whyNotKept, type TypedResult } from '../model/values/value-types.js';
 
 /*
  * A workflow run and all its steps are stored in one record, and the store rejects records over one megabyte. A run

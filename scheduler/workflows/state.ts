@@ -107,7 +107,6 @@ export const MIRRORS = Object.freeze({ due: 'due', runs: 'runs', events: 'news' 
 /** The name of the conductor's watch cache of workers, which exists only while a broadcast is in progress. */
 export const WORKERS_MIRROR = 'workers';
 
-/** The state of the conductor that is currently the leader. */
 export type LeaderState = ConductorState & { leadership: Leadership };
 
 export function isReady(state: ConductorState): state is LeaderState {

@@ -1,6 +1,6 @@
 import { findNotPlain, isPlain, type Plain, type PlainObject } from '../../runtime/schema/data.js';
 import { parseKeepingDigits } from '../../runtime/parsing/decimal.js';
-import { whyNotKept } from '../model/values/not-kept.js';
+import { whyNotKept } from '../model/values/value-types.js';
 
 /**
  * A step's result as data. For a command or an HTTP request, `text` is the output, and `value` is the output parsed as

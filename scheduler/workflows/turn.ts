@@ -99,7 +99,6 @@ export function runOfStep(scope: Scope, definition: Step, nowMs: number): RunRec
   };
 }
 
-/** Creates the run of a step or a compensation. */
 export function runOf(
   { run, id, outcomes, route, element, elementTypes, shard }: Scope,
   work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs' | 'simulate'>,

@@ -5,7 +5,6 @@ import { tunableCount } from '../../runtime/node/requests/tunable.js';
 const PAGE_RUNS = tunableCount(1_000);
 const PAGE_BYTES = 1_000_000;
 
-/** Reads all runs and logs in pages, for a backup. */
 export async function* exportArchive(call: Call): AsyncGenerator<ArchiveRecord> {
   for (let query: SearchQuery | undefined = { limit: PAGE_RUNS }; query !== undefined;) {
     const { runs, next }: Awaited<ReturnType<typeof call<'readRuns'>>> = await call('readRuns', query, PAGE_BYTES);

@@ -16,7 +16,6 @@ export function withGap(gaps: readonly Gap[], added: Gap): readonly Gap[] {
   return joined;
 }
 
-/** The parts of the gaps that are outside all `ranges`. */
 export function gapsOutside(gaps: readonly Gap[], ranges: readonly TimeRange[]): readonly Gap[] {
   return ranges.reduce(
     (left, { fromMs, toMs }) =>

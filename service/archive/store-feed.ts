@@ -41,7 +41,6 @@ export interface Feed {
   get(keys: readonly string[]): Promise<readonly Plain[]>;
   /** Undefined if retention has not recorded any deletion. */
   pruned(): Promise<PrunedRuns | undefined>;
-  /** The store's current revision. */
   revision(): Promise<number>;
   /** The revision at which the newest run in the store ended. 0 if there is none, or the store cannot sort. */
   newestRevision(): Promise<number>;

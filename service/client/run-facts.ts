@@ -1,4 +1,11 @@
-import { isTerminal, type RunRecord } from '../../scheduler/model/index.js';
+import {
+  isTerminal,
+  mapBranches,
+  notStarted,
+  stepsIn,
+  type RunRecord,
+  type StepRun,
+} from '../../scheduler/model/index.js';
 
 /** Only this many characters at the start of an error can be searched. */
 const ERROR_LENGTH = 2_000;
@@ -14,4 +21,17 @@ export function durationOf({ state, history }: RunRecord): number | null {
   const last = history.at(-1);
   // The two times may come from different clocks.
   return last === undefined || !isTerminal(state) ? null : Math.max(0, last.endedMs - last.startedMs);
+}
+
+/**
+ * The steps of a workflow run, for display. In a finished run, `RUNNING` is shown as `CANCELLED`, and `PENDING` as
+ * `UNREACHED`.
+ */
+export function stepsOf({ executionId, task, state, steps }: RunRecord): readonly StepRun[] {
+  const known = steps ?? stepsIn(task).map(({ id }) => notStarted(id));
+  if (!isTerminal(state)) return known;
+  return mapBranches(executionId, known, (step) => {
+    if (step.state === 'RUNNING') return { ...step, state: 'CANCELLED', reason: 'its run has ended' };
+    return step.state === 'PENDING' ? { ...step, state: 'UNREACHED', reason: 'its run has ended' } : step;
+  });
 }

@@ -15,7 +15,6 @@ import { searchedError } from './run-facts.js';
 /** The response to a list request. */
 export type Listed = WithGaps<Extract<SchedulerAnswer, { type: 'listed' }>>;
 
-/** Reads a list from the store. */
 type ListStore = (query: ListQuery) => Promise<Listed>;
 
 /** A search that has not filled its page after this long returns the runs that it has found, and a cursor. */

@@ -8,8 +8,7 @@ import {
 import { isTerminal, stepRetryId, storedValue, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
-import { inAppends } from '../journal/appends.js';
-import { canRunAgain, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
+import { canRunAgain, inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
 import { retriedJournal } from '../journal/retried-journal.js';
 import { inputChanges, inputRecord } from '../journal/value-hash.js';
 import { mapInBatches } from './map-in-batches.js';

@@ -21,7 +21,7 @@ import { EnvironmentSettings } from './environment.js';
 import { httpServerSchema } from './http-config.js';
 import { MEMBERS_FILE, membersOf } from './topology.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
-import { DEFAULT_ABORT_GRACE_MS } from './executor-defaults.js';
+import { DEFAULT_ABORT_GRACE_MS } from './defaults.js';
 import { OLDEST_VERSION } from '../../scheduler/model/index.js';
 
 const MAX_CONFIG_BYTES = 256 * 1024;

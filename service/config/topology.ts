@@ -12,7 +12,6 @@ interface Topology {
 /** The file in a Raft member's data directory that records the founding members and the last known members. */
 export const MEMBERS_FILE = 'members.json';
 
-/** The prefix of all the cluster's keys in etcd. */
 export function etcdPrefixOf({ etcd, cluster }: Topology): string {
   return etcd?.prefix ?? `orrery/${cluster}/`;
 }

@@ -73,7 +73,6 @@ export class RunResults {
     return this.#listeners.size > 0;
   }
 
-  /** Whether an awaited run is still to be read. */
   get isReading(): boolean {
     return this.#reads + this.#unread.size > 0;
   }

@@ -5,7 +5,7 @@ import { exampleRun } from '../../scheduler/single-node.fixture.js';
 import { workInput } from '../../scheduler/model/executors/work.js';
 import { FunctionExecutor, type FunctionContext, type TaskFunction } from './function/function-executor.js';
 import { lineOf, ProgressLines } from './shell/progress-lines.js';
-import { DEFAULT_ABORT_GRACE_MS } from '../config/executor-defaults.js';
+import { DEFAULT_ABORT_GRACE_MS } from '../config/defaults.js';
 import { SupervisedAttempt } from './supervised-attempt.js';
 
 beforeEach(() => void vi.useFakeTimers());

@@ -11,7 +11,7 @@ import {
 import { leaveUserCode } from '../process/user-code.js';
 import { AttemptTimer, type StallTotal } from './attempt-timer.js';
 import { overdueReason, type Executor, type RunningWork } from './executor.js';
-import { DEFAULT_ABORT_GRACE_MS } from '../config/executor-defaults.js';
+import { DEFAULT_ABORT_GRACE_MS } from '../config/defaults.js';
 import type { LogStream } from '../run-logs/lines.js';
 import type { AttemptLog, LogBuffer } from '../run-logs/log-buffer.js';
 import type { AttemptOutput } from './run-logger.js';

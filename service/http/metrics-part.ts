@@ -1,14 +1,19 @@
+import { DEFAULT_MAX_METRIC_TASKS } from '../config/defaults.js';
 import { plainText, type Route } from './route.js';
 import type { NodePart } from '../lifecycle/node-part.js';
-import { archiveMetrics } from '../metrics/archive-metrics.js';
-import { certificateMetrics, diskMetrics, nodeMetrics, type CertificateInUse } from '../metrics/node-metrics.js';
+import {
+  archiveMetrics,
+  certificateMetrics,
+  diskMetrics,
+  nodeMetrics,
+  type CertificateInUse,
+} from '../metrics/node-metrics.js';
 import { loadPrometheus, ScrapedMetrics } from '../metrics/scraped-metrics.js';
 import { raftMetrics } from '../metrics/raft-metrics.js';
 import { schedulerMetrics } from '../metrics/scheduler-metrics.js';
 import { resultMetrics, type ResultSources } from '../metrics/result-metrics.js';
 import { archiveOf } from '../client/node-archive.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
-import { DEFAULT_MAX_METRIC_TASKS } from '../config/http-defaults.js';
 import { allSchedules } from '../definitions/declared-schedules.js';
 
 /** Collects Prometheus metrics and serves them at /metrics. The route returns 501 if prom-client is missing. */

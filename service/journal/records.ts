@@ -1,4 +1,6 @@
 import type { Plain } from '../../runtime/schema/data.js';
+import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { jsonLength } from '../../scheduler/model/index.js';
 
 /** `signal` is a `waitFor`, and `undo` is the compensation of the step or call with the same id. */
 export type StepKind = 'step' | 'sleep' | 'signal' | 'call' | 'undo';
@@ -168,7 +170,6 @@ export function stepIdOf(name: string, count: number): string {
   return count === 1 ? escaped : `${escaped}#${count}`;
 }
 
-/** The inverse of `stepIdOf`. */
 export function nameOfStep(id: string): string {
   return id.replace(/#(#|\d+$)/g, (match) => (match === '##' ? '#' : ''));
 }
@@ -189,4 +190,20 @@ const KIND_NAMES: Readonly<Record<StepKind, string>> = {
 /** Names a step in a message, as in `sleep "cool-off"`. */
 export function labelOf({ kind, step }: { readonly kind: StepKind; readonly step: string }): string {
   return `${KIND_NAMES[kind]} ${JSON.stringify(step)}`;
+}
+
+/** Splits records into lists that each fit into one append. */
+export function inAppends(records: readonly JournalRecord[]): JournalRecord[][] {
+  const appends: JournalRecord[][] = [];
+  let lengthLeft = 0;
+  for (const record of records) {
+    const length = jsonLength(record) + 1;
+    if (length > lengthLeft) {
+      appends.push([]);
+      lengthLeft = DURABLE_LIMITS.appendLength - 1;
+    }
+    appends.at(-1)!.push(record);
+    lengthLeft -= length;
+  }
+  return appends;
 }

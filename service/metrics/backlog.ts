@@ -1,8 +1,8 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { wallClockMs } from '../../runtime/node/real-time.js';
-import { dueMsOf, endOfQueue, keys, queueOf, WAITING_PLACES } from '../../scheduler/store/index.js';
-import { countIn, readCoordinator } from '../client/node-queries.js';
+import { dueMsOf, endOfQueue, keys, KEYS, queueOf, WAITING_PLACES } from '../../scheduler/store/index.js';
+import { countIn, countKeys, readCoordinator } from '../client/node-queries.js';
 
 const PAGE_KEYS = 250;
 /** With more queues than fit in this many pages, all runs in the remaining queues count as due. */
@@ -40,4 +40,19 @@ export async function readBacklog(node: RunningNode, nowMs = wallClockMs()): Pro
     }
   }
   return { due, oldestDueMs: oldestMs === Infinity ? undefined : oldestMs };
+}
+
+type QueueLengths = {
+  /** Runs that are delayed or waiting for a worker. */
+  readonly waiting: number;
+  /** Runs that are assigned to a worker. */
+  readonly given: number;
+};
+
+/** Counts the cluster's unfinished runs. Undefined if the coordinator does not respond or does not support counting. */
+export async function readQueueLengths(node: RunningNode): Promise<QueueLengths | undefined> {
+  const counts = [countKeys(KEYS.due), countKeys(KEYS.queued), countKeys(KEYS.work)];
+  const [due, queued, given] = (await readCoordinator(node, counts)).map(countIn);
+  const isWhole = due !== undefined && queued !== undefined && given !== undefined;
+  return isWhole ? { waiting: due + queued, given } : undefined;
 }

@@ -1,11 +1,13 @@
 import { diskSpaceOf } from '../../runtime/node/directory/space.js';
 import type { RunningNode } from '../../runtime/node/index.js';
+import type { NodeArchive } from '../client/node-archive.js';
 import { askActor, readOpenBreakers } from '../client/node-queries.js';
+import { settledWithin } from '../client/settled-within.js';
+import { readQueueLengths } from './backlog.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
 import { readBacklogAgeMs } from '../status/backlog.js';
 import { gossipCapacity, readCapacity } from '../status/capacity.js';
 import { readRemoteWorkers, slotsOf, type RemoteWorker } from '../status/remote-workers.js';
-import { readQueueLengths } from './queue-lengths.js';
 import type { CertificateFiles } from '../certificates/certificate-files.js';
 import { RUNNER_ACTOR, type RunnerAnswer } from '../../scheduler/model/index.js';
 
@@ -125,5 +127,22 @@ function runnerMetrics(metrics: ScrapedMetrics, node: RunningNode): void {
     'orrery_watch_delay_seconds_total',
     'Total time from when attempts were assigned until this worker saw them through its watch.',
     figure(({ delays }) => delays.sinceGivenMs / 1000),
+  );
+}
+
+const READ_TIMEOUT_MS = 2_000;
+
+export function archiveMetrics(metrics: ScrapedMetrics, archive: NodeArchive | undefined): void {
+  if (archive === undefined) return;
+  metrics.gauge('orrery_archive_stalled', '1 while finished runs or logs cannot be written to the archive.', () =>
+    Number(archive.stall !== undefined),
+  );
+  metrics.gauge(
+    'orrery_archive_last_gap_timestamp_seconds',
+    'The end of the newest gap in the archive, or 0.',
+    async () => {
+      const gaps = await settledWithin(archive.gaps(), READ_TIMEOUT_MS);
+      return gaps && (gaps.at(-1)?.toMs ?? 0) / 1000;
+    },
   );
 }

@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { SchedulerObservation } from '../../scheduler/index.js';
-import { DEFAULT_MAX_METRIC_TASKS } from '../config/http-defaults.js';
+import { DEFAULT_MAX_METRIC_TASKS } from '../config/defaults.js';
 import { AttemptMetrics } from './attempt-metrics.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
 import { TaskMetrics } from './task-metrics.js';

@@ -18,7 +18,6 @@ import { coordinationOf, loadCoordinator, memberPart, storePart } from './coordi
 import { fakeTimersPart, refusedWritesPart } from './warning-parts.js';
 import { DiskProblems } from '../membership/disk-problems.js';
 import { sayFarewell } from '../lifecycle/shutdown.js';
-import { logEvent } from './log-event.js';
 import type { Log } from '../log/log.js';
 import { Membership } from '../membership/membership.js';
 import { capacityWarningsPart } from '../status/capacity-warnings.js';
@@ -27,7 +26,7 @@ import { observerOf, type NodePart } from '../lifecycle/node-part.js';
 import { quorumPart } from '../status/quorum-part.js';
 import { recordedCoordinatorPart } from '../membership/recorded-coordinator.js';
 import { peersPart, Reloader, type ConfigChanges } from '../lifecycle/reload.js';
-import { ROUTINE_OBSERVATIONS } from '../log/observation-log.js';
+import { logEvent, ROUTINE_OBSERVATIONS } from '../log/observation-log.js';
 import { clusterNodesOf, newestVersionOf, soleNodeStartPart, upgradePart } from '../membership/upgrade-part.js';
 import { withoutUndefined } from '../client/without-undefined.js';
 import { OLDEST_VERSION } from '../../scheduler/model/index.js';

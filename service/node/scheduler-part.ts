@@ -1,8 +1,8 @@
 import { schedulerActors } from '../../scheduler/program.js';
 import type { NodeConfig } from '../config/config.js';
+import { DEFAULT_MAX_SESSIONS } from '../config/defaults.js';
 import { storeLimitsOf } from '../config/history-limits.js';
 import { hasRunner } from '../config/topology.js';
-import { DEFAULT_MAX_SESSIONS } from '../config/http-defaults.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { exportTraces } from '../tracing/exporting.js';

@@ -23,7 +23,6 @@ export function holdHangUps(): OnHangUp {
   return onHangUp;
 }
 
-/** Whether the process still has a controlling terminal. */
 function hasTerminal(): boolean {
   try {
     closeSync(openSync('/dev/tty', 'r'));

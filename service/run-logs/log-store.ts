@@ -3,7 +3,6 @@ import type { ArchivedLogChunk, LogArchive } from '../client/log-archive.js';
 import { parseCursor } from './cursor.js';
 import { lengthOfLine, LOG_LIMITS, type LogChunk, type LogLine, type LogStream } from './lines.js';
 
-/** A line with its place in the log. */
 export type NumberedLine = LogLine & { readonly token: number; readonly number: number };
 
 /** The first lines that one or more stores have after a cursor. */

@@ -5,8 +5,7 @@ import { plainEqual } from '../../runtime/schema/plain-value.js';
 import type { InboxMessage, JournalCursor, JournalReply, Shortage } from '../../scheduler/durable/index.js';
 import type { TaskDefinition, WorkInput } from '../../scheduler/model/index.js';
 import type { Append, PreparedChild } from '../replay/port.js';
-import { inAppends } from '../../service/journal/appends.js';
-import { hasTimestamp, type JournalRecord } from '../../service/journal/records.js';
+import { hasTimestamp, inAppends, type JournalRecord } from '../../service/journal/records.js';
 import type { JournalLink, JournalRequest } from '../../service/executors/function/journal-link.js';
 
 export interface Child extends PreparedChild {
@@ -34,7 +33,6 @@ export interface JournalEnd {
   readonly readFrom: number;
   /** The index of the last record that has a timestamp, or 0. */
   readonly at: number;
-  /** The records from `at` on. */
   readonly records: readonly Plain[];
 }
 

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import { DEFAULT_QUEUE } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../../service/config/config.js';
-import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/executor-defaults.js';
+import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/defaults.js';
 import { DEFAULT_SLOTS, type SchedulerSettings } from '../settings.js';
 
 const MAX_SLOTS = 1024;

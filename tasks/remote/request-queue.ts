@@ -266,7 +266,6 @@ export class RequestQueue {
       call.timeouts = Math.min(UNKNOWN_OUTCOME_TIMEOUTS, Math.ceil(this.#timeoutsSince(call)) + 1);
   }
 
-  /** The call's age, in request timeouts. */
   #timeoutsSince({ sinceTick }: Call, tick = this.#tick): number {
     return Math.max(1, tick - sinceTick) / Math.ceil(this.cluster.requestTimeoutMs / TICK_MS + 1);
   }

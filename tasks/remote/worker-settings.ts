@@ -1,11 +1,10 @@
 import { hostname } from 'node:os';
 import { DEFAULT_QUEUE, ID_FORM, isTaskId, LABEL, LABEL_FORM } from '../../scheduler/model/index.js';
 import { SESSION_LIMITS } from '../../scheduler/remote-client/index.js';
-import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/executor-defaults.js';
+import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/defaults.js';
 import { DEFAULT_SLOTS } from '../settings.js';
 import { requireInRange } from './settings.js';
 
-/** The validated settings of a remote worker. */
 export interface WorkerSettings {
   readonly name: string;
   readonly slots: number;

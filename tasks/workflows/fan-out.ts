@@ -25,7 +25,6 @@ export function shardsOf(shards: Shards): FanOut {
   return { shards: { count, atOnce: atOnce ?? FIELDS.shards.atOnce.default } };
 }
 
-/** Separates the broadcast options from the other options. */
 export function broadcastOf<Options extends BroadcastOptions>(
   options: Options,
 ): readonly [FanOut, Omit<Options, keyof BroadcastOptions>] {

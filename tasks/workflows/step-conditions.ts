@@ -8,7 +8,6 @@ import { storedInput } from '../input.js';
  * that the step exists, that its result has this path, and that the operator fits the value there.
  */
 
-/** The comparison operators for a value of this type. */
 type Operator<Value> =
   | { readonly equals: Value }
   | { readonly notEquals: Value }

@@ -28,7 +28,6 @@ export type Position = Pick<Step, 'id' | 'after'> &
  * methods take `owner`. That is the path from the root workflow, and it prefixes the step's function names.
  */
 export interface Part {
-  /** The functions to register. */
   functions(owner: string): readonly StepFunction[];
   definition(owner: string, input: StoredValue): Step;
 }

@@ -1,5 +1,5 @@
 import { pathToFileURL } from 'node:url';
-import { HEAP_MEGABYTES } from '../../service/config/executor-defaults.js';
+import { HEAP_MEGABYTES } from '../../service/config/defaults.js';
 import { HANDLER } from '../../service/executors/function/context-keys.js';
 import type { FunctionContext } from '../../service/executors/function/function-executor.js';
 import { sourceOf } from '../../service/executors/function/lazy-signal.js';

@@ -4,7 +4,7 @@ import type { Program } from '../../runtime/actor/actor.js';
 import type { Random } from '../../runtime/ports.js';
 import { LIMITS, NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { changeRelayActor } from '../../service/backup/change-relay.js';
-import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/executor-defaults.js';
+import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/defaults.js';
 import { WorkerOffer } from '../../service/node/worker-offer.js';
 import { thrownText } from '../../service/process/user-code.js';
 import { encodeValue } from '../../service/values/encode.js';

@@ -5,7 +5,7 @@ import { namedWorkOf } from '../../scheduler/model/index.js';
 import { validateLimit } from '../../scheduler/definitions/index.js';
 import type { Forecast, ScheduleForecast, StatedWork } from '../../scheduler/forecast/index.js';
 import type { StartLimit } from '../../scheduler/index.js';
-import { upcomingTicks } from '../../service/client/upcoming-ticks.js';
+import { upcomingTicks } from '../../service/client/ticks.js';
 import { withoutUndefined } from '../../service/client/without-undefined.js';
 import { SLOTS_MAX, SPAN_MS, TICKS_SHOWN, WORKERS_MAX } from './limits.js';
 import { readHistories } from './history.js';

@@ -1,4 +1,4 @@
-import { withRunStates } from '../../../service/client/tick-results.js';
+import { withRunStates } from '../../../service/client/ticks.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';

@@ -1,5 +1,5 @@
 import type { Calendar } from '../../../runtime/ports.js';
-import { upcomingTicks } from '../../../service/client/upcoming-ticks.js';
+import { upcomingTicks } from '../../../service/client/ticks.js';
 import { formatCron } from '../task/list-tasks.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 

@@ -1,5 +1,5 @@
 import { reasonOf, stepsIn, type RunRecord } from '../../../scheduler/model/index.js';
-import { stepsOf } from '../../../service/client/workflow-steps.js';
+import { stepsOf } from '../../../service/client/run-facts.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';

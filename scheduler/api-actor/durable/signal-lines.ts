@@ -69,7 +69,6 @@ export function countInbox(runId: string): readonly Operation[] {
   }));
 }
 
-/** Interprets the results of `countInbox`. */
 export function countsIn(results: readonly OperationResult[]): Pick<SignalLine, 'count' | 'longCount'> {
   const [count = 0, longCount = 0] = results.map((result) => (result.kind === 'range' ? result.count : 0));
   return { count, longCount };

@@ -10,7 +10,6 @@ import { RESULT_STATES, scheduleResultsIn } from '../../store/schedule-results.j
 import type { ListedSchedule, ResultsContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 
-/** Completes a page of schedules with their results, and responds with it. */
 export function readResults(context: ApiContext, { store, options }: ApiState, page: ResultsContinuation): void {
   const ids = page.schedules.map(({ known }) => known.task.id);
   const [first, last] = [ids[0], ids.at(-1)];

@@ -2,6 +2,7 @@ import { readStore, type Completed } from '../../../protocols/recipes/client/cli
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import type { TaskDefinition } from '../../model/task.js';
+import { functionCall } from '../../model/values/opaque.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
 import { scopeOf } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
@@ -13,7 +14,6 @@ import { stepsToRetry } from '../../workflows/retry.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { functionCall } from '../../model/values/function-call.js';
 import { storedValue } from '../../model/values/value-types.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, rejectSubmission, respond } from '../../requests/responses.js';

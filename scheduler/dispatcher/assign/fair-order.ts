@@ -59,7 +59,6 @@ export function hasDueWork({ store, leadership: { queues } }: LeaderState, timeM
   return PRIORITIES.some((priority) => (firstQueue(queues, priority)?.dueMs ?? Infinity) <= timeMs);
 }
 
-/** Starts a round of at most `most` assignments. */
 export function startRound(state: LeaderState, timeMs: number, workers: readonly FreeWorker[], most: number): Round {
   const unqueued = firstEntries(state.store, MIRRORS.due, state.leadership.assignments.inFlight.size + most + 1);
   setTime(state.leadership.queues, timeMs);

@@ -72,7 +72,6 @@ export interface Queues {
   readonly heads: SortedKeys;
   /** The unblocked queues that are due at `timeMs`, and `unqueued`. */
   readonly due: Shares;
-  /** The number of queues in `due`. */
   dueCount: number;
   /** The cluster time of the last round of assignments. */
   timeMs: number;

@@ -87,7 +87,6 @@ export function awaitRoom(before: StoredPlaced, guard: Compare): Transaction {
   return { ...move, then: [...move.then, wakeIfUnread(run.executionId, 0, 'room')] };
 }
 
-/** Adds the loan of `run`, if it has one, to the transaction that assigns it. */
 export function withLoan(run: RunRecord, assignment: Transaction): Transaction {
   const loan = run.room?.loan;
   if (loan === undefined) return assignment;

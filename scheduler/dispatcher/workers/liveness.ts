@@ -39,7 +39,6 @@ interface WorkerContact {
   session: string;
   readonly answeredMs: number;
   trustedUntilMs: number;
-  /** The probe in flight. */
   probe: { readonly probeId: string; readonly sentMs: number } | null;
   /** Counts the periodic clock writes of one incarnation of the node, while this session did not respond. */
   clockWrites: { readonly session: string; readonly incarnation: number; readonly count: number } | null;

@@ -1,6 +1,8 @@
+import { submittedRunId } from '../run/ids.js';
 import type { RunRecord } from '../run/records.js';
 import { isSnoozing, snoozed } from '../run/snooze.js';
 import { LIMITS } from '../limits.js';
+import { hashOf } from '../user-key.js';
 import { shortened } from '../workflow/steps.js';
 import type { DurableWork } from './protocol.js';
 import { hasStarted } from '../run/attempt-effect.js';
@@ -100,7 +102,6 @@ export function stableScope(runId: string, continued = 0): string {
   return `${runId}.0.${continued}`;
 }
 
-/** The id of the run that a scope belongs to. */
 export function runIdOfScope(scope: string): string {
   return scope.split('.').slice(0, -2).join('.');
 }
@@ -127,4 +128,14 @@ export function attemptTimeoutMs({ task, deadlineMs }: RunRecord): number {
 /** Whether cancelling the run sends it a message, so that it can compensate, instead of ending it. */
 export function cancelsItself(run: RunRecord): boolean {
   return run.task.durable === true && (run.state === 'RUNNING' || hasStarted(run));
+}
+
+/** The id of the run that a durable run creates for `step`. `scope` is the parent's `DurableWork.scope`. */
+export function childRunId(scope: string, step: string, taskId: string): string {
+  return submittedRunId(taskId, `child-${hashOf(`${scope} ${step}`)}`);
+}
+
+/** The id of the run that retries `run` from its failed step. It is derived, so that there is only one such run. */
+export function stepRetryId({ executionId, createdMs, task }: RunRecord): string {
+  return submittedRunId(task.id, `resumed-${hashOf(`${executionId} ${createdMs}`)}`);
 }

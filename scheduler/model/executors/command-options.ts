@@ -21,7 +21,6 @@ export const processFields = {
   stdin: t.optional(t.string),
 };
 
-/** The options of a shell command. */
 export const commandFields = {
   ...processFields,
   /** The program that runs the command, with any arguments that precede `-c`. Default: `/bin/sh`. */

@@ -28,7 +28,6 @@ export function dedupedRunId(taskId: string, dedupeKey: string): string {
   return `${taskId}~${dedupeKey}`;
 }
 
-/** The task id in any kind of run id. */
 export function taskIdOf(runId: string): string {
   const [taskId = ''] = runId.split(/[=@~]/, 1);
   return taskId;

@@ -2,17 +2,16 @@ import { isPlain, type Plain } from '../../../runtime/schema/data.js';
 import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 import type { RunRecord } from '../run/records.js';
 import { LIMITS } from '../limits.js';
-import type { TaskDefinition } from '../task.js';
-import { functionCall } from './function-call.js';
+import type { TaskDefinition, WorkExecutor } from '../task.js';
 import {
   hasBytes,
   storedValue,
   typedResult,
+  whyNotKept,
   type StoredValue,
   type TypedResult,
   type ValueTypes,
 } from './value-types.js';
-import { whyNotKept } from './not-kept.js';
 
 /*
  * The scheduler never looks inside a function's input or result. So it carries them in an
@@ -35,7 +34,6 @@ export function formOf(types: ValueTypes | undefined): Form | undefined {
   return Array.isArray(types) ? (types[0] as Form) : undefined;
 }
 
-/** The types of the expanded value. */
 export function ownTypesOf(types: ValueTypes | undefined): ValueTypes | undefined {
   return Array.isArray(types) ? (types as readonly Plain[])[1] : types;
 }
@@ -84,7 +82,6 @@ export function parsedText(text: Plain): Plain {
 
 type HasExecutor = Pick<TaskDefinition, 'executor'>;
 
-/** The input of a task that calls a function. */
 export function inputOf({ executor }: HasExecutor): StoredValue | undefined {
   return executor.kind === 'function' ? storedValue(executor.input, executor.inputTypes) : undefined;
 }
@@ -119,4 +116,8 @@ export function expandedRun(run: RunRecord): RunRecord {
   if (formOf(run.resultTypes) === undefined) return task === run.task ? run : { ...run, task };
   const { resultTypes: _form, ...rest } = run;
   return { ...rest, task, ...expandedResult(run) };
+}
+
+export function functionCall(name: string, { value: input, types }: StoredValue): WorkExecutor {
+  return types === undefined ? { kind: 'function', name, input } : { kind: 'function', name, input, inputTypes: types };
 }

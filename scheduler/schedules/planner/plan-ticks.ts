@@ -20,7 +20,6 @@ export interface PlanInput {
   readonly cursor: Cursor;
   readonly nowMs: number;
   readonly calendar: Calendar;
-  /** The planner's fencing token. */
   readonly plannerToken: number;
   /** Whether the schedule's latest run is still open. */
   readonly isLastOpen: boolean;

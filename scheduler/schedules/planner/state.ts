@@ -185,7 +185,6 @@ export function planningOf(state: PlannerState, taskId: string): Planning {
 
 export const MIRRORS = Object.freeze({ schedules: 'schedules', open: 'open', claims: 'claims' });
 
-/** The state of the planner that is currently the leader. */
 export type LeaderState = PlannerState & { leadership: PlannerLeadership };
 
 export function isLeader(state: PlannerState): state is LeaderState {

@@ -2,8 +2,11 @@ import type { KeyValue, OperationResult } from '../../../protocols/coordinator/i
 import { TRANSACTIONS_MAX, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { assert } from '../../../runtime/assert.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import { freeBytesOf, hasRoom, measureIfIdle } from '../../capacity/gate.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { observe } from '../../observations.js';
+import { LARGE_BYTES } from '../../store/inputs.js';
 import { decodeRun } from '../../store/stored-run.js';
 import { forgetDue, nextDue, setDue, takeDue } from '../../../runtime/collections/timer-heap.js';
 import {
@@ -12,9 +15,9 @@ import {
   MIRRORS,
   planningOf,
   recordCheck,
+  type LeaderState,
   type PlanContinuation,
   type PlannerContext,
-  type LeaderState,
   type PlannerState,
   type Planning,
   type WaitingContinuation,
@@ -41,7 +44,6 @@ import { decodeCursor, type Cursor, type RunRecord, type Stored } from '../../mo
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { withStableKeys } from '../../model/durable/durable-run.js';
 import { withOpaqueInput } from '../../model/values/opaque.js';
-import { mustAwaitRoom } from './room.js';
 
 /**
  * After this many consecutive rejections, the planner assumes that it has lost leadership, whatever the coordinator
@@ -416,4 +418,13 @@ function forget({ plannings, unsupported, due }: PlannerState, taskId: string): 
 export function runGone(context: PlannerContext, state: PlannerState, runId: string): void {
   const taskId = state.awaited.get(runId);
   if (state.awaited.delete(runId) && taskId !== undefined) checkSoon(context, state, taskId);
+}
+
+/** A tick that adds a run waits while the store is full. It is then late, so its schedule's misfire policy applies. */
+function mustAwaitRoom(context: PlannerContext, { store }: PlannerState, plan: Plan): boolean {
+  if (plan.runs.length === 0 || plan.replacesLast === true) return false;
+  // The number of plans in flight is limited, so only large ones have to be added up.
+  const fits = estimatedBytes(plan.runs) < LARGE_BYTES ? hasRoom(store, 'intake') : freeBytesOf(store, 'intake') > 0;
+  if (!fits) measureIfIdle(context, store, { kind: 'measure' });
+  return !fits;
 }

@@ -52,7 +52,6 @@ function pollLater(context: RunnerContext, { journal, store }: RunnerState): voi
   context.setTimer('inboxes', isFilled(store, WAKES_MIRROR) ? POLL_MS : FIRST_POLL_MS, { type: 'poll-inboxes' });
 }
 
-/** The runs that have a new wake marker. */
 export function wokenRunsIn(changes: readonly Change[]): ReadonlySet<string> {
   return new Set(changes.flatMap(({ key, after }) => (after === undefined ? [] : lastPartOf(key))));
 }

@@ -1,8 +1,7 @@
 import type { KeyValue, Operation } from '../../../protocols/coordinator/index.js';
 import { isUndoId, undoId } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { whyNotKept } from '../../model/values/not-kept.js';
-import { typedResult, type TypedResult } from '../../model/values/value-types.js';
+import { typedResult, whyNotKept, type TypedResult } from '../../model/values/value-types.js';
 import { doneKey } from '../../store/keys.js';
 import { runIn } from '../../store/stored-run.js';
 

@@ -91,7 +91,6 @@ export interface BaseWorkerState<A extends Attempt = Attempt> extends KnowsTime,
   isSole: boolean;
   /** Keyed by run id. */
   attempts: Map<string, A>;
-  /** The number of attempts in the `running` phase. */
   running: number;
   /** The monotonic time of the next check for overdue attempts, or Infinity if none is scheduled. */
   overdueMs: number;

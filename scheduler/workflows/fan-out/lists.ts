@@ -3,10 +3,9 @@ import { LIMITS } from '../../model/limits.js';
 import type { Step } from '../../model/task.js';
 import { stepRunId } from '../../model/run/ids.js';
 import { answerAt, answerIn, isObject, outputIn, parseOutput } from '../step-results.js';
-import { whyNotKept } from '../../model/values/not-kept.js';
 import { withElementOutcome, type Scope } from '../scope.js';
 import type { StepRun, StepOutcomes } from '../../model/workflow/steps.js';
-import { typesAt } from '../../model/values/value-types.js';
+import { typesAt, whyNotKept } from '../../model/values/value-types.js';
 
 /** Returns a function that gives the scope (inputs and route) of a step's element by index. */
 export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun): (index: number) => Scope {

@@ -2,7 +2,6 @@ import { ShortLivedMap } from '../../../runtime/collections/short-lived-map.js';
 import type { JournalCall, JournalReply } from '../../../scheduler/durable/index.js';
 import type { WorkInput } from '../../../scheduler/model/index.js';
 
-/** A call without the fields that identify it. */
 export type JournalRequest = WithoutId<JournalCall>;
 type WithoutId<Call> = Call extends unknown ? Omit<Call, 'executionId' | 'fencingToken' | 'callId'> : never;
 

@@ -47,7 +47,6 @@ function keyToEncode(keyType: string, key: string): string {
   return keyType === 'bool' && key === 'false' ? '' : key;
 }
 
-/** Converts the keys of all maps in a message, at any depth. */
 function withMapKeys(declared: Type, message: unknown, convert: (keyType: string, key: string) => string): unknown {
   if (!hasFields(message)) return message;
   const type = unpackAny(declared, message) ?? declared;

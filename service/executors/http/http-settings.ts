@@ -2,7 +2,6 @@ import type { NodeConfig } from '../../config/config.js';
 import type { Log } from '../../log/log.js';
 import { proxyVariablesIn } from './http-proxy.js';
 
-/** Whether `executors.http.allow` permits requests to this URL. */
 export function isAllowed(allow: readonly string[], { origin }: URL): boolean {
   return allow.some((entry) => entry === '*' || originOf(entry) === origin);
 }

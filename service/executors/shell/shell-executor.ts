@@ -1,9 +1,9 @@
+import { StringDecoder } from 'node:string_decoder';
 import type { AttemptResult, CommandOptions, WorkInput } from '../../../scheduler/model/index.js';
 import { traceVariables } from '../../tracing/variables.js';
 import { formatFailure, rejectWorkPermanently, type Executor, type RunningWork } from '../executor.js';
 import { failure } from '../function/function-result.js';
 import type { AttemptOutput } from '../run-logger.js';
-import { LoggedOutput } from './logged-output.js';
 import { lineOf, ProgressLines } from './progress-lines.js';
 import type { Beat } from '../progress.js';
 import { ShellProcess, type ShellCommand, type ShellOutcome } from './shell-process.js';
@@ -142,4 +142,25 @@ export function signalOfExitCode(exitCode: number): string | undefined {
   if (name !== undefined) return NOT_FATAL.test(name) ? undefined : name;
   const isRealTime = process.platform === 'linux' && number >= REAL_TIME.first && number <= REAL_TIME.last;
   return isRealTime ? `SIG${number}` : undefined;
+}
+
+/** Decodes one output stream of a command, and writes it to the attempt's log. */
+class LoggedOutput {
+  readonly #decoder = new StringDecoder('utf8');
+  #isInLine = false;
+
+  constructor(
+    private readonly stream: 'stdout' | 'stderr',
+    private readonly output: AttemptOutput | undefined,
+  ) {}
+
+  push(chunk: Buffer): void {
+    this.#isInLine = chunk.at(-1) !== 0x0a;
+    this.output?.write(this.stream, this.#decoder.write(chunk));
+  }
+
+  /** Completes the last line, if it has no newline. */
+  end(): void {
+    if (this.#isInLine) this.output?.write(this.stream, `${this.#decoder.end()}\n`);
+  }
 }

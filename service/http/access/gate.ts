@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { performance } from '../../../runtime/node/real-time.js';
-import { DEFAULT_MAX_SESSIONS } from '../../config/http-defaults.js';
+import { DEFAULT_MAX_SESSIONS } from '../../config/defaults.js';
 import type { Log } from '../../log/log.js';
 import {
   maxBodyBytesOf,

@@ -20,7 +20,6 @@ export function withoutEnvValues<T>(value: T): T {
   return copy ?? value;
 }
 
-/** The body of an HTTP response, without the values of `env`. */
 export function bodyWithoutEnvValues({ type, body }: Reply): Reply['body'] {
   const mayHaveValues = type === 'application/json' && typeof body === 'string' && body.includes('"env":{');
   return mayHaveValues ? `${JSON.stringify(withoutEnvValues(JSON.parse(body)))}\n` : body;

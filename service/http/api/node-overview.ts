@@ -1,7 +1,7 @@
 import type { RunningNode } from '../../../runtime/node/index.js';
 import { KEYS, lastPartOf, workPrefix } from '../../../scheduler/store/index.js';
 import { announcementType, decode } from '../../../scheduler/model/index.js';
-import { readQueueLengths } from '../../metrics/queue-lengths.js';
+import { readQueueLengths } from '../../metrics/backlog.js';
 import { adviceOn, clusterNodes, type ClusterNode, type NodeStatus } from '../../status/node-status.js';
 import type { NodeConfig } from '../../config/config.js';
 import { diagnose, type Diagnosis } from '../../status/diagnosis.js';

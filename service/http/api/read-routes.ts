@@ -1,13 +1,16 @@
 import type { RunRecord } from '../../../scheduler/model/index.js';
-import { stepsOf } from '../../client/workflow-steps.js';
+import { stepsOf } from '../../client/run-facts.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { FOLLOWS_RUNS, includesRole } from '../../client/roles.js';
+import type { ControlVerbs } from '../../control/control-verbs.js';
+import { explainRun } from '../../control/held-back.js';
 import { readsAllRuns } from '../access/namespace-scope.js';
 import { jsonReply, plainText, type Reply } from '../route.js';
-import { schedulerReply, failureReply } from './responses.js';
+import { failureReply, schedulerReply } from './responses.js';
 import {
-  runRecordResponse,
+  heldBackResponse,
   overviewResponse,
+  runRecordResponse,
   runResponse,
   taskListResponse,
   workflowListResponse,
@@ -91,4 +94,24 @@ function shownRun(
       run.task.executor.kind === 'workflow' ? { ...run, steps: stepsOf(run) } : run,
     );
   });
+}
+
+/** This route explains why a run has not started. It may read every run in progress, so clients should not poll it. */
+export function heldBackRoute(verbs: () => ControlVerbs): DescribedRoute {
+  return cached(
+    getRoute('tasks/{id}/held-back', {
+      name: 'showHeldBack',
+      summary: 'Explain why a due run has not started',
+      role: FOLLOWS_RUNS,
+      response: heldBackResponse,
+      handle: ({ named: { id = '' } }) => heldBackReply(verbs(), id),
+    }),
+  );
+}
+
+async function heldBackReply(verbs: ControlVerbs, runId: string): Promise<Reply> {
+  const reply = await explainRun((request) => verbs.ask(request), runId);
+  if (!reply.ok) return failureReply(reply);
+  const { reason } = reply;
+  return reason === undefined ? plainText(404, `there is no run ${runId}`) : jsonReply({ reason });
 }

@@ -12,8 +12,7 @@ import {
 import { namespaceName, taskId } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { readChanges, resultOf } from '../../definitions/declared-schedules.js';
-import { withRunStates } from '../../client/tick-results.js';
-import { upcomingTicks } from '../../client/upcoming-ticks.js';
+import { upcomingTicks, withRunStates } from '../../client/ticks.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonReply, plainText, type RouteRequest, type Reply } from '../route.js';
 import { schedulerReply, failureReply } from './responses.js';

@@ -10,7 +10,6 @@ import type { Operation } from '../operation.js';
  * itself shows more, because it throws the errors that it has collected: see `ReplayedFunction.handledTurns`.
  */
 export class HandledFailures {
-  /** The turns of the handled failures. */
   readonly turns: number[] = [];
   /** The failures of this run after which the function has started no new work. */
   #undecided: Operation[] = [];

@@ -1,5 +1,0 @@
-// These are separate from the configuration's schemas, so that executors can be loaded without zod.
-
-export const DEFAULT_ABORT_GRACE_MS = 30_000;
-
-export const HEAP_MEGABYTES = Object.freeze({ min: 16, max: 65_536, usual: 512 });
