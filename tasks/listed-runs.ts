@@ -1,5 +1,5 @@
 import type { Plain } from '../runtime/schema/data.js';
-import type { PlaceInList } from '../scheduler/requests/index.js';
+import { NEWEST } from '../scheduler/requests/index.js';
 import { EXECUTION_STATES, isTerminal, rootRunIdOf, type RunRecord, type RunState } from '../scheduler/model/index.js';
 import type { SearchQuery } from '../service/client/node-archive.js';
 import type { Listed } from '../service/client/run-search.js';
@@ -47,8 +47,6 @@ export interface ListedRun<Input = Plain> extends Run<unknown> {
 }
 
 const PAGE = tunableCount(200);
-/** Without a state, a list with a cursor holds only finished runs. */
-const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
 
 /** Implements `Scheduler.runs`. Without a state, it reads three lists in turn: running, pending and finished runs. */
 export async function* listRuns(

@@ -1,5 +1,5 @@
+import { plainEqual } from '../../protocols/store/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { isSameTask } from '../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { factOf } from '../scheduler/index.js';
 import { findUnrecordedPast, type IncarnationHistory } from './incarnation-history.js';
@@ -86,7 +86,7 @@ export function steadyTasksOf(histories: readonly IncarnationHistory[]): readonl
     // Check whether this submission redefines the task. A different dedupe key does not count, and neither does a
     // different executor (which holds the input), except in a workflow.
     const { executor } = first.executor.kind === 'workflow' ? task : first;
-    if (!isSameTask(first, { ...task, executor, dedupeKey: first.dedupeKey })) changed.add(task.id);
+    if (!plainEqual(first, { ...task, executor, dedupeKey: first.dedupeKey })) changed.add(task.id);
   }
   return [...tasks.values()].filter(({ id }) => !changed.has(id));
 }

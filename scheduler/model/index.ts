@@ -97,7 +97,6 @@ export {
   DEFAULT_RETRY,
   DEFAULT_SIMULATE,
   heartbeatOf,
-  isSameTask,
   REPEATED_TIMES,
   SKIPPED_TIMES,
   type Executor,

@@ -1,6 +1,5 @@
 import { MANUAL } from '../../runtime/cron/crontab.js';
 import type { TickRules } from '../../runtime/ports.js';
-import type { Plain } from '../../runtime/schema/data.js';
 import { t, type Infer, type InferFields } from '../../runtime/schema/schema.js';
 import { conditionType } from './workflow/condition.js';
 import { commandFields } from './executors/command-options.js';
@@ -205,20 +204,6 @@ export function hasReusableKey({ dedupeForMs, dedupeWhileOpen, debounceMs }: Tas
 /** Returns `{ heartbeatMs }`, or `{}` if it is undefined, because stored data cannot contain undefined fields. */
 export function heartbeatOf({ heartbeatMs }: { readonly heartbeatMs?: number | undefined }): Pick<Step, 'heartbeatMs'> {
   return heartbeatMs === undefined ? {} : { heartbeatMs };
-}
-
-export function isSameTask(left: TaskDefinition, right: TaskDefinition): boolean {
-  return isSame(left, right);
-}
-
-/** Deep equality that ignores the order of fields. */
-export function isSame(left: Plain, right: Plain): boolean {
-  if (left === right) return true;
-  if (typeof left !== 'object' || typeof right !== 'object' || left === null || right === null) return false;
-  const leftFields = Object.entries(left);
-  const rightFields = new Map(Object.entries(right));
-  if (Array.isArray(left) !== Array.isArray(right) || leftFields.length !== rightFields.size) return false;
-  return leftFields.every(([name, value]) => rightFields.has(name) && isSame(value, rightFields.get(name) as Plain));
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Observation } from '../../runtime/actor/observation.js';
 import type { Plain } from '../../runtime/schema/data.js';
+import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import type { WorkInput } from '../model/executors/work.js';
 import type { SchedulerObservation } from '../observations.js';
 import type { WorkerCommand } from '../remote-client/protocol.js';
@@ -45,11 +46,10 @@ export function sessionContext(context: SessionsContext, session: Session, answe
   };
 }
 
-function startCommand({ details: all, ...work }: WorkInput): WorkerCommand {
-  if (all === undefined) return { kind: 'start', work };
-  if (all.clusterVersion === undefined) return { kind: 'start', work, details: all };
-  const { clusterVersion, ...details } = all;
-  return { kind: 'start', work, details, clusterVersion };
+/** A worker of 0.5.0 sends `canYield` with a durable run's calls only if it is told the cluster version. */
+function startCommand({ details, ...work }: WorkInput): WorkerCommand {
+  if (details === undefined) return { kind: 'start', work };
+  return { kind: 'start', work, details, ...(work.durable && { clusterVersion: OLDEST_VERSION }) };
 }
 
 function noteStored({ reports }: Session, observation: SchedulerObservation): void {

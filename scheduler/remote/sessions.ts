@@ -3,15 +3,14 @@ import type { Settled } from '../../protocols/recipes/client/client.js';
 import type { Change } from '../../protocols/recipes/client/mirror.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { actor, type Actor } from '../../runtime/actor/actor.js';
-import { nodeOf } from '../../runtime/actor/address.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { askForTime } from '../clock/cluster-time-user.js';
-import { dispatcherOf } from '../dispatcher/reservation/protocol.js';
 import type { SchedulerOptions } from '../options.js';
 import type { WorkerResponse } from '../remote-client/protocol.js';
 import { workerOfKey } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import {
+  answerProbe,
   assignmentsChanged,
   attemptHandlers,
   requestTimedOut,
@@ -71,11 +70,7 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
         if (session.deferredResults.size + session.deferredStarts.length > 0) advance(context, state, session);
       }
     },
-    probe(context, { incarnation }, { probeId }) {
-      const answer = { type: 'probe-answered', probeId, session: incarnation } as const;
-      // Safe to send before the disk is synced: the dispatcher only compares the session id with the stored one.
-      context.send(dispatcherOf(nodeOf(context.sender)), answer, { beforeDurable: true });
-    },
+    probe: (context, { incarnation }, { probeId }) => answerProbe(context, incarnation, probeId),
 
     'renew-leases': renewLeases,
     'poll-expired': (context, state, ref) => withSession(context, state, ref, answerPoll),

@@ -11,7 +11,7 @@ export {
   type SubmitMany,
   type SubmittedMany,
 } from './batch.js';
-export { comparePlaces, placeInList } from './list-order.js';
+export { comparePlaces, NEWEST, placeInList } from './list-order.js';
 export {
   FORGET_MAX,
   LAST_TICKS_MAX,

@@ -1,6 +1,9 @@
 import type { RunRecord, RunState } from '../model/run/records.js';
 import type { PlaceInList } from './messages.js';
 
+/** A cursor that is newer than every finished run. Without a state, a list with a cursor holds only finished runs. */
+export const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
+
 /**
  * Returns a run's sort key: its due time if it is waiting, its creation time if it is running, and otherwise its end
  * time.

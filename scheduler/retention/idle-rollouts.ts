@@ -2,7 +2,7 @@ import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { decodeRollout } from '../rollouts/record.js';
 import { rolledBackIn } from '../rollouts/status.js';
 import { lastPartOf, rolledBackKey } from '../store/keys.js';
-import { isUnchanged, put } from '../store/operations.js';
+import { ifUnchanged, put } from '../store/operations.js';
 
 /**
  * How long a rollback is remembered. After that, the bad version can run again. So this exceeds both the longest delay
@@ -24,12 +24,11 @@ export function rolloutExpiryMs(entry: KeyValue, keptMs: number): number {
 export function changeOfIdleRollout(entry: KeyValue, nowMs: number, keptMs: number): Operation | undefined {
   const record = decodeRollout(entry)?.value;
   if (record === undefined) return undefined;
-  const { key, modRevision } = entry;
-  const compare = [isUnchanged(key, modRevision)];
-  const ifUnchanged = (...then: Operation[]): Operation => ({ kind: 'txn', compare, then, else: [] });
+  const { key } = entry;
   // An `idleSinceMs` in the future was written by a node whose clock was ahead.
   const { idleSinceMs = Infinity } = record;
-  if (idleSinceMs > nowMs) return ifUnchanged(put(key, { ...record, idleSinceMs: nowMs }));
+  if (idleSinceMs > nowMs) return ifUnchanged(entry, [put(key, { ...record, idleSinceMs: nowMs })]);
   if (nowMs <= rolloutExpiryMs(entry, keptMs)) return undefined;
-  return ifUnchanged({ kind: 'delete', key }, { kind: 'delete', key: rolledBackKey(lastPartOf(key)) });
+  const rolledBack: Operation = { kind: 'delete', key: rolledBackKey(lastPartOf(key)) };
+  return ifUnchanged(entry, [{ kind: 'delete', key }, rolledBack]);
 }

@@ -1,8 +1,8 @@
-import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
 import { isReceiptKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
-import { isAbsent, isUnchanged } from '../store/operations.js';
+import { ifUnchanged, isAbsent } from '../store/operations.js';
 import { decode, decodeCursor, tickType } from '../model/run/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
@@ -66,13 +66,4 @@ function removalOfEnded(state: RetentionState, round: Round, entry: KeyValue, ke
 
 function removalOf({ key }: KeyValue): Operation {
   return { kind: 'delete', key };
-}
-
-/** Writes only if the key is unchanged, because a submission can reuse it between the read and the write. */
-export function ifUnchanged(
-  entry: KeyValue,
-  then: readonly Operation[],
-  conditions: readonly Compare[] = [],
-): Operation {
-  return { kind: 'txn', compare: [isUnchanged(entry.key, entry.modRevision), ...conditions], then, else: [] };
 }

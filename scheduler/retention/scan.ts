@@ -4,7 +4,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import { observe } from '../observations.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
-import { put } from '../store/operations.js';
+import { ifUnchanged, put } from '../store/operations.js';
 import { packRun } from '../store/packed-run.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.js';
 import type { RunRecord } from '../model/run/records.js';
@@ -16,7 +16,7 @@ import { scanFinished } from './reminder.js';
 import { endedRunOf, isNeededForUndo, retainedBytesOf } from '../store/ended-runs.js';
 import { deleteAttachments, hasWorkflowEnded } from './listed-runs.js';
 import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
-import { ifUnchanged, removalOfOther } from './other-records.js';
+import { removalOfOther } from './other-records.js';
 import { noteRevision } from './revision-ages.js';
 import {
   ARCHIVE_TIMEOUT_MS,

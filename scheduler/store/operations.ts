@@ -23,6 +23,11 @@ export function put(key: string, value: Plain): Operation {
   return { kind: 'put', key, value, leaseId: '' };
 }
 
+/** Writes only if the key is unchanged, because another request can reuse it between the read and the write. */
+export function ifUnchanged(entry: KeyValue, then: readonly Operation[], others: readonly Compare[] = []): Operation {
+  return { kind: 'txn', compare: [isUnchanged(entry.key, entry.modRevision), ...others], then, else: [] };
+}
+
 /** Reads a run's `open/` key and then its `done/` key. */
 export function readRun(runId: string): readonly Operation[] {
   return readAt(idKeys(runId));

@@ -1,7 +1,8 @@
+import { plainEqual } from '../../protocols/store/index.js';
 import { assert } from '../../runtime/assert.js';
 import type { Calendar } from '../../runtime/ports.js';
 import { isDeclared } from '../model/run/ids.js';
-import { idleReasonOf, isSame, isSameTask, type CronSchedule, type TaskDefinition } from '../model/task.js';
+import { idleReasonOf, type CronSchedule, type TaskDefinition } from '../model/task.js';
 import type { Cursor } from '../model/run/records.js';
 
 const SUBMISSIONS_REMEMBERED = 32;
@@ -65,7 +66,7 @@ export function newSchedule(task: TaskDefinition, nowMs: number, submissionId: s
 /** Whether a submission changes nothing, because the definition is the same or the submission was already applied. */
 export function isKnown(cursor: Cursor, task: TaskDefinition, submissionId: string): boolean {
   if (!isDeclared(submissionId) && cursor.submissions.includes(submissionId)) return true;
-  return !isEnded(cursor) && isSameTask(cursor.task, task);
+  return !isEnded(cursor) && plainEqual(cursor.task, task);
 }
 
 /**
@@ -99,7 +100,7 @@ export function nextGeneration(
 
 function keepsTimetable(cursor: Cursor, { schedule }: TaskDefinition): boolean {
   const isLive = cursor.throughMs < NEVER_MS;
-  return isLive && schedule.kind === 'cron' && isSame(timetableOf(cronOf(cursor)), timetableOf(schedule));
+  return isLive && schedule.kind === 'cron' && plainEqual(timetableOf(cronOf(cursor)), timetableOf(schedule));
 }
 
 /** Removes a schedule: it has no ticks until its task is submitted again. Undefined while a change is in progress. */

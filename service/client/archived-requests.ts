@@ -3,13 +3,12 @@ import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import type { NodeArchive } from './node-archive.js';
-import type { SchedulerReply } from './replies.js';
+import { failure, resultOf, type AskScheduler, type SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
 import type { prepareJournal } from './step-retry.js';
 
 /* The requests that also cover runs which have left the store. The API actor knows only the store. */
 
-type Ask = (request: SchedulerRequest) => Promise<SchedulerReply>;
 type RequestOf<Type> = Extract<SchedulerRequest, { type: Type }>;
 
 class StoreFailure extends Error {
@@ -19,7 +18,7 @@ class StoreFailure extends Error {
 }
 
 export async function list(
-  ask: Ask,
+  ask: AskScheduler,
   archive: NodeArchive | undefined,
   request: RequestOf<'list'>,
 ): Promise<SchedulerReply> {
@@ -37,7 +36,11 @@ export async function list(
   }
 }
 
-export async function show(ask: Ask, archive: NodeArchive, request: RequestOf<'show'>): Promise<SchedulerReply> {
+export async function show(
+  ask: AskScheduler,
+  archive: NodeArchive,
+  request: RequestOf<'show'>,
+): Promise<SchedulerReply> {
   const reply = await ask(request);
   if (!lacksRun(reply)) return reply;
   return archive
@@ -50,16 +53,12 @@ export async function show(ask: Ask, archive: NodeArchive, request: RequestOf<'s
 
 /** A caller must not conclude that a run does not exist, only because the archive is down. */
 function unreadable({ message }: Error): SchedulerReply {
-  return {
-    ok: false,
-    error: `the run is not in the store, and the archive cannot be read: ${message}`,
-    mayHaveHappened: false,
-  };
+  return failure(`the run is not in the store, and the archive cannot be read: ${message}`);
 }
 
 function lacksRun(reply: SchedulerReply): boolean {
-  if (!reply.ok || reply.result.type !== 'shown') return false;
-  return reply.result.execution === null || isRememberedKey(reply.result.execution);
+  const run = resultOf(reply, 'shown')?.execution;
+  return run === null || (run !== undefined && isRememberedKey(run));
 }
 
 let prepare: typeof prepareJournal | undefined;
@@ -70,7 +69,7 @@ export function useJournalPreparer(loaded: typeof prepareJournal): void {
 }
 
 /** Wraps `ask`, so that the retry of a durable run gets its journal. `askArchive` also covers archived runs. */
-export function withJournals(ask: Ask, askArchive: Ask): Ask {
+export function withJournals(ask: AskScheduler, askArchive: AskScheduler): AskScheduler {
   return async (request) => {
     const reply = await ask(request);
     if (request.type !== 'retry-run' || !reply.ok || reply.result.type !== 'journal-needed') return reply;
@@ -80,7 +79,7 @@ export function withJournals(ask: Ask, askArchive: Ask): Ask {
 }
 
 export async function retry(
-  ask: Ask,
+  ask: AskScheduler,
   archive: NodeArchive | undefined,
   request: RequestOf<'retry-run'>,
 ): Promise<SchedulerReply> {
@@ -93,7 +92,7 @@ export async function retry(
 }
 
 async function retryArchived(
-  ask: Ask,
+  ask: AskScheduler,
   archive: NodeArchive,
   request: RequestOf<'retry-run'>,
 ): Promise<SchedulerReply | undefined> {
@@ -116,13 +115,13 @@ async function retryArchived(
 }
 
 export async function readJournal(
-  ask: Ask,
+  ask: AskScheduler,
   archive: NodeArchive,
   request: RequestOf<'read-journal'>,
 ): Promise<SchedulerReply> {
   const { executionId, cursor: { from, size } = { from: 0, size: 1 } } = request;
   const reply = await ask(request);
-  const isEmpty = reply.ok && reply.result.type === 'journal' && reply.result.records.length === 0;
+  const isEmpty = resultOf(reply, 'journal')?.records.length === 0;
   if (!isEmpty || !lacksRun(await ask({ type: 'show', executionId }))) return reply;
   const page = await archive.readJournal(executionId, from).catch(() => undefined);
   if (page === undefined) return reply;

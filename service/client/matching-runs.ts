@@ -3,6 +3,7 @@ import { stepRetryId, isTerminal, submittedRunId, type RunRecord, type RunState 
 import type { PlaceInList } from '../../scheduler/requests/index.js';
 import { mapInBatches } from './map-in-batches.js';
 import type { SearchQuery, WithGaps } from './node-archive.js';
+import { failure, resultOf } from './replies.js';
 import type { Listed } from './run-search.js';
 import type { RequestFailure, SchedulerClient, SchedulerReply } from './scheduler-client.js';
 import { withoutUndefined } from './without-undefined.js';
@@ -44,7 +45,7 @@ export function validateMatching(request: MatchingChange): string | undefined {
 /** Handles one page, so that a request is short and its caller can show progress or stop. */
 export async function changeMatching(client: Client, request: MatchingChange): Promise<MatchingPage | RequestFailure> {
   const invalid = validateMatching(request);
-  if (invalid !== undefined) return { ok: false, error: invalid, mayHaveHappened: false };
+  if (invalid !== undefined) return failure(invalid);
   const { change, dryRun = false, force = false, cursor = '0', fromFailedStep: _, ...filter } = request;
   const states = statesFor(request);
   const { pass, ...place } = parseCursor(cursor);
@@ -99,7 +100,7 @@ async function cancel(
   if (dryRun) return { executionId, error: null };
   const reply = await client.ask({ type: 'cancel', executionId, ...(force && { force }) });
   const isRefused = reply.ok && reply.result.type === 'not-cancelled';
-  const run = isRefused ? runIn(await client.ask({ type: 'show', executionId })) : null;
+  const run = isRefused ? await findRun(client, executionId) : null;
   return run !== null && isTerminal(run.state) ? undefined : outcomeOf(executionId, reply);
 }
 
@@ -117,11 +118,11 @@ async function retryOnce(
   for (const retryId of [submittedRunId(task.id, submissionId), ...(task.durable ? [stepRetryId(run)] : [])]) {
     const earlier = await client.ask({ type: 'show', executionId: retryId });
     if (!earlier.ok) return outcomeOf(executionId, earlier);
-    if (runIn(earlier) !== null) return undefined;
+    if (resultOf(earlier, 'shown')?.execution) return undefined;
   }
   if (dryRun === true) return { executionId, error: null };
   // The id of a run with a key can be used again, and a retry would then take the newer run.
-  const newest = task.dedupeKey === '' ? run : runIn(await client.ask({ type: 'show', executionId }));
+  const newest = task.dedupeKey === '' ? run : await findRun(client, executionId);
   if (newest !== null && newest.createdMs !== createdMs) return { executionId, error: 'a newer run has the same id' };
   const reply = await client.ask({
     type: 'retry-run',
@@ -129,13 +130,11 @@ async function retryOnce(
     submissionId,
     ...(fromFailedStep && task.durable && { fromFailedStep }),
   });
-  return reply.ok && reply.result.type === 'accepted' && reply.result.isDuplicate
-    ? undefined
-    : outcomeOf(executionId, reply);
+  return resultOf(reply, 'accepted')?.isDuplicate === true ? undefined : outcomeOf(executionId, reply);
 }
 
-function runIn(reply: SchedulerReply): RunRecord | null {
-  return reply.ok && reply.result.type === 'shown' ? reply.result.execution : null;
+async function findRun(client: Client, executionId: string): Promise<RunRecord | null> {
+  return resultOf(await client.ask({ type: 'show', executionId }), 'shown')?.execution ?? null;
 }
 
 /** Two runs of one task need different submission ids, or they would be retried as one run. */

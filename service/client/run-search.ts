@@ -4,6 +4,7 @@ import { isTerminal, storedKey, type RunRecord } from '../../scheduler/model/ind
 import {
   comparePlaces,
   LIST_LIMIT,
+  NEWEST,
   placeInList,
   type ListQuery,
   type PlaceInList,
@@ -21,7 +22,6 @@ type ListStore = (query: ListQuery) => Promise<Listed>;
 const SEARCH_MS = 3_000;
 /** So does a search whose runs have reached this size. */
 const SEARCH_BYTES = 8_000_000;
-const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
 
 function split({ name, key, error, attributes, fromMs, toMs, ...list }: SearchQuery): [ListQuery, hasFilter: boolean] {
   return [list, (name ?? key ?? error ?? attributes ?? fromMs ?? toMs) !== undefined];

@@ -21,7 +21,7 @@ import { isTracing } from '../tracing/spans.js';
 import type { RetryPreview } from './retry-preview.js';
 import { list, readJournal, retry, show, withJournals } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
-import { REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
+import { failure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
 import { isWrite, rowOf } from './request-table.js';
 import { askTraced } from './traced-request.js';
 
@@ -84,14 +84,10 @@ export class SchedulerClient {
     const archive = archiveOf(this.node);
     const ask = (plain: SchedulerRequest): Promise<SchedulerReply> => this.#replyTo(plain);
     if (request.type === 'list') return this.#counted(list(ask, archive, request));
-    if (request.type === 'retry-run')
-      return this.#counted(
-        retry(
-          withJournals(ask, (read) => this.ask(read)),
-          archive,
-          request,
-        ),
-      );
+    if (request.type === 'retry-run') {
+      const askWithJournals = withJournals(ask, (read) => this.ask(read));
+      return this.#counted(retry(askWithJournals, archive, request));
+    }
     if (archive === undefined) return ask(request);
     if (request.type === 'show') return this.#counted(show(ask, archive, request));
     if (request.type === 'read-journal') return this.#counted(readJournal(ask, archive, request));
@@ -147,9 +143,9 @@ export class SchedulerClient {
   }
 
   #ask(asked: Waiting): void {
-    if (this.#isClosed) return asked.reply(failure('the connection is closed', false));
+    if (this.#isClosed) return asked.reply(failure('the connection is closed'));
     const outage = this.findOutage();
-    if (outage !== undefined) return asked.reply(failure(outage, false));
+    if (outage !== undefined) return asked.reply(failure(outage));
     this.#keep(this.#client.ask(SCHEDULER_ACTOR, asked.request), asked);
   }
 
@@ -202,16 +198,15 @@ export class SchedulerClient {
   #settle(waiting: Waiting, message: Message): void {
     if (message.type === 'dead-letter') {
       const { reason, detail } = message as DeadLetterAnswer;
-      if (reason === 'no-such-actor') return waiting.reply(failure(NO_SCHEDULER, false));
-      return waiting.reply(failure(`this node's scheduler did not accept the request: ${detail || reason}`, false));
+      if (reason === 'no-such-actor') return waiting.reply(failure(NO_SCHEDULER));
+      return waiting.reply(failure(`this node's scheduler did not accept the request: ${detail || reason}`));
     }
     const result = message as SchedulerAnswer;
     if (result.type !== 'scheduler-failed') return waiting.reply({ ok: true, result });
     const { error, mayHaveHappened } = result;
     const isOver = leftMsOf(waiting) < 2 * RETRY_MS;
     if (error === 'unavailable' && !mayHaveHappened && !isOver) return this.#retryLater(waiting);
-    if (error === 'invalid' && !mayHaveHappened)
-      return waiting.reply({ ...failure(REFUSED, false), refusal: 'invalid' });
+    if (error === 'invalid' && !mayHaveHappened) return waiting.reply({ ...failure(REFUSED), refusal: 'invalid' });
     waiting.reply(
       failure(
         `the cluster did not complete the request in time (${error}); "orrery status" shows which members are unreachable`,
@@ -251,10 +246,6 @@ export class SchedulerClient {
 
 function leftMsOf({ sinceMs }: Waiting): number {
   return Math.max(0, REQUEST_TIMEOUT_MS - (performance.now() - sinceMs));
-}
-
-function failure(error: string, mayHaveHappened: boolean): RequestFailure {
-  return { ok: false, error, mayHaveHappened };
 }
 
 const NO_SCHEDULER =

@@ -12,14 +12,10 @@ import { canRunAgain, inAppends, isFailure, type Earlier, type JournalRecord } f
 import { retriedJournal } from '../journal/retried-journal.js';
 import { inputChanges, inputRecord } from '../journal/value-hash.js';
 import { mapInBatches } from './map-in-batches.js';
-import type { RequestFailure, SchedulerReply } from './replies.js';
+import type { AnswerOf, AskScheduler, RequestFailure, SchedulerReply } from './replies.js';
 import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from './retry-preview.js';
 
-/* Writes the journal that the retry of a durable run starts with. */
-
-/** Sends a request. `show` and `read-journal` must also cover the archive. */
-type Ask = (request: SchedulerRequest) => Promise<SchedulerReply>;
-type AnswerOf<Type> = Extract<SchedulerAnswer, { type: Type }>;
+/* Writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
 
 class NotPrepared extends Error {
   /** @param failure Set if a request has failed, so that trying again may help. */
@@ -33,7 +29,7 @@ class NotPrepared extends Error {
 
 /** Resolves with undefined once the journal is stored, and otherwise with the reply to the request. */
 export async function prepareJournal(
-  ask: Ask,
+  ask: AskScheduler,
   request: Extract<SchedulerRequest, { type: 'retry-run' }>,
   { run, retryId }: AnswerOf<'journal-needed'>,
 ): Promise<SchedulerReply | undefined> {
@@ -47,12 +43,8 @@ export async function prepareJournal(
     return undefined;
   } catch (error) {
     if (!(error instanceof NotPrepared)) throw error;
-    return (
-      error.failure ?? {
-        ok: true,
-        result: { type: 'not-retried', executionId: run.executionId, reason: error.message },
-      }
-    );
+    const refusal = { type: 'not-retried', executionId: run.executionId, reason: error.message } as const;
+    return error.failure ?? { ok: true, result: refusal };
   }
 }
 
@@ -61,7 +53,7 @@ export async function prepareJournal(
  * @param askWithoutJournal Sends `retry-run` as it is. For a durable run, that only validates the request.
  */
 export async function previewRetry(
-  ask: Ask,
+  ask: AskScheduler,
   askWithoutJournal: (request: Extract<SchedulerRequest, { type: 'retry-run' }>) => Promise<SchedulerReply>,
   executionId: string,
 ): Promise<RetryPreview | RequestFailure> {
@@ -105,7 +97,7 @@ type Prepared = { readonly step: Earlier; readonly inner?: readonly PreviewedSte
 
 class JournalCopy {
   constructor(
-    private readonly ask: Ask,
+    private readonly ask: AskScheduler,
     private readonly retryId: string,
     private readonly isDryRun = false,
   ) {}

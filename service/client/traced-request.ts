@@ -1,21 +1,13 @@
-import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
+import type { SchedulerRequest, Submit } from '../../scheduler/requests/index.js';
 import { isTracing, startSpan } from '../tracing/spans.js';
-
-type Reply = { readonly ok: true; readonly result: SchedulerAnswer } | { readonly ok: false; readonly error: string };
-type Submission = Extract<SchedulerRequest, { type: 'submit' }>;
+import type { AskScheduler, SchedulerReply } from './replies.js';
 
 /** Sends a request. If tracing is enabled, a submission gets a span, which becomes the parent of its attempts. */
-export function askTraced<R extends Reply>(
-  request: SchedulerRequest,
-  send: (request: SchedulerRequest) => Promise<R>,
-): Promise<R> {
+export function askTraced(request: SchedulerRequest, send: AskScheduler): Promise<SchedulerReply> {
   return request.type === 'submit' && isTracing() ? submitTraced(request, send) : send(request);
 }
 
-async function submitTraced<R extends Reply>(
-  request: Submission,
-  send: (request: Submission) => Promise<R>,
-): Promise<R> {
+async function submitTraced(request: Submit, send: AskScheduler): Promise<SchedulerReply> {
   const span = startSpan('send', request.task.id, request.trace);
   const reply = await send({ ...request, ...span.headers });
   if (reply.ok && reply.result.type === 'accepted')

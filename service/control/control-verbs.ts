@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isDeclared } from '../../scheduler/model/index.js';
+import { failure } from '../client/replies.js';
 import { changeMembers, handOverLeadership, UnsettledChange } from '../membership/member-changes.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { LogQuery } from '../run-logs/lines.js';
@@ -55,21 +56,10 @@ export class ControlVerbs {
     this.scheduler.close();
   }
 
-  #submit({
-    submissionId,
-    task,
-    trace,
-    keepsSchedule,
-    signal,
-  }: Extract<ControlRequestBody, { verb: 'submit' }>): Promise<ControlReply> {
-    const plain = {
-      type: 'submit',
-      submissionId,
-      task,
-      keepsSchedule: keepsSchedule === true,
-      ...(signal && { signal }),
-    } as const;
-    const submission = trace === undefined ? plain : { ...plain, trace };
+  #submit(request: Extract<ControlRequestBody, { verb: 'submit' }>): Promise<ControlReply> {
+    const { submissionId, task, trace, keepsSchedule = false, signal } = request;
+    const optional = { ...(signal && { signal }), ...(trace && { trace }) };
+    const submission = { type: 'submit', submissionId, task, keepsSchedule, ...optional } as const;
     const wouldBePruned = task.schedule.kind === 'cron' && isDeclared(submissionId);
     return wouldBePruned ? this.#submitUndeclared(submission) : this.scheduler.ask(submission);
   }
@@ -98,7 +88,7 @@ export class ControlVerbs {
 
   async #manageTokens(request: TokenRequest): Promise<ControlReply> {
     const outage = this.findOutage();
-    if (outage !== undefined) return { ok: false, error: outage, mayHaveHappened: false };
+    if (outage !== undefined) return failure(outage);
     return (await import('./token-admin.js')).manageTokens(this.node, request);
   }
 
@@ -110,11 +100,11 @@ export class ControlVerbs {
 
   async #operate(request: Operation): Promise<ControlReply> {
     const outage = this.findOutage();
-    if (outage !== undefined) return { ok: false, error: outage, mayHaveHappened: false };
+    if (outage !== undefined) return failure(outage);
     try {
       return { ok: true, result: await this.#carryOut(request) };
     } catch (error) {
-      return { ok: false, error: (error as Error).message, mayHaveHappened: error instanceof UnsettledChange };
+      return failure((error as Error).message, error instanceof UnsettledChange);
     }
   }
 

@@ -1,8 +1,10 @@
-import type { KnownSchedule, SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
+import { plainEqual } from '../../protocols/store/index.js';
+import type { KnownSchedule, SchedulerRequest } from '../../scheduler/requests/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
+import { resultOf } from '../client/replies.js';
 import type { SchedulerReply } from '../client/scheduler-client.js';
 import { createHash } from 'node:crypto';
-import { declaredId, runIdOfSubmission, isSameTask } from '../../scheduler/model/index.js';
+import { declaredId, runIdOfSubmission } from '../../scheduler/model/index.js';
 import { changedFields } from '../../scheduler/definitions/index.js';
 import { findFieldNeedingDispatcher } from '../../scheduler/definitions/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';
@@ -26,13 +28,6 @@ export async function allSchedules(
     after = page.next;
     if (after === undefined) return found;
   }
-}
-
-export function resultOf<K extends SchedulerAnswer['type']>(
-  reply: SchedulerReply,
-  type: K,
-): Extract<SchedulerAnswer, { type: K }> | undefined {
-  return reply.ok && reply.result.type === type ? (reply.result as Extract<SchedulerAnswer, { type: K }>) : undefined;
 }
 
 /** Schedules that came from a definitions file but are not among `tasks`. Other schedules are never pruned. */
@@ -90,7 +85,7 @@ function changesOf(
       return toRun.has(task) ? [{ taskId, change: 'once', fields: [] }] : [];
     }
     if (before === undefined) return [{ taskId, change: 'add', fields: [] }];
-    return isSameTask(before, task) ? [] : [{ taskId, change: 'change', fields: changedFields(before, task) }];
+    return plainEqual(before, task) ? [] : [{ taskId, change: 'change', fields: changedFields(before, task) }];
   });
   const removed = orphans(schedules, tasks).map(
     ({ task }) => ({ taskId: task.id, change: 'remove', fields: [] }) as const,

@@ -4,8 +4,8 @@ import type { SchedulerAnswer } from '../../scheduler/requests/messages.js';
 import type { SchedulerClient } from '../client/scheduler-client.js';
 import { submitDefinitions } from './submit-definitions.js';
 
-test.each([{ awaitsVersion: 4 }, { awaitsRoom: true }])('retries a definition on %o, and warns once', async (cause) => {
-  const refused: SchedulerAnswer = { type: 'rejected', submissionId: 's', reason: 'not yet', ...cause };
+test('retries a definition that a full store has refused, and warns once', async () => {
+  const refused: SchedulerAnswer = { type: 'rejected', submissionId: 's', reason: 'not yet', awaitsRoom: true };
   const taken: SchedulerAnswer = {
     type: 'accepted',
     submissionId: 's',

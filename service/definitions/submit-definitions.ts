@@ -2,8 +2,9 @@ import { sleep as wait } from '../../runtime/node/real-time.js';
 import { isDeclared } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
 import type { ReadOptions } from '../../scheduler/task-files/index.js';
+import { resultOf } from '../client/replies.js';
 import type { Log } from '../log/log.js';
-import { allSchedules, orphans, resultOf, submissionIdOf } from './declared-schedules.js';
+import { allSchedules, orphans, submissionIdOf } from './declared-schedules.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
 import { timeZoneWarning } from './time-zone-warning.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
@@ -82,7 +83,7 @@ async function retried<T>(client: SchedulerClient, ask: () => Promise<T | undefi
   return undefined;
 }
 
-/** Retries a submission until it is accepted. If older nodes cannot read the task, it waits for their upgrade. */
+/** Retries a submission until it is accepted. If the store is full, it waits for room. */
 async function submitUntilAccepted(
   client: SchedulerClient,
   task: TaskDefinition,
@@ -100,8 +101,7 @@ async function submitUntilAccepted(
       const { result } = reply;
       if (result.type !== 'rejected') return void (result.type === 'accepted' && accepted.set(task.id, result));
       const fields = { task: task.id, reason: result.reason };
-      if (result.awaitsVersion === undefined && result.awaitsRoom !== true)
-        return log('error', 'definition-rejected', fields);
+      if (result.awaitsRoom !== true) return log('error', 'definition-rejected', fields);
       if (!hasWarned) log('warn', 'definition-waits', fields);
       hasWarned = true;
     }

@@ -93,14 +93,10 @@ function send(
   const length = stream === undefined ? { 'content-length': Buffer.byteLength(body) } : {};
   // Close the connection instead of reading the rest of an oversized request.
   const ending = status === 413 ? { connection: 'close' } : {};
-  response.writeHead(status, {
-    ...HEADERS,
-    [MEMBER_HEADER]: '1',
-    ...headers,
-    ...ending,
-    ...length,
-    'content-type': type,
-  });
+  // Without this header, nginx buffers the response.
+  const unbuffered = type === EVENTS_TYPE || type === LINES_TYPE ? { 'x-accel-buffering': 'no' } : {};
+  const own = { ...unbuffered, ...ending, ...length, 'content-type': type };
+  response.writeHead(status, { ...HEADERS, [MEMBER_HEADER]: '1', ...headers, ...own });
   if (stream !== undefined && request.method !== 'HEAD' && !request.socket.destroyed) {
     return sendStream(stream, type, request, response);
   }

@@ -1,4 +1,4 @@
-import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { Operation } from '../../protocols/coordinator/index.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { wallClockMs } from '../../runtime/node/real-time.js';
 import { dueMsOf, endOfQueue, keys, KEYS, queueOf, WAITING_PLACES } from '../../scheduler/store/index.js';
@@ -8,25 +8,20 @@ const PAGE_KEYS = 250;
 /** With more queues than fit in this many pages, all runs in the remaining queues count as due. */
 const PAGES_MAX = 100;
 
-/** The runs that are due but have not started. Delayed runs and sleeping durable runs are not part of it. */
-export type Backlog = { readonly due: number; readonly oldestDueMs: number | undefined };
-
 /**
+ * Counts the runs that are due but have not started, without delayed runs and sleeping durable runs.
  * Reads only keys. Short queues are counted from the pages, and the store counts the rest of a long one. Undefined if
  * the coordinator does not respond or does not support counting.
  */
-export async function readBacklog(node: RunningNode, nowMs = wallClockMs()): Promise<Backlog | undefined> {
-  let [due, oldestMs] = [0, Infinity];
-  const add = (entries: readonly KeyValue[]): void => {
-    const times = entries.map(({ key }) => dueMsOf(key)).filter((dueMs) => dueMs <= nowMs);
-    [due, oldestMs] = [due + times.length, Math.min(oldestMs, ...times)];
-  };
+export async function countDueRuns(node: RunningNode): Promise<number | undefined> {
+  const nowMs = wallClockMs();
+  let due = 0;
   for (const prefix of WAITING_PLACES) {
     let from: string = prefix;
     for (let pagesLeft = PAGES_MAX; pagesLeft > 0; pagesLeft--) {
       const [page] = await readCoordinator(node, [{ kind: 'range', prefix, from, limit: PAGE_KEYS, keysOnly: true }]);
       if (page?.kind !== 'range') return undefined;
-      add(page.found);
+      due += page.found.filter(({ key }) => dueMsOf(key) <= nowMs).length;
       if (!page.more) break;
       const { key } = page.found.at(-1)!;
       from = endOfQueue(queueOf(key));
@@ -39,7 +34,7 @@ export async function readBacklog(node: RunningNode, nowMs = wallClockMs()): Pro
       for (const result of results) due += countIn(result) ?? 0;
     }
   }
-  return { due, oldestDueMs: oldestMs === Infinity ? undefined : oldestMs };
+  return due;
 }
 
 type QueueLengths = {

@@ -12,7 +12,7 @@ import { ControlVerbs } from '../control/control-verbs.js';
 import type { SchedulerClient } from '../client/scheduler-client.js';
 import { isMember } from '../config/topology.js';
 import { ClusterTokens } from '../http/access/cluster-tokens.js';
-import { Gate, type GateRules } from '../http/access/gate.js';
+import { Gate } from '../http/access/gate.js';
 import { Tokens } from '../http/access/tokens.js';
 import { writeRoutes } from '../http/api/write-routes.js';
 import { backupRoute, memberRoutes } from '../http/api/cluster-routes.js';
@@ -61,18 +61,26 @@ export function apiServerParts(
 ): readonly NodePart[] {
   if (config.http === undefined) return [];
   const { listen, tls, grpcPort } = config.http;
-  const hasTokens =
-    config.http.tokens !== undefined || config.http.tokenFile !== undefined || config.http.requireToken === true;
-  const tokens = hasTokens ? new Tokens(config.http, log) : undefined;
+  const hasNamedClients = config.http.tokens !== undefined || config.http.requireToken === true;
+  const tokens = hasNamedClients || config.http.tokenFile !== undefined ? new Tokens(config.http, log) : undefined;
   const shared = tokens && isMember(config) ? [new ClusterTokens(tokens, config.dataDirectory, log)] : [];
-  const gate = gateOf(config.http, { tokens, clusterTokens: shared[0], findOutage }, log);
+  const access = { host: listen.host, tokens, clusterTokens: shared[0], hasNamedClients, findOutage };
+  const gate = new Gate({ ...config.http, ...access }, log);
   const siteAt = (port: number): Site => {
     return { host: listen.host, port, gate, log, certificates: tls && new CertificateFiles('http.tls', tls, log) };
   };
   const site = siteAt(listen.port);
   const inUse = [peerCertificates, site.certificates].filter((files) => files !== undefined);
   const metrics = metricsPart(findOutage, config.dataDirectory, inUse, config.http.maxMetricTasks);
-  const { part, verbs } = verbsPart(status, findOutage, config.dataDirectory);
+  let running: ControlVerbs | undefined;
+  const verbsPart: NodePart = {
+    started: (node) => void (running = new ControlVerbs(node, status, findOutage, config.dataDirectory)),
+    close: async () => running?.close(),
+  };
+  const verbs = (): ControlVerbs => {
+    assert(running !== undefined, 'routes are served only after the node has started');
+    return running;
+  };
   const changes = changesPart(verbs);
   const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
   const workers = new WorkerPart(tokens, findOutage, log);
@@ -96,7 +104,7 @@ export function apiServerParts(
   // them.
   return [
     metrics.part,
-    part,
+    verbsPart,
     ...shared,
     depth,
     producers,
@@ -134,39 +142,4 @@ function apiRoutes(
     ...memberRoutes(verbs),
     backupRoute(verbs, config.dataDirectory),
   ];
-}
-
-function gateOf(
-  http: NonNullable<NodeConfig['http']>,
-  access: Pick<GateRules, 'tokens' | 'clusterTokens' | 'findOutage'>,
-  log: Log,
-): Gate {
-  const { listen, changes, requestsPerSecond, messagesPerSecond, maxSessions } = http;
-  const limits = {
-    requestsPerSecond,
-    messagesPerSecond,
-    maxSessions,
-    hasNamedClients: http.tokens !== undefined || http.requireToken === true,
-  };
-  return new Gate({ host: listen.host, changes, ...access, ...limits }, log);
-}
-
-function verbsPart(
-  status: () => NodeStatus,
-  findOutage: () => string | undefined,
-  dataDirectory: string,
-): { readonly part: NodePart; verbs(): ControlVerbs } {
-  let verbs: ControlVerbs | undefined;
-  return {
-    part: {
-      started(node) {
-        verbs = new ControlVerbs(node, status, findOutage, dataDirectory);
-      },
-      close: async () => verbs?.close(),
-    },
-    verbs() {
-      assert(verbs !== undefined, 'routes are served only after the node has started');
-      return verbs;
-    },
-  };
 }

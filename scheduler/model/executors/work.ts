@@ -11,7 +11,6 @@ import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
 import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
 import { attemptTimeoutMs, durableWorkOf, isUnstarted } from '../durable/durable-run.js';
-import { OLDEST_VERSION } from '../cluster-versions.js';
 
 /**
  * The executor normally ends a timed-out attempt and reports its output. The worker actor waits this much longer for
@@ -66,15 +65,12 @@ export const runDetailsType = t.object({
   options: t.array(t.string),
   /** For a durable run: no earlier attempt has executed its current journal. */
   isUnstarted: t.optional(t.bool),
-  /** For a durable run: the cluster has at least this version. A worker sends `canYield` only if this is set. */
-  clusterVersion: t.optional(t.int),
 });
 export type RunDetails = Infer<typeof runDetailsType>;
 
 export function runDetailsOf(run: RunRecord): RunDetails {
   const options = customOptionsOf(run.task);
-  if (run.task.durable !== true) return { options };
-  return { options, isUnstarted: isUnstarted(run), clusterVersion: OLDEST_VERSION };
+  return run.task.durable === true ? { options, isUnstarted: isUnstarted(run) } : { options };
 }
 
 const OPTIONAL = Object.freeze([

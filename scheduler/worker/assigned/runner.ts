@@ -123,11 +123,7 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
       stopBeingSole(context, state);
       replyWithStats(context, state);
     },
-    probe(context, { session }, { probeId }) {
-      const answer = { type: 'probe-answered', probeId, session } as const;
-      // Safe to send before the disk is synced: the dispatcher only compares the session id with the stored one.
-      context.send(dispatcherOf(nodeOf(context.sender)), answer, { beforeDurable: true });
-    },
+    probe: (context, { session }, { probeId }) => answerProbe(context, session, probeId),
     'tell-load'(context, state) {
       context.reply({ type: 'runner-load', busySlots: state.busySlots, timeMs: clusterMs(context, state) });
       state.busySlots = state.attempts.size;
@@ -157,6 +153,12 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     stopping: leave,
   },
 });
+
+export function answerProbe(context: Pick<Context<never>, 'send' | 'sender'>, session: string, probeId: string): void {
+  // Safe to send before the disk is synced: the dispatcher only compares the session id with the stored one.
+  const answer = { type: 'probe-answered', probeId, session } as const;
+  context.send(dispatcherOf(nodeOf(context.sender)), answer, { beforeDurable: true });
+}
 
 export function requestTimedOut(context: RunnerContext, state: RunnerState, question: Question): void {
   if (leaseTag.read(question.tag) === undefined) storeTimedOut(context, state, question, onStore);

@@ -15,6 +15,7 @@ import { clearTimeout, performance, setTimeout, sleep } from '../../../runtime/n
 import { lastPartOf, put } from '../../../scheduler/store/index.js';
 import { StoreReader } from '../../backup/store-reader.js';
 import { askActor, readCoordinator } from '../../client/node-queries.js';
+import { failure } from '../../client/replies.js';
 import type { ControlReply, TokenSummary } from '../../control/control-protocol.js';
 import { setTokenAdmin, type TokenRequest } from '../../control/token-admin.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
@@ -199,10 +200,6 @@ function copyOf(entries: Iterable<KeyValue>): Copy {
 
 const CHANGED: ControlReply = Object.freeze({ ok: true, result: { type: 'token-changed' } } as const);
 const NO_STORE = `the cluster's store does not respond; "orrery status" shows which members are unreachable`;
-
-function failure(error: string, mayHaveHappened = false): ControlReply {
-  return { ok: false, error, mayHaveHappened };
-}
 
 function summariesOf(tokens: readonly ListedToken[], source: TokenSummary['source']): readonly TokenSummary[] {
   return tokens.map(({ sha256: _hash, ...fields }) => ({ ...fields, source }));

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { placeInList, type ListQuery, type PlaceInList } from '../../../scheduler/requests/index.js';
+import { NEWEST, placeInList, type ListQuery, type PlaceInList } from '../../../scheduler/requests/index.js';
 import { EXECUTION_STATES, isTerminal, type RunRecord, type RunState } from '../../../scheduler/model/index.js';
 import type { SchedulerClient, SchedulerReply } from '../../client/scheduler-client.js';
 import type { TaskList } from './response-schemas.js';
@@ -35,9 +35,6 @@ export type Query = z.infer<typeof listQuery> & { readonly workflows?: true };
 type Found = Omit<TaskList, 'tasks'> & { readonly found: readonly RunRecord[] };
 type Client = Pick<SchedulerClient, 'ask'>;
 type Failure = Extract<SchedulerReply, { ok: false }>;
-
-/** A cursor that is newer than every finished run. */
-const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
 
 /** Lists the runs in the given state, or in all states if none is given. If a read fails, resolves with the failure. */
 export async function findRuns(client: Client, query: Query): Promise<Found | Failure> {

@@ -81,8 +81,7 @@ export function logRoutes(verbs: () => ControlVerbs): readonly DescribedRoute[] 
             followedPages(verbs(), query, first, () => stream.destroyed),
             { highWaterMark: 1 },
           );
-          // Without this header, nginx buffers the events.
-          return { status: 200, type: EVENTS_TYPE, body: '', headers: { 'x-accel-buffering': 'no' }, stream };
+          return { status: 200, type: EVENTS_TYPE, body: '', stream };
         });
       },
     }),

@@ -9,9 +9,10 @@ import {
   validateTaskNamespaces,
   type RunRecord,
 } from '../../../scheduler/model/index.js';
+import { resultOf } from '../../client/replies.js';
 import { namespaceName, taskId } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
-import { readChanges, resultOf } from '../../definitions/declared-schedules.js';
+import { readChanges } from '../../definitions/declared-schedules.js';
 import { upcomingTicks, withRunStates } from '../../client/ticks.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonReply, plainText, type RouteRequest, type Reply } from '../route.js';

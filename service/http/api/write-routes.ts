@@ -13,7 +13,7 @@ import {
   validateTaskNamespaces,
   type TaskDefinition,
 } from '../../../scheduler/model/index.js';
-import { resultOf } from '../../definitions/declared-schedules.js';
+import { resultOf } from '../../client/replies.js';
 import type { SchedulerClient, SchedulerReply } from '../../client/scheduler-client.js';
 import { commandIdOf } from '../../definitions/submit-definitions.js';
 import { mapInBatches } from '../../client/map-in-batches.js';

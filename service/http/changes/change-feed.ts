@@ -90,9 +90,7 @@ export function changesPart(verbs: () => ControlVerbs): { readonly part: NodePar
         const { outage } = status();
         if (outage !== undefined) return plainText(503, outage);
         if (feed === undefined || feed.hasEnded) feed = new ChangeFeed(node, status);
-        // Without this header, nginx buffers the events.
-        const headers = { 'x-accel-buffering': 'no' };
-        return { status: 200, type: EVENTS_TYPE, body: '', headers, stream: feed.subscribe(task) };
+        return { status: 200, type: EVENTS_TYPE, body: '', stream: feed.subscribe(task) };
       },
     }),
   };

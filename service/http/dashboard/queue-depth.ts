@@ -6,7 +6,7 @@ import { KEYS } from '../../../scheduler/store/index.js';
 import { countIn, countKeys, readCoordinator } from '../../client/node-queries.js';
 import { namespaceName } from '../../control/control-protocol.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
-import { readBacklog, readQueueLengths } from '../../metrics/backlog.js';
+import { countDueRuns, readQueueLengths } from '../../metrics/backlog.js';
 import { getRoute, queryCount, type DescribedRoute } from '../api/described-route.js';
 import { cached } from '../api/response-cache.js';
 import { jsonReply } from '../route.js';
@@ -129,8 +129,9 @@ export class QueueDepthPart implements NodePart {
 async function readDepth(node: RunningNode, namespace: string | undefined): Promise<Depth | undefined> {
   if (namespace === undefined) {
     const lengths = await readQueueLengths(node);
-    const backlog = lengths && (await readBacklog(node));
-    return lengths && backlog && { waiting: lengths.waiting, due: backlog.due, running: lengths.given };
+    if (lengths === undefined) return undefined;
+    const due = await countDueRuns(node);
+    return due === undefined ? undefined : { waiting: lengths.waiting, due, running: lengths.given };
   }
   const [result] = await readCoordinator(node, [countKeys(KEYS.openRuns + qualified(namespace, ''))]);
   const waiting = countIn(result);

@@ -78,7 +78,5 @@ export class ProducerPart implements NodePart, RequestServices {
 }
 
 function streamReply(stream: LineConnection): Reply {
-  // Without this header, nginx buffers the responses.
-  const headers = { 'x-accel-buffering': 'no' };
-  return { status: 200, type: LINES_TYPE, body: '', headers, stream, revoke: () => stream.revoke() };
+  return { status: 200, type: LINES_TYPE, body: '', stream, revoke: () => stream.revoke() };
 }
