@@ -115,7 +115,6 @@ export {
 export { stepRetryId, waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export {
-  bytesOfValue,
   expandedRun,
   expandedValue,
   formOf,

@@ -22,7 +22,7 @@ const apiResponses = messages('cancel-answer', {
   cancelled: { executionId: t.string, isRequested: t.optional(t.bool) },
   'not-cancelled': { executionId: t.string, reason: t.string, isOpen: t.optional(t.bool) },
   accepted: { submissionId: t.string, taskId: t.string, executionId: t.string, generation: t.int, isDuplicate: t.bool },
-  rejected: { submissionId: t.string, reason: t.string, awaitsVersion: t.optional(t.int) },
+  rejected: { submissionId: t.string, reason: t.string },
   'not-signalled': durableAnswers['not-signalled'],
   'scheduler-failed': { error: t.string, mayHaveHappened: t.bool },
 });

@@ -6,6 +6,7 @@ import { isTerminal, submittedRunId, type RunRecord, type TaskDefinition } from 
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import { KEYS, lastPartOf, opaqueRunIn } from '../../scheduler/store/index.js';
 import { StoreReader } from '../backup/store-reader.js';
+import { resultOf } from '../client/replies.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { inNodeContext } from '../process/async-context.js';
@@ -172,7 +173,7 @@ export class RunResults {
     this.#reads++;
     const reply = await this.#client.ask({ type: 'show', executionId });
     this.#reads--;
-    const run = reply.ok && reply.result.type === 'shown' ? reply.result.execution : undefined;
+    const run = resultOf(reply, 'shown')?.execution;
     if (run === undefined) this.#readFailed(executionId, reply.ok ? `cannot read ${executionId}` : reply.error);
     else if (run === null || isTerminal(run.state)) this.#notify(executionId, run, listeners);
     else known.wasOpen = true;

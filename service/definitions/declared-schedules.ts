@@ -5,8 +5,7 @@ import { resultOf } from '../client/replies.js';
 import type { SchedulerReply } from '../client/scheduler-client.js';
 import { createHash } from 'node:crypto';
 import { declaredId, runIdOfSubmission } from '../../scheduler/model/index.js';
-import { changedFields } from '../../scheduler/definitions/index.js';
-import { findFieldNeedingDispatcher } from '../../scheduler/definitions/index.js';
+import { changedFields, findFieldNeedingDispatcher } from '../../scheduler/definitions/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';
 import { tunableCount } from '../../runtime/node/requests/tunable.js';
 

@@ -3,10 +3,11 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isPlain } from '../../runtime/schema/data.js';
+import { bytesOfValue } from '../../scheduler/model/values/opaque.js';
 import { decodeValue } from './decode.js';
 import { encodeValue } from './encode.js';
 import { jsonOf } from './json.js';
-import { bytesOfValue, expandedValue } from '../../scheduler/model/index.js';
+import { expandedValue } from '../../scheduler/model/index.js';
 
 const encoded = (value: unknown, depthMax = 44) => encodeValue(value, 'input', depthMax);
 const restored = (given: unknown) => {

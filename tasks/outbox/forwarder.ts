@@ -5,12 +5,10 @@ import {
   type SchedulerAnswer,
   type SchedulerRequest,
 } from '../../scheduler/requests/index.js';
-import type { SchedulerReply } from '../../service/client/scheduler-client.js';
+import type { AskScheduler } from '../../service/client/replies.js';
 import { decodeLine } from '../../service/control/wire.js';
 import type { Log } from '../../service/log/log.js';
 import type { ClaimedRow, OutboxTable } from './table.js';
-
-export type Ask = (request: SchedulerRequest) => Promise<SchedulerReply>;
 
 type Epoch = { readonly outbox: string; readonly epoch: number };
 /**
@@ -36,7 +34,7 @@ export class Forwarder {
 
   constructor(
     private readonly table: OutboxTable,
-    private readonly ask: Ask,
+    private readonly ask: AskScheduler,
     private readonly log: Log,
   ) {}
 

@@ -1,6 +1,7 @@
+import type { AskScheduler } from '../../service/client/replies.js';
 import type { Log } from '../../service/log/log.js';
 import type { DatabaseClient, Driver } from './drivers.js';
-import { Forwarder, type Ask } from './forwarder.js';
+import { Forwarder } from './forwarder.js';
 import { isPool, Listener } from './listener.js';
 import { OutboxTable } from './table.js';
 
@@ -13,7 +14,7 @@ const BUSY_SWEEP_MS = 5_000;
 const IDLE_SWEEP_MS = 60_000;
 
 interface RelayHost {
-  readonly ask: Ask;
+  readonly ask: AskScheduler;
   readonly log: Log;
   readonly pollMs: number;
   readonly clock: { monotonicMs(): number; after(delayMs: number, callback: () => void): () => void };

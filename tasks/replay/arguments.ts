@@ -1,7 +1,13 @@
 import { t } from '../../runtime/schema/schema.js';
 import type { Retry } from '../../scheduler/index.js';
-import { DEFAULT_RETRY, FIELDS, fieldValues, validateClasses, validateFields } from '../../scheduler/model/index.js';
-import type { FieldGroup } from '../../scheduler/model/index.js';
+import {
+  DEFAULT_RETRY,
+  FIELDS,
+  fieldValues,
+  validateClasses,
+  validateFields,
+  type FieldGroup,
+} from '../../scheduler/model/index.js';
 import { withoutUndefined } from '../../service/client/without-undefined.js';
 import { isDate } from '../../service/values/kinds.js';
 import type { AttemptOptions } from './context.js';

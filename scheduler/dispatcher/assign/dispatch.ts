@@ -236,14 +236,9 @@ export function assignmentSettled(
   }
   if (isStart && settled.kind === 'done') assignments.assignedInBatch++;
   if (settled.left > 0) return;
-  if (settled.kind !== 'failed' && assignments.assignedInBatch > 0) {
-    observe(context, {
-      type: 'executions-assigned',
-      token: leadership.token,
-      revision: settled.revision,
-      count: assignments.assignedInBatch,
-    });
-  }
+  const count = assignments.assignedInBatch;
+  if (settled.kind !== 'failed' && count > 0)
+    observe(context, { type: 'executions-assigned', token: leadership.token, revision: settled.revision, count });
   assignments.assignedInBatch = 0;
   retryOutdated(context, state);
   forgetShown(context, state);

@@ -264,13 +264,8 @@ export function countGiven(
     context.send(dispatcherOf(slotFrom.node), { type: 'slot-unused', executionId: execution.executionId });
   }
   if (settled.left > 0 || given.count === 0) return;
-  if (settled.kind !== 'failed') {
-    observe(context, {
-      type: 'executions-assigned',
-      token: given.token,
-      revision: settled.revision,
-      count: given.count,
-    });
-  }
+  const { token, count } = given;
+  if (settled.kind !== 'failed')
+    observe(context, { type: 'executions-assigned', token, revision: settled.revision, count });
   given.count = 0;
 }

@@ -178,14 +178,8 @@ function reportSchedule(
   const cursor = decodeCursor(after)?.value;
   if (cursor === undefined) return observe(context, { type: 'record-damaged', key: after.key });
   const { task, generation, startMs, throughMs } = cursor;
-  observe(context, {
-    type: 'schedule-changed',
-    taskId: task.id,
-    generation,
-    startMs,
-    throughMs,
-    revision: after.modRevision,
-  });
+  const revision = after.modRevision;
+  observe(context, { type: 'schedule-changed', taskId: task.id, generation, startMs, throughMs, revision });
   const earlier = before === undefined ? undefined : decodeCursor(before)?.value;
   if (isUnsupported(context, state, cursor) || (earlier !== undefined && isUnsupported(context, state, earlier)))
     return;
@@ -361,21 +355,12 @@ function auditNow(context: AuditorContext, state: AuditorState): void {
     if (tick.isReported) continue;
     tick.isReported = true;
     auditAgain(state, tick.taskId);
-    observe(context, {
-      type: 'tick-unaccounted',
-      taskId: tick.taskId,
-      generation: tick.generation,
-      nominalMs: tick.nominalMs,
-    });
+    const { taskId, generation, nominalMs } = tick;
+    observe(context, { type: 'tick-unaccounted', taskId, generation, nominalMs });
   }
   for (const [taskId, { generation, throughMs }] of state.moved) {
-    observe(context, {
-      type: 'ticks-audited',
-      taskId,
-      generation,
-      throughMs,
-      unaccounted: unaccounted.get(taskId) ?? 0,
-    });
+    const count = unaccounted.get(taskId) ?? 0;
+    observe(context, { type: 'ticks-audited', taskId, generation, throughMs, unaccounted: count });
   }
   state.moved.clear();
 }

@@ -298,14 +298,8 @@ export function planDone(context: PlannerContext, state: LeaderState, plan: Plan
   planning.awaitedRevision = revision;
   planning.written = plan.goesOnFrom && { value: plan.goesOnFrom, revision };
   planning.pausedUntilMs = context.nowMs() + PAUSE_PER_RUN_MS * plan.executionIds.length;
-  observe(context, {
-    type: 'plan-committed',
-    token: state.leadership.token,
-    revision,
-    taskId: plan.taskId,
-    tickCount: plan.tickCount,
-    caughtUp: plan.caughtUp,
-  });
+  const { taskId, tickCount, caughtUp } = plan;
+  observe(context, { type: 'plan-committed', token: state.leadership.token, revision, taskId, tickCount, caughtUp });
   checkSoon(context, state, plan.taskId);
 }
 

@@ -1,5 +1,10 @@
-import { batchLimit, readStore, type Outcome, type StoreClient } from '../../../protocols/recipes/client/client.js';
-import type { StoreContext } from '../../../protocols/recipes/client/client.js';
+import {
+  batchLimit,
+  readStore,
+  type Outcome,
+  type StoreClient,
+  type StoreContext,
+} from '../../../protocols/recipes/client/client.js';
 import { isFilled, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import type { JournalCallOf } from '../../model/durable/protocol.js';
 import { inboxPageIn, probeInbox, readInbox, type InboxPage } from '../../store/inbox.js';

@@ -170,7 +170,8 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   reportSettled(context: MachineContext<M>, state: S, id: AttemptId, outcome: Outcome): A | undefined {
     const attempt = findAttempt(state, id, 'reporting');
     if (attempt === undefined) return undefined;
-    const { after, execution } = attempt;
+    const { after, token } = attempt;
+    const { executionId, attempt: number } = attempt.execution;
     assert(after !== null, 'the store responded to a report that was never sent');
     if (outcome.kind === 'failed') {
       if (outcome.error === 'invalid') attempt.after = withoutDetails(after);
@@ -179,15 +180,9 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     }
     // A resent write is also rejected if the original was applied and only its response was lost.
     const stored = outcome.kind === 'lost' ? this.source.findRun(outcome.results) : undefined;
-    if (outcome.kind === 'done') context.observe(reportStored(after, id.token, outcome.revision));
-    else if (stored && isSameEnd(stored.value, after)) context.observe(reportStored(after, id.token, stored.revision));
-    else
-      observe(context, {
-        type: 'report-refused',
-        executionId: id.executionId,
-        attempt: execution.attempt,
-        token: id.token,
-      });
+    if (outcome.kind === 'done') context.observe(reportStored(after, token, outcome.revision));
+    else if (stored && isSameEnd(stored.value, after)) context.observe(reportStored(after, token, stored.revision));
+    else observe(context, { type: 'report-refused', executionId, attempt: number, token });
     setPhase(state, attempt, 'over');
     return attempt;
   }
