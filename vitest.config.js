@@ -7,13 +7,7 @@ import edgeProject from './tsconfig.edge.json' with { type: 'json' };
 import pureProject from './tsconfig.pure.json' with { type: 'json' };
 
 const SOURCE_FOLDERS = [...new Set([...pureProject.include, ...edgeProject.include].map((glob) => glob.split('/')[0]))];
-const NOT_TESTS = [
-  ...configDefaults.exclude,
-  'dist/**',
-  'coverage/**',
-  'orrery-out/**',
-  'checks/compatibility/**',
-];
+const NOT_TESTS = [...configDefaults.exclude, 'dist/**', 'coverage/**', 'orrery-out/**', 'checks/compatibility/**'];
 /** The numbered examples are written as users' projects, so their tests have no layer suffix. */
 const EXAMPLES = 'examples/[0-9]*/*.test.ts';
 /** Nodes and simulations make mostly short-lived objects, which a larger young generation collects more cheaply. */

@@ -7,11 +7,13 @@ import { runInline, type PlannedFault } from '../../sim/index.js';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { simulate } from '../../testing/vitest.js';
 import { oldStoreScenario } from './old-store.fixture.js';
+import { OLDEST_VERSION } from '../../scheduler/model/index.js';
 
 const calendar = createCalendar();
 const SCENARIOS = [
   oldStoreScenario(raftCoordinator, []),
-  oldStoreScenario(leaseCoordinator, ['s1']),
+  // A cluster that stays at the last release's version waits for the claims to expire.
+  oldStoreScenario(leaseCoordinator, ['s1'], OLDEST_VERSION),
   oldStoreScenario(etcdCoordinator, ['s1']),
 ];
 

@@ -89,8 +89,7 @@ function findUnmigrated(entries: ReadonlyMap<string, KeyValue>): string | undefi
       ({ executionId }) => listedIds.filter((listed) => listed.executionId === executionId).length !== 1,
     );
   if (wrong !== undefined) return `${wrong.executionId} is lost, changed, or not listed exactly once`;
-  if ([...entries.keys()].some((key) => key.startsWith(KEYS.claims)))
-    return 'a run was moved while its claim was alive';
+  if ([...entries.keys()].some((key) => key.startsWith(KEYS.claims))) return 'a claim is left';
   const baseline = entries.get(KEYS.rateBaseline)?.value as { startedMs: number } | undefined;
   return (baseline?.startedMs ?? 0) > 0 ? findMisplaced(entries) : 'rate limits have no last start';
 }
@@ -143,14 +142,14 @@ const witness = actor(witnessMessages, {
 });
 
 /** An upgrader that waits for the witness, and observes each response of the store as an `upgrade-step`. */
-function observedUpgrader(stores: readonly string[]): ActorSpec {
+function observedUpgrader(stores: readonly string[], newest: number): ActorSpec {
   const { start, ...rest } = upgrader as AnyActorDefinition;
   const definition: AnyActorDefinition = {
     ...rest,
     messages: combineMessages('upgrader', rest.messages, messages('start', { 'start-now': {} })),
     on: { ...rest.on, 'start-now': (context, state) => start?.(context, state, null) },
   };
-  const cluster = { newest: NEWEST_VERSION, members: MEMBERS, stores };
+  const cluster = { newest, members: MEMBERS, stores };
   const params = { ...cluster, actors: ['witness'], hasDispatcher: true, isReplica: false };
   return withHandlers({ name: UPGRADER_ACTOR, definition, params }, (handle, context, { type }) => {
     if (type === 'txn-done' || type === 'read-done') context.observe({ type: 'upgrade-step' });
@@ -174,19 +173,23 @@ function everyMemberStarts({ nodes }: Setup): Monitor {
   };
 }
 
-export function oldStoreScenario(coordinator: Coordinator, stores: readonly string[]): Scenario {
+export function oldStoreScenario(
+  coordinator: Coordinator,
+  stores: readonly string[],
+  newest = NEWEST_VERSION,
+): Scenario {
   const cluster = { members: MEMBERS, stores };
   return scenario({
-    name: `old-store-${coordinator.name}`,
+    name: `old-store-${coordinator.name}-${newest}`,
     programs: {
       member: (node) => [
         ...coordinator.memberActors(node, cluster, null),
-        observedUpgrader(stores),
+        observedUpgrader(stores, newest),
         { name: 'witness', definition: witness, params: null },
       ],
       store: (node) => [
         ...coordinator.storeActors(node, cluster, null),
-        { name: UPGRADER_ACTOR, definition: storeUpgrader, params: { newest: NEWEST_VERSION, ...cluster } },
+        { name: UPGRADER_ACTOR, definition: storeUpgrader, params: { newest, ...cluster } },
       ],
     },
     setup: () => ({

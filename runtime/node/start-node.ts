@@ -407,8 +407,11 @@ class NodeHost implements RunningNode {
       get schemaVersion() {
         return stored().current;
       },
+      get storedSchema() {
+        return stored().belowOldest;
+      },
       get acceptsSchema() {
-        return { from: stored().current, to: stored().newest, oldest: stored().oldest };
+        return { from: stored().current, to: stored().newest };
       },
       heardSchema: (version) => {
         if (version > stored().current) this.raiseVersion(version);

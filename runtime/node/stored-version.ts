@@ -39,6 +39,11 @@ export class StoredVersion {
     return Math.max(this.#stored, this.oldest);
   }
 
+  /** The stored version if it is below `oldest`. Otherwise undefined. */
+  get belowOldest(): number | undefined {
+    return this.#stored < this.oldest ? this.#stored : undefined;
+  }
+
   /**
    * Records `version` and uses it from now on. Returns false if that version was already reached. Throws RangeError if
    * it is greater than `newest`.

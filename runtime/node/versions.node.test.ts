@@ -66,6 +66,32 @@ it('nodes connect at their oldest version without storing it, so that an older b
   await expect(start('n2', 2)).rejects.toThrow('has been upgraded to version 3');
 });
 
+it('a node does not pass its oldest version on to a peer whose cluster has not reached it', async () => {
+  const [port, newer] = [await freePort(), { node: 'n1', oldestVersion: 3, newestVersion: 4 }];
+  const old = await start('n2', 3, { n1: { host: HOST, port } });
+  const events: NodeEvent[] = [];
+  const listen = { host: HOST, port };
+  const peers = { n2: { host: HOST, port: old.node.port } };
+  const dataDirectory = join(directory, 'n1');
+  const event = (one: NodeEvent) => void events.push(one);
+  const node = await startNode({ ...newer, cluster: 'test', actors: [], listen, peers, dataDirectory, event });
+  running.push(node);
+  await until('both are refused', () => refusals(old).length > 0 && refusals({ node, events }).length > 0);
+  expect([refusals(old).at(-1), refusals({ node, events }).at(-1)]).toMatchObject([
+    { code: 'too-old' },
+    { code: 'too-old' },
+  ]);
+  expect(old.node.version).toBe(1);
+});
+
+it('a new node joins a cluster that has reached its oldest version', async () => {
+  const { node: n2 } = await start('n2', 14);
+  n2.raiseVersion(14);
+  const n1 = await start('n1', 15, { n2: { host: HOST, port: n2.port } }, 14);
+  await until('n1 is connected', () => n1.node.isConnectedTo('n2'));
+  expect([n2.version, refusals(n1)]).toEqual([14, []]);
+});
+
 describe('a cluster that has raised its version', () => {
   it('upgrades nodes that understand the version, and they remember it', async () => {
     const { node: n2, events } = await start('n2', 4);

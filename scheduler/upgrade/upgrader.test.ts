@@ -7,10 +7,11 @@ import type { Message } from '../../runtime/schema/data.js';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../model/cluster-versions.js';
 import { schedulerActors } from '../program.js';
 import { exampleRun, intercepted, SingleNode, taskOf, withCoordinatorHandlers } from '../single-node.fixture.js';
-import { doneKey, KEYS, openKey, understoodVersionKey } from '../store/keys.js';
+import { claimKey, KEYS, openKey, understoodVersionKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { UPGRADER_ACTOR } from './after-upgrade.js';
 import type { ClusterNodes } from './upgrader.js';
+import { claimed } from '../model/run/run.js';
 
 const atVersion = (version: number) => put(KEYS.clusterVersion, { version });
 const announced = (node: string, version: number) => put(understoodVersionKey(node), { version });
@@ -55,11 +56,14 @@ class Upgrading extends SingleNode {
 }
 
 test('a new cluster starts at the newest version, without waiting for its other members', () => {
-  const member = new Upgrading([], { members: ['n1', 'n2'] }).run(8_000);
+  const member = new Upgrading([], { members: ['n1', 'n2'] }).run(10_000);
   expect([member.reached, member.submit()]).toEqual([[NEWEST_VERSION], 'accepted']);
 });
 
-test('a new cluster starts at the version that it is pinned to', () => {
+test('a new cluster starts at the version that one of its nodes is pinned to', () => {
+  const member = new Upgrading([], { members: ['n1', 'n2', 'n3'] });
+  member.answers = { n2: NEWEST_VERSION, n3: OLDEST_VERSION };
+  expect(member.run(8_000).reached).toEqual([OLDEST_VERSION]);
   expect(new Upgrading([], { newest: OLDEST_VERSION }).run(8_000).reached).toEqual([OLDEST_VERSION]);
 });
 
@@ -101,14 +105,23 @@ test('a damaged open run is reported and kept, and the scheduler starts', () => 
   expect([member.read(openKey('bad=1')).length, member.submit()]).toEqual([1, 'accepted']);
 });
 
-test('a store that is too full for the index of finished runs does not keep the scheduler from starting', () => {
-  const full = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
-    if (message.type !== 'txn' || !JSON.stringify(message).includes(KEYS.ended)) return handle(context);
-    context.reply({ type: 'failed', error: 'invalid', detail: 'the store is full' });
-  });
-  const finished = put(doneKey('old=2'), exampleRun('old=2', 'SUCCEEDED', 1, 2));
-  const member = new Upgrading([finished, atVersion(OLDEST_VERSION)], {}, full).run(10_000);
-  expect([member.reached.at(-1), member.read(KEYS.allListed)]).toEqual([NEWEST_VERSION, []]);
+test.each([
+  ['is lost at once after a full stop', [], 'PENDING'],
+  ['goes on while a worker of the last release may be running it', [atVersion(OLDEST_VERSION)], 'RUNNING'],
+])('an attempt with a live claim %s', (_case, version, state) => {
+  const claim = { worker: 'n2', session: 's', leaseId: 'l', claimedMs: 1 };
+  const run = claimed(exampleRun('old=1', 'PENDING', 4e12), claim);
+  const contents = [
+    put(openKey('old=1'), run),
+    put(claimKey('old=1'), claim),
+    announced('n2', NEWEST_VERSION),
+    ...version,
+  ];
+  const member = new Upgrading(contents, { members: ['n1', 'n2'] });
+  if (version.length === 0) member.answers = { n2: NEWEST_VERSION };
+  member.run(9_000);
+  expect(member.read(KEYS.claims)).toHaveLength(state === 'RUNNING' ? 1 : 0);
+  expect(member.observed('records-migrated').at(-1)).toMatchObject({ left: state === 'RUNNING' ? 1 : 0 });
 });
 
 test('an upgrade waits for current members only, not for removed ones', () => {

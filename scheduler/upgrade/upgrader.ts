@@ -67,8 +67,9 @@ export type UpgraderParams = ClusterNodes & {
   readonly isReplica: boolean;
 };
 
-/** The final check before the cluster version is raised: every node is asked which version it supports. */
+/** Before the cluster version is written, every node is asked which version it supports. */
 interface Round {
+  readonly purpose: 'found' | 'raise';
   /** The newest cluster version that every reply so far supports. */
   version: number;
   readonly left: Set<NodeId>;
@@ -100,7 +101,7 @@ const RESPONSE_TIMEOUT_MS = 2_000;
 /**
  * Prepares the store, and then lets the scheduler's other actors start:
  *
- * 1. An empty store gets this node's newest version. A store below `OLDEST_VERSION` must first be raised.
+ * 1. An empty store gets the newest version of the nodes that respond. A store below `OLDEST_VERSION` must first be raised.
  * 2. The migrations convert old records.
  * 3. The actors get `store-ready`.
  *
@@ -115,6 +116,7 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
     store: newStoreClient(),
     unversioned: 'unknown',
     phase: 'waiting',
+    storedVersion: 0,
     missingMarkers: params.hasDispatcher ? null : [],
     scan: null,
     reached: 0,
@@ -136,14 +138,13 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
     'newest-version'(context, state, { version }) {
       if (state.round === null) return;
       const node = nodeOf(context.sender);
-      if (version < nextVersion(state)) return waitFor(context, state, [node]);
+      if (state.round.purpose === 'raise' && version < nextVersion(state)) return waitFor(context, state, [node]);
       state.round.version = Math.min(state.round.version, version);
-      if (state.round.left.delete(node) && state.round.left.size === 0)
-        writeVersion(context, state, state.round.version, 'raise');
+      if (state.round.left.delete(node) && state.round.left.size === 0) writeVersion(context, state, state.round);
     },
     'members-changed'(context, state, { members }) {
       state.members = members;
-      state.round = null;
+      if (state.round?.purpose === 'raise') state.round = null;
       review(context, state);
     },
     'review-version'(context, state) {
@@ -153,9 +154,13 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
   },
   signals: {
     askTimedOut(context, state, question: Question) {
-      if (question.tag === ROUND_TAG) {
-        if (state.round !== null) waitFor(context, state, [...state.round.left]);
-      } else storeTimedOut(context, state, question, onStore);
+      const { round } = state;
+      if (question.tag !== ROUND_TAG) return storeTimedOut(context, state, question, onStore);
+      if (round === null || round.left.size === 0) return;
+      if (round.purpose === 'raise') return waitFor(context, state, [...round.left]);
+      // A new cluster does not wait for members that are started later.
+      round.left.clear();
+      writeVersion(context, state, round);
     },
   },
 });
@@ -188,11 +193,10 @@ function onStore(context: UpgraderContext, state: UpgraderState, event: StoreEve
   if (event.kind === 'changed') return review(context, state);
   const { settled } = event;
   const { kind } = settled.continuation;
+  if (kind === 'found' || kind === 'raise') state.round = null;
   if (kind === 'probe' || kind === 'found') foundingSettled(context, state, settled);
   else if (kind === 'announce') state.isAnnouncing = false;
-  // If the write failed, the next review starts over.
-  else if (kind === 'raise') state.round = null;
-  else {
+  else if (kind !== 'raise') {
     migrationSettled(context, state, { ...settled, continuation: { kind } });
     if (isMigrated(state)) review(context, state);
   }
@@ -229,15 +233,17 @@ function foundingSettled(context: UpgraderContext, state: UpgraderState, settled
   // If the probe has found a version, another member has just written it, and the watch will deliver it.
   state.unversioned = first === undefined || first.key === KEYS.clusterVersion ? 'new' : 'old';
   if (first !== undefined) return review(context, state);
-  // An empty replica does not prove that the cluster is new, and a higher version would shut out older members.
   const { isReplica, newest } = state.params;
-  const version = isReplica && state.members.some((member) => member !== context.node) ? OLDEST_VERSION : newest;
-  writeVersion(context, state, version, 'found');
+  // An empty replica does not prove that the cluster is new, and a higher version could shut out older members.
+  if (isReplica && otherNodes(context, state).length > 0)
+    writeVersion(context, state, { purpose: 'found', version: OLDEST_VERSION });
+  else askAll(context, state, 'found', newest);
 }
 
 /** Migrates the store, releases the waiting actors, and reports each new version. */
 function adopt(context: UpgraderContext, state: UpgraderState, version: number): void {
   const { actors, newest } = state.params;
+  state.storedVersion = version;
   if (state.phase === 'waiting' && version <= newest) {
     state.phase = 'migrating';
     migrate(context, state);
@@ -269,13 +275,17 @@ function startRound(context: UpgraderContext, state: UpgraderState): void {
   const announcedBy = (member: NodeId): number => versionAt(state, understoodVersionKey(member)) ?? 0;
   const behind = members.filter((member) => announcedBy(member) < nextVersion(state));
   if (behind.length > 0) return waitFor(context, state, behind);
-  if (members.toSorted()[0] === context.node) askAll(context, state, Math.min(...members.map(announcedBy)));
+  if (members.toSorted()[0] === context.node) askAll(context, state, 'raise', Math.min(...members.map(announcedBy)));
 }
 
-function askAll(context: UpgraderContext, state: UpgraderState, version: number): void {
-  const others = [...state.members, ...state.params.stores].filter((node) => node !== context.node);
-  state.round = { version, left: new Set(others) };
-  if (others.length === 0) return writeVersion(context, state, version, 'raise');
+function otherNodes(context: UpgraderContext, { members, params }: UpgraderState): readonly NodeId[] {
+  return [...members, ...params.stores].filter((node) => node !== context.node);
+}
+
+function askAll(context: UpgraderContext, state: UpgraderState, purpose: Round['purpose'], version: number): void {
+  const others = otherNodes(context, state);
+  state.round = { purpose, version, left: new Set(others) };
+  if (others.length === 0) return writeVersion(context, state, state.round);
   for (const node of others) {
     const address = addressOf<MessageOf<typeof versionMessages>>(node, UPGRADER_ACTOR);
     context.ask(address, { type: 'tell-version' }, { timeoutMs: RESPONSE_TIMEOUT_MS, tag: ROUND_TAG });
@@ -291,7 +301,11 @@ function waitFor(context: UpgraderContext, state: UpgraderState, nodes: readonly
   observe(context, { type: 'version-waits', version: nextVersion(state), nodes: waitsFor });
 }
 
-function writeVersion(context: UpgraderContext, state: UpgraderState, version: number, kind: 'found' | 'raise'): void {
+function writeVersion(
+  context: UpgraderContext,
+  state: UpgraderState,
+  { purpose: kind, version }: Pick<Round, 'purpose' | 'version'>,
+): void {
   const before = entriesOf(state.store, MIRROR).get(KEYS.clusterVersion);
   // Another member may have been faster, and the version must never go down.
   if (before !== undefined && (kind === 'found' || clusterVersionOf(before.value) >= version)) {

@@ -3,7 +3,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { NodeSetupError, type RunningNode } from '../../runtime/node/index.js';
 import { nextTick, setImmediate, setTimeout } from '../../runtime/node/real-time.js';
 import type { NodeStatus } from '../status/node-status.js';
-import type { NodePart } from '../lifecycle/node-part.js';
+import type { FindOutage, NodePart } from '../lifecycle/node-part.js';
 import {
   MAX_CONNECTIONS,
   MAX_LINE_BYTES,
@@ -34,7 +34,7 @@ export class ControlServer implements NodePart {
   constructor(
     private readonly directory: string,
     private readonly status: () => NodeStatus,
-    private readonly findOutage: () => string | undefined = () => undefined,
+    private readonly findOutage: FindOutage = () => undefined,
   ) {
     this.path = controlPath(directory);
     this.#server = createServer();

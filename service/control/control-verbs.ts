@@ -12,6 +12,7 @@ import type { ControlRequestBody, ControlReply, ControlResult, Result } from './
 import type { MatchingChange } from '../client/matching-runs.js';
 import { requireArchive } from '../client/node-archive.js';
 import type { TokenRequest } from './token-admin.js';
+import type { FindOutage } from '../lifecycle/node-part.js';
 
 type Operation = Extract<ControlRequestBody, { verb: 'task-stats' | 'backup' | 'change-members' | 'hand-over' }>;
 
@@ -22,7 +23,7 @@ export class ControlVerbs {
   constructor(
     readonly node: RunningNode,
     readonly status: () => NodeStatus,
-    private readonly findOutage: () => string | undefined,
+    private readonly findOutage: FindOutage,
     private readonly dataDirectory?: string,
   ) {
     this.scheduler = new SchedulerClient(node, findOutage);
@@ -99,7 +100,7 @@ export class ControlVerbs {
   }
 
   async #operate(request: Operation): Promise<ControlReply> {
-    const outage = this.findOutage();
+    const outage = this.findOutage('store');
     if (outage !== undefined) return failure(outage);
     try {
       return { ok: true, result: await this.#carryOut(request) };

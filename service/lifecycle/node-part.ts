@@ -28,6 +28,8 @@ export interface NodePart {
   functionsAdded?(): void;
   /** The reason for a lasting outage, if any. Requests to the scheduler then fail immediately with that reason. */
   outage?(): string | undefined;
+  /** Like `outage`, while the store itself may work. Backups and membership changes stay possible. */
+  schedulerOutage?(): string | undefined;
   /** Called on graceful shutdown, to hand running work over to other nodes. */
   handOver?(): Promise<void>;
   /** Called just before the process ends, to stop running work and start no more. */
@@ -52,4 +54,13 @@ export function observerOf(parts: readonly NodePart[]): (record: ObservedRecord)
   return (record) => {
     for (const part of byType.get(record.observation.type) ?? ofAnyType) part.observed?.(record);
   };
+}
+
+/** Returns the reason for an outage. With the scope `store`, an outage of only the scheduler does not count. */
+export type FindOutage = (scope?: 'store') => string | undefined;
+
+/** The scheduler's outage goes first, because it explains more: an old peer also causes a loss of quorum. */
+export function outageOf(parts: readonly NodePart[], scope?: 'store'): string | undefined {
+  const ofScheduler = scope === 'store' ? [] : parts.map((part) => part.schedulerOutage?.());
+  return [...ofScheduler, ...parts.map((part) => part.outage?.())].find((reason) => reason !== undefined);
 }

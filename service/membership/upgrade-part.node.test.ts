@@ -6,6 +6,9 @@ import { freePort } from '../../test-support/free-port.js';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../../scheduler/model/cluster-versions.js';
 import { startNode } from '../../runtime/node/index.js';
 import { Scheduler } from '../../tasks/index.js';
+import { KEYS } from '../../scheduler/store/keys.js';
+import { put } from '../../scheduler/store/operations.js';
+import { askActor } from '../client/node-queries.js';
 import { readConfig } from '../config/config.js';
 import { startConfiguredNode } from '../node/configured-node.js';
 
@@ -81,6 +84,32 @@ test('a node and a peer before the last release refuse each other, and both say 
   const status = async () => JSON.stringify(await running.ask({ verb: 'status' }));
   await expect.poll(status).toMatch(/n1 waits for n2, because .* full stop/);
   expect([old.version, existsSync(join(folder, 'data/cluster-version.json'))]).toEqual([1, false]);
+}, 120_000);
+
+test('after a full stop, a member that is gone can be removed, and the scheduler then starts', async () => {
+  const ports = { n1: await freePort(), n2: await freePort(), n3: await freePort() };
+  const peers = Object.fromEntries(Object.entries(ports).map(([node, port]) => [node, `127.0.0.1:${port}`]));
+  const folder = scratchFolder();
+  const start = async (node: string) => {
+    const { [node]: listen, ...others } = peers;
+    const config = configIn(folder, { node, listen, peers: others, dataDirectory: node });
+    const running = await startConfiguredNode(config, { log: () => undefined, halted: () => undefined });
+    return { ...running, status: async () => JSON.stringify(await running.ask({ verb: 'status' })) };
+  };
+  const before = [await start('n1'), await start('n2'), await start('n3')];
+  for (const { status } of before) await expect.poll(status).toContain(`"version":${NEWEST_VERSION}`);
+  // The store now looks like that of an earlier release, and running members would raise it again.
+  await before[2].stop();
+  const then = [put(KEYS.clusterVersion, { version: 13 }), put(`${KEYS.understoodVersions}n3`, { version: 13 })];
+  const write = { type: 'txn', requestId: 'old', compare: [], then, else: [] };
+  await expect.poll(() => askActor(before[0].node, 'coordinator', write)).toMatchObject({ type: 'txn-done' });
+  await Promise.all([before[0].stop(), before[1].stop()]);
+
+  const [n1, n2] = [await start('n1'), await start('n2')];
+  onTestFinished(async () => void (await Promise.all([n1.stop(), n2.stop()])));
+  await expect.poll(n1.status).toContain('n1 waits for n3');
+  expect(await n1.ask({ verb: 'change-members', remove: 'n3' })).toMatchObject({ ok: true });
+  await expect.poll(() => n1.ask({ verb: 'list', limit: 1 })).toMatchObject({ ok: true });
 }, 120_000);
 
 test('the first task in a new folder keeps its checkpoint', async () => {

@@ -1,4 +1,4 @@
-import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
+import type { RunningNode } from '../../runtime/node/index.js';
 import { waitUntil } from '../../runtime/node/real-time.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
 import { storeUpgrader, UPGRADER_ACTOR, type ClusterNodes } from '../../scheduler/upgrade/index.js';
@@ -24,9 +24,14 @@ export function clusterNodesOf(config: NodeConfig, membership?: Membership): Clu
 
 /**
  * Switches this node to the cluster version that its upgrader reports, and tells the operator what an upgrade waits for.
+ * `isWaiting` is true until a member's scheduler has started.
  * A member's upgrader is one of the scheduler's actors.
  */
-export function upgradePart(config: NodeConfig, log: Log, membership?: Membership): NodePart {
+export function upgradePart(
+  config: NodeConfig,
+  log: Log,
+  membership?: Membership,
+): NodePart & { isWaiting(): boolean } {
   let reached = 0;
   /** The nodes that keep an old store from being raised. The scheduler cannot start until they are upgraded. */
   let blockers: string | undefined;
@@ -58,11 +63,12 @@ export function upgradePart(config: NodeConfig, log: Log, membership?: Membershi
     },
     noticed(event) {
       if (event.type === 'peer-connected') oldPeers.delete(event.peer);
-      if (!isRefusalByOldPeer(event) || reached > 0 || oldPeers.has(event.peer)) return;
+      if (event.type !== 'refused-by-peer' || event.code !== 'too-old' || oldPeers.has(event.peer)) return;
       oldPeers.add(event.peer);
       log('warn', 'peer-too-old', { peer: event.peer, remedy: FULL_STOP });
     },
-    outage() {
+    isWaiting: () => isMember(config) && reached === 0,
+    schedulerOutage() {
       const nodes = oldPeers.size > 0 ? [...oldPeers].toSorted().join(', ') : blockers;
       return reached > 0 || nodes === undefined ? undefined : `${config.node} waits for ${nodes}, because ${FULL_STOP}`;
     },
@@ -72,15 +78,6 @@ export function upgradePart(config: NodeConfig, log: Log, membership?: Membershi
       notifyUpgrader();
     },
   };
-}
-
-/** A peer that does not even accept the oldest version of this build runs an earlier release, or is pinned to one. */
-function isRefusalByOldPeer(event: NodeEvent): event is Extract<NodeEvent, { type: 'refused-by-peer' }> {
-  return (
-    event.type === 'refused-by-peer' &&
-    event.code === 'wrong-version' &&
-    event.reason.startsWith(`message schema ${OLDEST_VERSION},`)
-  );
 }
 
 /**

@@ -7,7 +7,7 @@ import { metricsPart } from '../http/metrics-part.js';
 import type { NodeConfig } from '../config/config.js';
 import type { Log } from '../log/log.js';
 import type { NodeStatus } from '../status/node-status.js';
-import type { NodePart } from '../lifecycle/node-part.js';
+import type { FindOutage, NodePart } from '../lifecycle/node-part.js';
 import { ControlVerbs } from '../control/control-verbs.js';
 import type { SchedulerClient } from '../client/scheduler-client.js';
 import { isMember } from '../config/topology.js';
@@ -46,7 +46,7 @@ import { routingRoutes } from '../http/api/routing-routes.js';
 
 interface NodeCondition {
   readonly status: () => NodeStatus;
-  readonly findOutage: () => string | undefined;
+  readonly findOutage: FindOutage;
   /** The servers start before the other components, so they already serve requests while this is true. */
   readonly isStarting: () => boolean;
 }

@@ -23,7 +23,7 @@ import type { Log } from '../log/log.js';
 import { Membership } from '../membership/membership.js';
 import { capacityWarningsPart } from '../status/capacity-warnings.js';
 import { StatusPart } from '../status/node-status.js';
-import { observerOf, type NodePart } from '../lifecycle/node-part.js';
+import { observerOf, outageOf, type FindOutage, type NodePart } from '../lifecycle/node-part.js';
 import { quorumPart } from '../status/quorum-part.js';
 import { recordedCoordinatorPart } from '../membership/recorded-coordinator.js';
 import { peersPart, Reloader, type ConfigChanges } from '../lifecycle/reload.js';
@@ -67,8 +67,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   ignoreFakeTimers();
   const { log } = options;
   const halt = { hasHalted: false };
-  const findOutage = (): string | undefined =>
-    parts.map((part) => part.outage?.()).find((reason) => reason !== undefined);
+  const findOutage: FindOutage = (scope) => outageOf(parts, scope);
   const recordedCoordinator = recordedCoordinatorPart(config);
   const membership = config.coordinator === 'raft' ? new Membership(config, log) : undefined;
   const disks = new DiskProblems(config, log);
@@ -87,8 +86,9 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const tls = config.tls && new certificates!.CertificateFiles('tls', config.tls, log);
   const archive = isMember(config) ? new ArchivePart(config, log) : undefined;
   const logs = archive && new NodeLogs(config, archive);
+  const upgrade = upgradePart(config, log, membership);
   let isStarting = true;
-  const condition = { status: () => status.status(), findOutage, isStarting: () => isStarting };
+  const condition = { status: () => status.status(), findOutage, isStarting: () => isStarting || upgrade.isWaiting() };
   const parts: readonly NodePart[] = [
     status,
     ...(archive === undefined ? [] : [archive]),
@@ -96,8 +96,6 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...(tls === undefined ? [] : [certificates!.peerCertificatesPart(tls)]),
     disks,
     ...(membership === undefined ? [] : [membership]),
-    // An old peer also causes a loss of quorum, and this component has the better explanation.
-    upgradePart(config, log, membership),
     quorum,
     // The run logs must be open before the servers listen.
     ...(logs === undefined ? [] : [logs]),
@@ -106,6 +104,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       hasArchive: archive !== undefined,
       nodes: clusterNodesOf(config, membership),
     })),
+    upgrade,
     healing,
     fakeTimersPart(log),
     refusedWritesPart(log),
@@ -157,7 +156,7 @@ type StartRuntime = (options: NodeOptions) => Promise<RunningNode>;
 interface Assembly {
   readonly parts: readonly NodePart[];
   readonly status: StatusPart;
-  readonly findOutage: () => string | undefined;
+  readonly findOutage: FindOutage;
   readonly halt: { hasHalted: boolean };
 }
 

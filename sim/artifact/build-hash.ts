@@ -4,10 +4,10 @@ import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** The folders whose code can affect a run. */
-const DECIDING = ['runtime', 'protocols', 'scheduler', 'sim', 'props'];
+const DECIDING = ['runtime', 'protocols', 'scheduler', 'sim', 'props', 'testing/task-scenario'];
 /** The files within the `DECIDING` folders that cannot affect a run. */
 const ASIDE =
-  /^(runtime\/node\/(?!calendar\.|zone-)|scheduler\/service\/|sim\/(hunt|artifact|saved-run)\/)|\.test\.[jt]s$/;
+  /^(runtime\/node\/(?!calendar\.|zone-)|protocols\/node\/|sim\/(hunt|artifact|saved-run)\/)|\.test\.[jt]s$/;
 
 let buildHash: string | undefined;
 

@@ -38,6 +38,11 @@ export type RefusalCode =
   | 'wrong-version'
   /** The cluster has been upgraded. A peer that understands the newer version can reconnect using that version. */
   | 'outdated-version'
+  /**
+   * The peer's version is below this build's oldest, but the cluster has not been upgraded yet. An earlier release must
+   * not retry with a newer version, because it would store that version and lock out its own peers.
+   */
+  | 'too-old'
   | 'wrong-cluster'
   | 'wrong-node'
   | 'unknown-peer'
@@ -60,8 +65,10 @@ export interface Identity {
   readonly node: NodeId;
   readonly incarnation: () => number;
   readonly schemaVersion: number;
-  /** The schema versions that a peer may use. `oldest` is the lowest that this build would accept in any cluster. */
-  readonly acceptsSchema: { readonly from: number; readonly to: number; readonly oldest?: number };
+  /** The version that the cluster is known to have reached, if that is below `schemaVersion`. A dialler offers it first. */
+  readonly storedSchema?: number | undefined;
+  /** The oldest and newest schema version that a peer may use. */
+  readonly acceptsSchema: { readonly from: number; readonly to: number };
   /**
    * Called with the schema version of an accepted peer. If that version is newer than this node's, the whole cluster
    * has been upgraded.
@@ -121,14 +128,20 @@ export function validateIntroduction(own: Identity, said: Introduction, node: No
 }
 
 /** Returns a refusal if a peer's schema version is older than the cluster's. */
-export function findOutdated({ node, acceptsSchema }: Identity, schemaVersion: number): Refusal | undefined {
-  const { from, oldest = 0 } = acceptsSchema;
+export function findOutdated(own: Identity, schemaVersion: number): Refusal | undefined {
+  const { node, storedSchema } = own;
+  const { from } = own.acceptsSchema;
   if (schemaVersion >= from) return undefined;
-  const reason =
-    from === oldest
-      ? `${node} needs at least ${from}; stop all nodes, and then start them all on the release of ${node}`
-      : `the cluster of ${node} has been upgraded to ${from}; run the same release as its other nodes`;
-  return refusal('outdated-version', `message schema ${schemaVersion}, but ${reason}`);
+  const said = `message schema ${schemaVersion}, but`;
+  return storedSchema === undefined
+    ? refusal(
+        'outdated-version',
+        `${said} the cluster of ${node} has been upgraded to ${from}; run the same release as its other nodes`,
+      )
+    : refusal(
+        'too-old',
+        `${said} ${node} needs at least ${from}; stop all nodes, and then start them all on the release of ${node}`,
+      );
 }
 
 function quote(text: string): string {

@@ -101,7 +101,7 @@ export class IncomingConnection {
       validateIntroduction(this.setting.identity, said.value, undefined) ??
       this.#connection.findUnproven(node) ??
       this.rules.admit(this, said.value);
-    if (refused?.code === 'outdated-version' && this.rules.isNegotiating(said.value)) {
+    if ((refused?.code === 'outdated-version' || refused?.code === 'too-old') && this.rules.isNegotiating(said.value)) {
       return this.#connection.refuse(refused);
     }
     if (refused !== undefined) return this.refuse(refused);

@@ -180,7 +180,7 @@ export class OutgoingLink {
     const unproven = connection.findUnproven(this.peer);
     if (unproven !== undefined) return connection.fail(unproven);
     const { identity } = this.setting;
-    this.#offeredSchema = Math.max(identity.schemaVersion, this.#triedSchema);
+    this.#offeredSchema = Math.max(identity.storedSchema ?? identity.schemaVersion, this.#triedSchema);
     connection.introduce(FRAME.hello, introductionOf(identity, this.peer, this.#offeredSchema));
   }
 
@@ -226,7 +226,7 @@ export class OutgoingLink {
   #refused(connection: Connection, body: Uint8Array): void {
     const said = decodeRefusal(this.setting.codec, body);
     const { code, reason } = said.ok ? said.value : { code: 'malformed-frame', reason: said.reason };
-    if (code === 'outdated-version' && this.#tryNewerSchema()) {
+    if ((code === 'outdated-version' || code === 'too-old') && this.#tryNewerSchema(code)) {
       // Reconnect with the next version. Clear `#isOpen` first, so that no `peer-disconnected` event is emitted.
       this.#isOpen = false;
       return connection.destroy(`${code}: ${reason}`);
@@ -236,12 +236,16 @@ export class OutgoingLink {
   }
 
   /**
-   * Selects the next higher schema version for the next handshake. Returns false if this node has already offered its
-   * newest version.
+   * Selects a higher schema version for the next handshake. Returns false if this node has already offered its newest.
+   *
+   * A peer stores any version that it accepts. So a node that has not stored its own version offers it only to a peer
+   * that is known to need it: one that has said `too-old`, or has refused the version just below.
    */
-  #tryNewerSchema(): boolean {
+  #tryNewerSchema(code: 'outdated-version' | 'too-old'): boolean {
+    const { from, to } = this.setting.identity.acceptsSchema;
     const offered = this.#offeredSchema;
-    this.#triedSchema = offered < this.setting.identity.acceptsSchema.to ? offered + 1 : 0;
+    const next = code === 'too-old' ? from : Math.max(offered + 1, from - 1);
+    this.#triedSchema = offered < next && next <= to ? next : 0;
     return this.#triedSchema > 0;
   }
 

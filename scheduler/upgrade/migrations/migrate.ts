@@ -41,12 +41,12 @@ interface Scan {
   converted: number;
   /** The number of conversions that did not commit. */
   left: number;
-  /** Whether the store has refused a write, because it is full. */
-  isRefused: boolean;
 }
 
 export interface Migrating {
   readonly store: StoreClient;
+  /** The store's cluster version, as last seen. */
+  storedVersion: number;
   /** The markers of the unfinished migrations, or null until they have been read. */
   missingMarkers: string[] | null;
   /** The scan of the first unfinished migration. */
@@ -67,7 +67,6 @@ export function migrate(context: MigrationContext, state: Migrating): void {
   if (isMigrated(state)) return;
   const migration = currentMigration(state);
   const scan = (state.scan ??= newScan(migration));
-  if (scan.isRefused && !migration.isRequired) return startNext(context, state);
   if (scan.reading !== undefined) return readStore(context, store, nextPage(scan.reading), { kind: 'read-page' });
   const { converted, left } = scan;
   if (converted + left > 0) observe(context, { type: 'records-migrated', migration: migration.name, converted, left });
@@ -90,17 +89,16 @@ export function migrationSettled(
   settled: Settled<MigrationContinuation>,
 ): void {
   const { kind } = settled.continuation;
-  const isRefused = settled.kind === 'failed' && settled.error === 'invalid';
   if (kind === 'convert') {
     const scan = currentScan(state);
     scan[settled.kind === 'done' ? 'converted' : 'left']++;
-    scan.isRefused ||= isRefused;
     if (--scan.writesInFlight === 0) migrate(context, state);
-  } else if (kind === 'write-marker' && (settled.kind !== 'failed' || isRefused)) {
-    // Without its marker, the migration only runs again at the next start.
-    startNext(context, state);
   } else if (settled.kind === 'failed') {
     retryLater(context);
+  } else if (kind === 'write-marker') {
+    state.missingMarkers?.shift();
+    state.scan = null;
+    migrate(context, state);
   } else if (kind === 'read-markers') {
     const found = settled.results.map(foundIn);
     state.missingMarkers = MIGRATIONS.filter((_, index) => found[index] === undefined).map(({ marker }) => marker);
@@ -116,7 +114,7 @@ function convertPage(context: MigrationContext, state: Migrating, { results, rev
   scan.reading = rest;
   scan.memory ??= { firstRevision: revision, runIds: new Set() };
   for (const entry of entries) {
-    const conversion = migration.convert?.(context, entry, scan.memory);
+    const conversion = migration.convert?.(context, entry, scan.memory, state.storedVersion);
     if (conversion === undefined) continue;
     scan.writesInFlight++;
     transactTogether(context, state.store, 'migration', conversion, { kind: 'convert' });
@@ -127,13 +125,7 @@ function convertPage(context: MigrationContext, state: Migrating, { results, rev
 
 function newScan({ prefixes }: Migration): Scan {
   const reading = prefixes.length === 0 ? undefined : startScan(prefixes);
-  return { reading, memory: null, writesInFlight: 0, converted: 0, left: 0, isRefused: false };
-}
-
-function startNext(context: MigrationContext, state: Migrating): void {
-  state.missingMarkers?.shift();
-  state.scan = null;
-  migrate(context, state);
+  return { reading, memory: null, writesInFlight: 0, converted: 0, left: 0 };
 }
 
 function retryLater(context: MigrationContext): void {

@@ -21,10 +21,8 @@ export interface Migration {
   readonly marker: string;
   /** The prefixes to scan, in order. */
   readonly prefixes: readonly string[];
-  /** If false, the scheduler starts without this migration when a full store refuses its writes. */
-  readonly isRequired: boolean;
   /** Returns the transaction that converts a record, or undefined if the record needs none. */
-  convert?(context: StoreContext, entry: KeyValue, memory: ScanMemory): Transaction | undefined;
+  convert?(context: StoreContext, entry: KeyValue, memory: ScanMemory, clusterVersion: number): Transaction | undefined;
   /** Returns the write of the marker, if the marker has a value. */
   putMarker?(context: StoreContext): Operation;
 }

@@ -11,7 +11,6 @@ export const rateBaseline: Migration = Object.freeze<Migration>({
   name: 'rate-baseline',
   marker: KEYS.rateBaseline,
   prefixes: [],
-  isRequired: false,
   putMarker: (context) => ({
     kind: 'txn',
     compare: [isPresent(KEYS.dispatcher)],

@@ -13,8 +13,6 @@ export const unlistedRuns: Migration = Object.freeze<Migration>({
   name: 'unlisted-runs',
   marker: KEYS.allListed,
   prefixes: [KEYS.ended, KEYS.doneRuns],
-  // Retention's hourly scan also removes an unlisted run.
-  isRequired: false,
   convert(_context, entry, { firstRevision, runIds: listedIds }) {
     if (entry.key.startsWith(KEYS.ended)) {
       for (const { executionId } of endedRunsIn(entry)) listedIds.add(executionId);
