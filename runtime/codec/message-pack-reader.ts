@@ -22,7 +22,7 @@ export class MessagePackReader {
 
   /** Reads a string and returns its UTF-8 bytes. */
   text(): Uint8Array {
-    const code = this.#byte();
+    const code = this.#unsigned(1);
     if ((code & 0xe0) !== 0xa0 && (code < 0xd9 || code > 0xdb))
       throw new RangeError(`expected a string at byte ${this.at - 1}`);
     const length = this.#lengthOfScalar(code);
@@ -32,7 +32,7 @@ export class MessagePackReader {
 
   /** Reads a non-negative integer. Integers beyond 32 bits are encoded as floats. */
   natural(): number {
-    const code = this.#byte();
+    const code = this.#unsigned(1);
     if (code < 0x80) return code;
     if (code >= 0xcc && code <= 0xcf) return this.#unsigned(1 << (code - 0xcc));
     if (code !== 0xcb) throw new RangeError(`expected an integer at byte ${this.at - 1}`);
@@ -45,7 +45,7 @@ export class MessagePackReader {
    * and returns 0.
    */
   enter(): number {
-    const code = this.#byte();
+    const code = this.#unsigned(1);
     if (code >= 0x80 && code <= 0x8f) return 2 * (code - 0x80);
     if (code >= 0x90 && code <= 0x9f) return code - 0x90;
     if (code === 0xdc || code === 0xdd) return this.#unsigned(2 << (code - 0xdc));
@@ -62,11 +62,6 @@ export class MessagePackReader {
     const length = NUMBER_BYTES[code - 0xca];
     if (length === undefined) throw new RangeError(`expected plain data at byte ${this.at - 1}`);
     return length;
-  }
-
-  #byte(): number {
-    this.#advance(1);
-    return this.bytes[this.at - 1]!;
   }
 
   #unsigned(length: number): number {
