@@ -59,6 +59,16 @@ function decimalOf(text: string): Decimal {
 const MAY_BE_INEXACT = /\d[\d.]{15}|\d[eE]|-0/;
 const JSON_TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[-+.\deE]*/g;
 
+/** Applies `findLostDigits` to every number in valid JSON, and returns the first error message. */
+export function findLostDigitsInJson(json: string): string | undefined {
+  if (!MAY_BE_INEXACT.test(json)) return undefined;
+  for (const [token] of json.matchAll(JSON_TEXT_OR_NUMBER)) {
+    const lost = token.startsWith('"') ? undefined : findLostDigits(token);
+    if (lost !== undefined) return lost;
+  }
+  return undefined;
+}
+
 /**
  * Like `JSON.parse`, for the output of other programs. A number that would lose digits, and any integer beyond 2^53,
  * becomes a string. -0.0, which is not plain data, becomes 0. Throws SyntaxError.

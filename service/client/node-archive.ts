@@ -16,6 +16,8 @@ export type RunSearch = {
   readonly fromMs?: number;
   /** Selects runs that ended before this time, and open runs that were created before it. */
   readonly toMs?: number;
+  /** Leaves out the open runs that were created before this time. */
+  readonly openFromMs?: number;
 };
 export type SearchQuery = ListQuery & RunSearch;
 

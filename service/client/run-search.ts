@@ -23,8 +23,9 @@ const SEARCH_MS = 3_000;
 /** So does a search whose runs have reached this size. */
 const SEARCH_BYTES = 8_000_000;
 
-function split({ name, key, error, attributes, fromMs, toMs, ...list }: SearchQuery): [ListQuery, hasFilter: boolean] {
-  return [list, (name ?? key ?? error ?? attributes ?? fromMs ?? toMs) !== undefined];
+function split(query: SearchQuery): [ListQuery, hasFilter: boolean] {
+  const { name, key, error, attributes, fromMs, toMs, openFromMs, ...list } = query;
+  return [list, (name ?? key ?? error ?? attributes ?? fromMs ?? toMs ?? openFromMs) !== undefined];
 }
 
 /** Whether the query has a filter that the store does not support. */
@@ -131,11 +132,11 @@ function without(runs: readonly RunRecord[], others: readonly RunRecord[]): read
 
 function matches(
   run: RunRecord,
-  { name, key, error, attributes = {}, fromMs = 0, toMs = Infinity }: RunSearch,
+  { name, key, error, attributes = {}, fromMs = 0, toMs = Infinity, openFromMs = 0 }: RunSearch,
 ): boolean {
   const { task, state, createdMs, finishedMs } = run;
   return (
-    (isTerminal(state) ? finishedMs >= fromMs && finishedMs < toMs : createdMs < toMs) &&
+    (isTerminal(state) ? finishedMs >= fromMs && finishedMs < toMs : createdMs >= openFromMs && createdMs < toMs) &&
     (name === undefined || task.id.toLowerCase().includes(name.toLowerCase())) &&
     (key === undefined || task.dedupeKey === storedKey(key)) &&
     (error === undefined || searchedError(run).includes(error.toLowerCase())) &&

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import type { RunRecord } from '../../scheduler/model/index.js';
 import { writeArchive } from '../../service/archive/runs.fixture.js';
-import { singleNodeConfig } from '../../service/config/config.js';
+import { singleNodeConfig, type NodeConfig } from '../../service/config/config.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import { hashOf, writeTokenList } from '../../service/http/access/token-list.js';
 import { startConfiguredNode, type ConfiguredNode } from '../../service/node/configured-node.js';
@@ -39,7 +39,7 @@ export class DashboardNode {
     return writeArchive(this.#dataDirectory, runs, CLUSTER);
   }
 
-  async start(functions: Readonly<Record<string, TaskFunction>>): Promise<void> {
+  async start(functions: Readonly<Record<string, TaskFunction>>, peers: NodeConfig['peers'] = {}): Promise<void> {
     const tokens = join(this.#folder, 'tokens.json');
     const created = new Date().toISOString();
     writeTokenList(
@@ -51,7 +51,9 @@ export class DashboardNode {
     const config = {
       ...singleNodeConfig(this.#dataDirectory, 8),
       cluster: CLUSTER,
-      http: { listen, changes: false, tokens },
+      peers,
+      // A node that has never reached its peers cannot check tokens.
+      http: { listen, changes: false, ...(Object.keys(peers).length === 0 && { tokens }) },
     };
     const options = { log: () => undefined, halted: () => undefined, functions: new Map(Object.entries(functions)) };
     this.#node = await startConfiguredNode(config, options);

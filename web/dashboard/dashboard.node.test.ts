@@ -1,8 +1,9 @@
-import type { Browser, Locator, Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { RunRecord } from '../../scheduler/model/index.js';
 import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
 import { DashboardNode, logIn } from './dashboard-node.fixture.js';
+import { helpersFor } from './page-helpers.fixture.js';
 import { DAY_MS } from './page/format.js';
 import { gate, HOSTILE, LATER, SHOWN, startWithSamples } from './samples.fixture.js';
 
@@ -11,7 +12,6 @@ if (!hasBrowser)
   console.warn('skipped: the dashboard tests, because chromium is not installed; set CHROMIUM to use another browser');
 
 const DESKTOP = { width: 1000, height: 600 };
-const POLL = { interval: 120 };
 
 describe.skipIf(!hasBrowser)('the dashboard', () => {
   const node = new DashboardNode();
@@ -44,25 +44,12 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await node.stop();
   });
 
-  /** Waits for a frame, because only the URL's fragment changes and the previous view is still on the page. */
-  async function open(view: string): Promise<void> {
-    await page.goto(`/#/${view}`);
-    await page.evaluate('new Promise(requestAnimationFrame)');
-  }
+  const { open, text, card, note, heading, follow, press, confirm, listed } = helpersFor(() => page);
   async function switchTo(token: Parameters<typeof logIn>[1]): Promise<void> {
     // Leave the page first, so that it does not poll the previous token's routes with the new token.
     await page.goto('about:blank');
     await logIn(page, token);
   }
-  const text = (locator: Locator) => expect.poll(() => locator.innerText(), POLL);
-  const card = (name: string | RegExp) => page.getByRole('region', { name, exact: true });
-  const note = (name: string) => page.getByRole('note', { name });
-  const heading = () => page.locator('.page-title');
-  const follow = (name: string | RegExp, within: Page | Locator = page) =>
-    within.getByRole('link', { name, exact: true }).first().click();
-  const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
-  const confirm = () => page.locator('dialog [type=submit]').click();
-  const listed = () => expect.poll(() => card('Results').locator('td.main a').allInnerTexts(), POLL);
   const currentRun = async () => node.api<RunRecord>(`tasks/${await page.locator('.run-id').innerText()}`);
 
   it("leads from the overview to last week's failure, and retries it", async () => {

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { findLostDigitsInJson } from '../../../runtime/parsing/decimal.js';
 import { issueMessage } from '../../parsing/issue-message.js';
 import { bodyWithoutEnvValues } from '../access/hidden-values.js';
 import { plainText, type RouteRequest, type Reply, type Purpose, type Route } from '../route.js';
@@ -79,16 +80,18 @@ export function namesInPath(path: string): readonly string[] {
   return [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
 }
 
-/** Rejects likely mistakes: a body that would be ignored, an empty number that would become 0, or an overlong id. */
+/** Rejects likely mistakes: a body or field that would be ignored, an empty number that would become 0, or an overlong id. */
 function findLikelyMistake(
   { definitions, json, remote }: Pick<Description, 'definitions' | 'json' | 'remote'>,
-  { named, body }: RouteRequest,
+  { named, query, body }: RouteRequest,
   given: Readonly<Record<string, string>>,
   read: Readonly<Record<string, unknown>>,
 ): string | undefined {
   if ((definitions ?? json ?? remote) === undefined && !/^\s*(\{\s*\}\s*)?$/.test(body)) {
     return 'this path takes no body; put the fields in the query, as in ?name=value';
   }
+  const repeated = Object.keys(given).find((name) => new Set(query.getAll(name)).size > 1);
+  if (repeated !== undefined) return `${repeated}: is given twice; remove one`;
   const blank = Object.keys(given).find((name) => typeof read[name] === 'number' && given[name]?.trim() === '');
   if (blank !== undefined) return `${blank}: is empty; use a whole number, or omit the field`;
   const long = Object.entries(named).find(([, text]) => text.length > NAME_LENGTH);
@@ -103,6 +106,8 @@ function readJson<Body>(schema: z.ZodType<Body>, body: string): { readonly data:
   } catch (error) {
     return `the body is not JSON: ${(error as SyntaxError).message}`;
   }
+  const lost = findLostDigitsInJson(body);
+  if (lost !== undefined) return `body: ${lost}`;
   const read = schema.safeParse(value, { reportInput: true });
   return read.success ? read : describeIssue(read.error, {}, 'body');
 }

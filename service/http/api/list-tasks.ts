@@ -30,7 +30,10 @@ export const listQuery = z.strictObject({
     .regex(/^\d{1,15},/)
     .optional(),
 });
-export type Query = z.infer<typeof listQuery> & { readonly workflows?: true };
+export const runsQuery = listQuery.extend({
+  openFromMs: queryCount.optional().describe('Leaves out the open runs that were created before this time.'),
+});
+export type Query = z.infer<typeof runsQuery> & { readonly workflows?: true };
 
 type Found = Omit<TaskList, 'tasks'> & { readonly found: readonly RunRecord[] };
 type Client = Pick<SchedulerClient, 'ask'>;

@@ -24,11 +24,16 @@ export type NodeOverview = Omit<NodeStatus, 'connectedTo' | 'outage'> &
     readonly advice: string | null;
     readonly nodes: readonly ClusterNode[];
     readonly workers: readonly Worker[];
+    /** False if the store did not respond. Workers may then be missing from `workers` and `remoteWorkers`. */
+    readonly knowsWorkers: boolean;
     /** The number of runs that are delayed or waiting for a worker. Null if the coordinator cannot count them. */
     readonly waiting: number | null;
   };
 
+type Work = Pick<NodeOverview, 'workers' | 'knowsWorkers' | 'waiting'>;
+
 const MAX_WORKERS = 200;
+const UNKNOWN_WORK: Work = { workers: [], knowsWorkers: false, waiting: null };
 
 export async function nodeOverview(
   config: NodeConfig,
@@ -50,14 +55,18 @@ export async function nodeOverview(
     advice: adviceOn(nodes, status, diagnosis.capacity, namesRuns ? reserveHolders : undefined) ?? null,
     nodes,
     // The store cannot be read during an outage.
-    ...(serves ? await readWork(node) : { workers: [], waiting: null }),
+    ...(serves ? await readWork(node, diagnosis) : UNKNOWN_WORK),
   };
 }
 
-async function readWork(node: RunningNode): Promise<Pick<NodeOverview, 'workers' | 'waiting'>> {
+async function readWork(node: RunningNode, { remoteWorkers }: Diagnosis): Promise<Work> {
   const [announced] = await readCoordinator(node, [{ kind: 'range', prefix: KEYS.workers, limit: 0 }]);
-  const entries = announced?.kind === 'range' ? announced.found : [];
-  const workers = entries
+  if (announced?.kind !== 'range') return UNKNOWN_WORK;
+  // The remote workers come from an earlier read, which may have failed.
+  const knowsWorkers =
+    remoteWorkers !== undefined ||
+    announced.found.every((entry) => decode(announcementType, entry)?.value.host === undefined);
+  const workers = announced.found
     .flatMap((entry) => {
       const found = decode(announcementType, entry)?.value;
       return found === undefined || found.session === '' || found.host !== undefined
@@ -68,5 +77,5 @@ async function readWork(node: RunningNode): Promise<Pick<NodeOverview, 'workers'
   const counts = workers.map(({ worker }) => countKeys(workPrefix(worker)));
   const given = (await readCoordinator(node, counts)).map(countIn);
   const waiting = (await readQueueLengths(node))?.waiting ?? null;
-  return { workers: workers.map((worker, n) => ({ ...worker, given: given[n] ?? null })), waiting };
+  return { workers: workers.map((worker, n) => ({ ...worker, given: given[n] ?? null })), knowsWorkers, waiting };
 }

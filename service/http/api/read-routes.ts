@@ -17,7 +17,7 @@ import {
 } from './response-schemas.js';
 import { briefQuery, briefReply } from './brief-reply.js';
 import { getRoute, type DescribedRoute } from './described-route.js';
-import { findRuns, listQuery, type Query } from './list-tasks.js';
+import { findRuns, runsQuery, type Query } from './list-tasks.js';
 import type { NodeOverview } from './node-overview.js';
 import { cached } from './response-cache.js';
 import { taskRow, workflowRow } from './rows.js';
@@ -38,7 +38,7 @@ export function readRoutes(
     getRoute('tasks', {
       name: 'listTasks',
       summary: 'List running, pending and finished runs',
-      query: listQuery,
+      query: runsQuery,
       response: taskListResponse,
       handle: (_, query) => listReply(client(), query, (found) => ({ tasks: found.map(taskRow) })),
     }),
@@ -53,7 +53,7 @@ export function readRoutes(
     getRoute('workflows', {
       name: 'listWorkflows',
       summary: 'List workflow runs',
-      query: listQuery,
+      query: runsQuery,
       response: workflowListResponse,
       handle: (_, query) =>
         listReply(client(), { ...query, workflows: true }, (found) => ({ workflows: found.map(workflowRow) })),

@@ -168,6 +168,7 @@ export const overviewResponse = z.strictObject({
     }),
   ),
   workers: z.array(z.strictObject({ worker: z.string(), slots: count, given: count.nullable() })),
+  knowsWorkers: z.boolean().describe('False if the store did not respond. Workers may then be missing from the lists.'),
   waiting: count.nullable(),
   mayChange: z.boolean(),
 }) satisfies z.ZodType<NodeOverview>;

@@ -142,7 +142,7 @@ async function refusalReply(client: SchedulerClient, executionId: string, text: 
   return plainText(shown?.execution === null ? 404 : 409, text);
 }
 
-function scheduleReply(task: string, response: SchedulerAnswer): Reply {
+export function scheduleReply(task: string, response: SchedulerAnswer): Reply {
   if (response.type === 'rejected') return plainText(409, `${task}: ${response.reason}`);
   return response.type === 'no-schedule' ? plainText(404, `there is no schedule ${task}`) : jsonReply(response);
 }

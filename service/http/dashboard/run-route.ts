@@ -7,7 +7,7 @@ import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
 import { acceptedResponse } from '../api/response-schemas.js';
 import { failureReply, schedulerReply } from '../api/responses.js';
-import { onceQuery } from '../api/write-routes.js';
+import { onceQuery, scheduleReply } from '../api/write-routes.js';
 import { plainText, type Reply } from '../route.js';
 
 export function runRoute(client: () => SchedulerClient): DescribedRoute {
@@ -22,6 +22,11 @@ export function runRoute(client: () => SchedulerClient): DescribedRoute {
         return plainText(400, `${id} is a workflow step; use its workflow run, ${rootRunIdOf(id)}`);
       const found = await findDefinition(client(), id);
       if ('status' in found) return found;
+      // Only a run of the schedule's own definition counts in the schedule's results.
+      if (isFullTaskId(id) && input === undefined)
+        return schedulerReply(client(), { type: 'run-schedule', taskId: id, submissionId: submission }, (response) =>
+          scheduleReply(id, response),
+        );
       const task = input === undefined ? found : withInput(found, input);
       if (typeof task === 'string') return plainText(400, task);
       return schedulerReply(client(), {

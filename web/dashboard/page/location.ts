@@ -34,6 +34,8 @@ export type Location = {
   /** The id of the run or task, or '' for a list. */
   readonly id: string;
   readonly query: Readonly<Record<string, string | undefined>>;
+  /** The fields of `query` as the URL has them, with duplicates. */
+  readonly search: URLSearchParams;
 };
 
 function splitFragment(): readonly [path: string, search: string] {
@@ -42,9 +44,10 @@ function splitFragment(): readonly [path: string, search: string] {
 }
 
 function readLocation(): Location {
-  const [path, search] = splitFragment();
-  const [view = '', id = ''] = path.split('/');
-  return { view, id: decoded(id), query: Object.fromEntries(new URLSearchParams(search)) };
+  const [path, fields] = splitFragment();
+  const [view = '', ...id] = path.split('/');
+  const search = new URLSearchParams([...new URLSearchParams(fields)].filter(([, value]) => value !== ''));
+  return { view, id: decoded(id.join('/')), query: Object.fromEntries(search), search };
 }
 
 function decoded(text: string): string {

@@ -2,13 +2,14 @@ import { CalendarClock, Gauge, Keyboard, LayoutDashboard, LayoutList, ListChecks
 import type { VNode } from 'preact';
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { CallerResponse } from '../../../service/http/dashboard/status-routes.js';
-import { useApi, type ApiError } from './api/client.js';
-import { CallerContext, useCaller, useStatus } from './api/queries.js';
+import { currentData, useApi, type ApiError } from './api/client.js';
+import { CallerContext, NodeRespondsContext, useCaller, useStatus } from './api/queries.js';
 import { Toasts } from './components/action.js';
 import { Empty, Loaded, Notice, Page } from './components/layout.js';
 import { ShortcutHelp, useShortcuts } from './keyboard.js';
-import { href, useLocation } from './location.js';
+import { href, hrefWith, useLocation, type Location } from './location.js';
 import { RunView } from './run/run-view.js';
+import { FIELDS, findInvalidField, type Fields } from './url-fields.js';
 import { ClusterView } from './views/cluster.js';
 import { LimitsView } from './views/limits.js';
 import { Overview } from './views/overview.js';
@@ -18,17 +19,24 @@ import { TaskView } from './views/task.js';
 import { TasksView } from './views/tasks.js';
 
 const VIEWS = [
-  { view: '', label: 'Overview', key: 'o', Icon: LayoutDashboard, View: Overview },
-  { view: 'runs', label: 'Runs', key: 'r', Icon: ListChecks, View: RunsView },
-  { view: 'tasks', label: 'Tasks', key: 't', Icon: LayoutList, View: TasksView },
-  { view: 'schedules', label: 'Schedules', key: 's', Icon: CalendarClock, View: SchedulesView },
-  { view: 'limits', label: 'Limits', key: 'l', Icon: Gauge, View: LimitsView },
-  { view: 'cluster', label: 'Cluster', key: 'c', Icon: Server, View: ClusterView },
+  { view: '', label: 'Overview', key: 'o', Icon: LayoutDashboard, View: Overview, fields: FIELDS.overview },
+  { view: 'runs', label: 'Runs', key: 'r', Icon: ListChecks, View: RunsView, fields: FIELDS.runs },
+  { view: 'tasks', label: 'Tasks', key: 't', Icon: LayoutList, View: TasksView, fields: FIELDS.tasks },
+  {
+    view: 'schedules',
+    label: 'Schedules',
+    key: 's',
+    Icon: CalendarClock,
+    View: SchedulesView,
+    fields: FIELDS.schedules,
+  },
+  { view: 'limits', label: 'Limits', key: 'l', Icon: Gauge, View: LimitsView, fields: FIELDS.limits },
+  { view: 'cluster', label: 'Cluster', key: 'c', Icon: Server, View: ClusterView, fields: FIELDS.cluster },
 ];
 
 export function Shell(): VNode {
   // This is the cheapest route, so it also serves as the check that the node is up.
-  const caller = useApi<CallerResponse>('caller');
+  const caller = useApi<CallerResponse>('caller', {}, { everyMs: 2_000, overdueMs: 3_000 });
   if (caller.data === undefined) {
     return (
       <main>
@@ -38,17 +46,20 @@ export function Shell(): VNode {
   }
   return (
     <CallerContext.Provider value={caller.data}>
-      <Toasts>
-        <Frame error={caller.error} />
-      </Toasts>
+      <NodeRespondsContext.Provider value={caller.error === null}>
+        <Toasts>
+          <Frame error={caller.error} />
+        </Toasts>
+      </NodeRespondsContext.Provider>
     </CallerContext.Provider>
   );
 }
 
 function Frame({ error }: { readonly error: ApiError | null }): VNode {
   const { name, role, namespace, cluster } = useCaller();
-  const { view, id } = useLocation();
-  const advice = useStatus().data?.advice;
+  const location = useLocation();
+  const { view, id } = location;
+  const advice = currentData(useStatus())?.advice;
   const [isHelpOpen, setHelpOpen] = useState(false);
   const main = useRef<HTMLElement>(null);
   const views = VIEWS.filter((one) => one.view !== 'cluster' || namespace === null);
@@ -84,24 +95,41 @@ function Frame({ error }: { readonly error: ApiError | null }): VNode {
           </button>
         </footer>
       </aside>
-      <main ref={main} tabIndex={-1}>
-        {error && <Notice tone="danger">{error.message} The data below may be out of date.</Notice>}
+      <main ref={main} tabIndex={-1} class={error ? 'outdated' : ''}>
+        {error && (
+          <Notice tone="danger">
+            {error.message} The current state is unknown, and the data below may be out of date.
+          </Notice>
+        )}
         {!error && advice && <Notice tone="danger">{advice}</Notice>}
-        <CurrentView key={`${view}/${id}`} View={views.find((one) => one.view === view)?.View} view={view} id={id} />
+        <CurrentView key={`${view}/${id}`} list={views.find((one) => one.view === view)} location={location} />
       </main>
       {isHelpOpen && <ShortcutHelp destinations={views} onClose={() => setHelpOpen(false)} />}
     </div>
   );
 }
 
-type CurrentProps = { readonly view: string; readonly id: string; readonly View: (() => VNode) | undefined };
+type List = { readonly View: () => VNode; readonly fields: Fields };
 
-function CurrentView({ view, id, View }: CurrentProps): VNode {
+type CurrentProps = { readonly list: List | undefined; readonly location: Location };
+
+function CurrentView({ list, location: { view, id, search } }: CurrentProps): VNode {
   const [error] = useErrorBoundary(reportError);
   if (error !== undefined) return <Notice tone="danger">This view failed: {String(error)}. Reload the page.</Notice>;
-  if (view === 'runs' && id !== '') return <RunView id={id} />;
-  if (view === 'tasks' && id !== '') return <TaskView name={id} />;
-  if (View !== undefined) return <View />;
+  const ifValid = (fields: Fields, content: VNode): VNode => {
+    const invalid = findInvalidField(fields, search);
+    if (invalid === undefined) return content;
+    return (
+      <Page title="Invalid URL">
+        <Notice tone="warning">
+          {invalid.message} <a href={hrefWith({ [invalid.field]: undefined })}>Continue without it</a>
+        </Notice>
+      </Page>
+    );
+  };
+  if (list !== undefined && id === '') return ifValid(list.fields, <list.View />);
+  if (view === 'runs') return ifValid(FIELDS.run, <RunView id={id} />);
+  if (view === 'tasks') return ifValid(FIELDS.task, <TaskView name={id} />);
   return (
     <Page title="Page not found">
       <Empty>

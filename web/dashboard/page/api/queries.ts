@@ -7,7 +7,7 @@ import type { TaskList } from '../../../../service/http/api/response-schemas.js'
 import type { QueueDepthResponse } from '../../../../service/http/dashboard/queue-depth.js';
 import type { CallerResponse } from '../../../../service/http/dashboard/status-routes.js';
 import type { Query } from '../location.js';
-import { path, useApi, type ApiQuery } from './client.js';
+import { get, path, useApi, type ApiQuery } from './client.js';
 import { getReusingValues } from './large-values.js';
 import type { Range } from './ranges.js';
 
@@ -15,6 +15,9 @@ import type { Range } from './ranges.js';
 const STATISTICS_EVERY_MS = 10_000;
 
 export const CallerContext = createContext<CallerResponse | undefined>(undefined);
+
+/** False while the node that serves the page does not respond. The shell then shows one warning for all data. */
+export const NodeRespondsContext = createContext(true);
 
 /** The token's role and namespace. Views are rendered only once these are known. */
 export function useCaller(): CallerResponse {
@@ -26,8 +29,11 @@ export function useStatus(): ApiQuery<NodeOverview> {
   return useApi('status', {}, { everyMs: 5_000, enabled: useCaller().namespace === null });
 }
 
+/** Lists runs. A time range selects unfinished runs by their creation, as cancelling by filter does. */
 export function useRuns(query: Query, lastMs?: number): ApiQuery<TaskList> {
-  return useApi('tasks', query, { lastMs });
+  const load = (route: string, asked: Query): Promise<TaskList> =>
+    get(route, { ...asked, openFromMs: asked['fromMs'] });
+  return useApi('tasks', query, { lastMs, load });
 }
 
 export function isOpen(state: RunState): boolean {
@@ -38,7 +44,8 @@ export function useRun(runId: string, enabled = true): ApiQuery<RunRecord> {
   return useApi<RunRecord>(
     path`tasks/${runId}`,
     {},
-    { enabled, load: getReusingValues, everyMs: (run) => (run === undefined ? 3_000 : isOpen(run.state) && 1_000) },
+    // A finished run can still be retried, or replaced by a newer run with the same key.
+    { enabled, load: getReusingValues, everyMs: (run) => (run !== undefined && isOpen(run.state) ? 1_000 : 3_000) },
   );
 }
 

@@ -5,6 +5,8 @@ import { useCaller } from '../api/queries.js';
 import { Notice } from './layout.js';
 
 const TOAST_MS = 8_000;
+/** Longer than the time between the clicks of a slow double click. */
+const SETTLE_MS = 1_000;
 
 /** The result of an action. An error stays on the page until it is dismissed. */
 export type Outcome = { readonly message: string; readonly href?: string; readonly isError?: boolean };
@@ -23,7 +25,8 @@ export function Toasts({ children }: { readonly children: ComponentChildren }): 
   const [outcome, setOutcome] = useState<Outcome>();
   useEffect(() => {
     if (outcome === undefined || outcome.isError === true) return undefined;
-    const timer = setTimeout(() => setOutcome(undefined), TOAST_MS);
+    // The timer can fire after a newer outcome has been set, because effects are cleaned up only after a paint.
+    const timer = setTimeout(() => setOutcome((shown) => (shown === outcome ? undefined : shown)), TOAST_MS);
     return () => clearTimeout(timer);
   }, [outcome]);
   return (
@@ -72,42 +75,51 @@ type ActionProps = {
   /** If set, the button opens a dialog with this title. The children are its text and form fields. */
   readonly dialog?: string;
   readonly children?: ComponentChildren;
-  /** Sends the request. `submission` is an idempotency key, which stays the same until the action has succeeded. */
-  readonly perform: (submission: string, form: FormData) => Promise<Outcome>;
+  /** Sends the request. `closed` aborts if the user closes the dialog or leaves the view meanwhile. */
+  readonly perform: (form: FormData, closed: AbortSignal) => Promise<Outcome>;
 };
+
+/** True for a moment after `value` has changed. */
+function useHasJustChanged(value: string): boolean {
+  const [settled, setSettled] = useState(value);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(value), SETTLE_MS);
+    return () => clearTimeout(timer);
+  }, [value]);
+  return settled !== value;
+}
 
 /** A button that changes the cluster. It is shown only to operators. */
 export function Action(props: ActionProps): VNode | null {
-  const { label, subject, icon: Icon, isDangerous = false, dialog, children, perform } = props;
+  const { label, subject, icon: Icon, dialog, perform } = props;
   const showOutcome = useContext(ShowOutcome);
   const [isOpen, setOpen] = useState(false);
   const [isBusy, setBusy] = useState(false);
-  const [isRefused, setRefused] = useState(false);
-  const [error, setError] = useState('');
-  const submission = useRef('');
+  const [sent, setSent] = useState(0);
+  // A click that closely follows a change was meant for the button as it was: Pause has become Resume meanwhile.
+  const isSettling = useHasJustChanged(`${label} ${subject} ${sent}`);
   if (!useCaller().mayChange) return null;
-  const close = (): void => {
-    setOpen(false);
-    setError('');
-  };
-  const send = async (form?: HTMLFormElement): Promise<void> => {
-    if (isBusy) return;
+  /** Resolves with an error message if the dialog is still open to show it. */
+  const send = async (form: FormData, closed: AbortSignal): Promise<string> => {
     setBusy(true);
     try {
-      showOutcome(await perform((submission.current ||= randomKey()), new FormData(form)));
-      submission.current = '';
-      close();
+      showOutcome(await perform(form, closed));
+      setOpen(false);
     } catch (thrown) {
       const { message } = thrown as Error;
-      if (form?.isConnected) setError(message);
-      else showOutcome({ message, isError: true });
+      if (!closed.aborted) return message;
+      showOutcome({ message, isError: true });
     } finally {
       setBusy(false);
+      setSent(sent + 1);
     }
+    return '';
   };
-  const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    void send(event.currentTarget as HTMLFormElement);
+  const isLocked = isBusy || (dialog === undefined && isSettling);
+  const click = (event: MouseEvent): void => {
+    if (isLocked || isRepeated(event)) return;
+    if (dialog === undefined) void send(new FormData(), AbortSignal.abort());
+    else setOpen(true);
   };
   return (
     <>
@@ -115,32 +127,58 @@ export function Action(props: ActionProps): VNode | null {
         type="button"
         aria-label={subject && `${label}: ${subject}`}
         aria-busy={isBusy}
-        onClick={() => (dialog === undefined ? void send() : setOpen(true))}
+        aria-disabled={isLocked}
+        onClick={click}
       >
         <Icon />
         {label}
       </button>
-      {isOpen && (
-        <Dialog title={dialog ?? label} onClose={close}>
-          <form onSubmit={submit}>
-            <SetRefused.Provider value={setRefused}>{children}</SetRefused.Provider>
-            {error && <Notice tone="danger">{error}</Notice>}
-            <div class="buttons">
-              <button type="button" onClick={close}>
-                Close
-              </button>
-              <button type="submit" class={isDangerous ? 'danger' : 'primary'} disabled={isRefused} aria-busy={isBusy}>
-                {label}
-              </button>
-            </div>
-          </form>
-        </Dialog>
-      )}
+      {isOpen && <Confirmation {...props} {...{ isBusy, send }} onClose={() => setOpen(false)} />}
     </>
   );
 }
 
-/** `crypto.randomUUID` is not available on pages that are served over plain HTTP. */
-function randomKey(): string {
-  return Array.from(crypto.getRandomValues(new Uint8Array(8)), (byte) => byte.toString(16).padStart(2, '0')).join('');
+/** Whether a click is the second of a double click. */
+function isRepeated({ detail }: MouseEvent): boolean {
+  return detail > 1;
+}
+
+type ConfirmationProps = ActionProps & {
+  readonly isBusy: boolean;
+  readonly send: (form: FormData, closed: AbortSignal) => Promise<string>;
+  readonly onClose: () => void;
+};
+
+function Confirmation(props: ConfirmationProps): VNode {
+  const { label, dialog = label, isDangerous = false, children, isBusy, send, onClose } = props;
+  const [isRefused, setRefused] = useState(false);
+  const [error, setError] = useState('');
+  const [open] = useState(() => new AbortController());
+  useLayoutEffect(() => () => open.abort(), []);
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    if (!isBusy) void send(new FormData(event.currentTarget as HTMLFormElement), open.signal).then(setError);
+  };
+  return (
+    <Dialog title={dialog} onClose={onClose}>
+      <form onSubmit={submit}>
+        <SetRefused.Provider value={setRefused}>{children}</SetRefused.Provider>
+        {error && <Notice tone="danger">{error}</Notice>}
+        <div class="buttons">
+          <button type="button" onClick={onClose}>
+            Close
+          </button>
+          <button
+            type="submit"
+            class={isDangerous ? 'danger' : 'primary'}
+            disabled={isRefused}
+            aria-busy={isBusy}
+            onClick={(event) => isRepeated(event) && event.preventDefault()}
+          >
+            {label}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
 }

@@ -1,8 +1,8 @@
 import { CircleAlert, Info, TriangleAlert } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
-import { useEffect, useId, useState } from 'preact/hooks';
-import type { ApiQuery } from '../api/client.js';
-import { useCaller, useStatus } from '../api/queries.js';
+import { useContext, useEffect, useId, useState } from 'preact/hooks';
+import { currentData, type ApiQuery } from '../api/client.js';
+import { NodeRespondsContext, useCaller, useStatus } from '../api/queries.js';
 import { escapeControls } from '../format.js';
 
 type Children = { readonly children?: ComponentChildren };
@@ -18,7 +18,8 @@ type PageProps = Children & {
 
 export function Page({ title, badge, subtitle, crumbs, actions, children }: PageProps): VNode {
   const { cluster } = useCaller();
-  const alert = useStatus().data?.advice ? '! ' : '';
+  const advice = currentData(useStatus())?.advice;
+  const alert = !useContext(NodeRespondsContext) || advice ? '! ' : '';
   useEffect(() => {
     document.title = escapeControls(`${alert}${title} · ${cluster} · Orrery`);
   }, [alert, title, cluster]);
@@ -86,12 +87,12 @@ type LoadedProps<T> = { readonly query: ApiQuery<T>; readonly children: (data: T
 
 /** Renders a response, or a placeholder while it loads, or its error. Old data stays during an outage. */
 export function Loaded<T>({ query: { data, error }, children }: LoadedProps<T>): VNode {
+  const nodeResponds = useContext(NodeRespondsContext);
   if (data === undefined && error === null) return <div class="skeleton" role="progressbar" aria-label="Loading" />;
   if (data === undefined || error?.status === 404) return <Notice tone="warning">{error?.message}</Notice>;
   return (
     <>
-      {/* If the node is down, the shell reports it once for the whole page. */}
-      {error !== null && error.status !== 0 && <Notice tone="warning">This may be out of date: {error.message}</Notice>}
+      {error !== null && nodeResponds && <Notice tone="warning">This may be out of date: {error.message}</Notice>}
       {children(data)}
     </>
   );

@@ -2,8 +2,8 @@ import { Send } from 'lucide-preact';
 import type { VNode } from 'preact';
 import type { RunRecord } from '../../../../scheduler/model/index.js';
 import type { OmittedValue } from '../../../../service/http/api/brief-reply.js';
-import type { StepList } from '../../../../service/http/api/durable-routes.js';
-import { path, post, useApi, useRefetchAfterChange, type ApiQuery } from '../api/client.js';
+import type { Signalled, StepList } from '../../../../service/http/api/durable-routes.js';
+import { path, postOnce, useApi, useRefetchAfterChange, type ApiQuery } from '../api/client.js';
 import { getBrief } from '../api/large-values.js';
 import { isOpen } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
@@ -133,10 +133,12 @@ export function SignalAction({ run }: Props): VNode {
   const steps = useDurableSteps(run).data?.steps ?? [];
   // `review#2` is the second wait for the signal `review`.
   const awaited = steps.find(({ kind, state }) => kind === 'signal' && state === 'WAITING')?.name.replace(/#\d+$/, '');
-  const perform = async (submission: string, form: FormData): Promise<Outcome> => {
+  const perform = async (form: FormData): Promise<Outcome> => {
     const name = String(form.get('name'));
-    await post(path`tasks/${executionId}/signal`, { submission }, { name, payload: jsonIn(form, 'payload') });
-    return { message: `Sent the signal ${name}.` };
+    const json = { name, payload: jsonIn(form, 'payload') };
+    const { isDuplicate } = await postOnce<Signalled>(path`tasks/${executionId}/signal`, {}, json);
+    if (!isDuplicate) return { message: `Sent the signal ${name}.` };
+    return { message: `Your earlier signal ${name} had already arrived, so it was not sent a second time.` };
   };
   return (
     <Action label="Send signal" icon={Send} dialog={`Send a signal to ${executionId}`} perform={perform}>

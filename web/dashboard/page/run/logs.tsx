@@ -3,7 +3,7 @@ import { Fragment, type VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { RunRecord } from '../../../../scheduler/model/index.js';
 import type { LogLine, LogPage } from '../../../../service/run-logs/lines.js';
-import { get, path, queryClient, type ApiError, type ApiQuery } from '../api/client.js';
+import { get, path, queryClient, useDeadline, type ApiError, type ApiQuery } from '../api/client.js';
 import { TextFilter } from '../components/filters.js';
 import { Card, Code, Empty, Loaded, Notice } from '../components/layout.js';
 import { formatClock, formatCount, formatFullTime, plural, splitDetail, withoutColours } from '../format.js';
@@ -18,7 +18,7 @@ const RENDERED_LINES = 1_000;
 /** Reads a run's log, and follows it until the run has ended. */
 function useLog(runId: string): ApiQuery<LogPage> {
   const queryKey = ['logs', runId];
-  return useQuery<LogPage, ApiError>({
+  const query = useQuery<LogPage, ApiError>({
     queryKey,
     async queryFn() {
       const known = queryClient.getQueryData<LogPage>(queryKey);
@@ -35,6 +35,7 @@ function useLog(runId: string): ApiQuery<LogPage> {
     },
     structuralSharing: false,
   });
+  return useDeadline(query);
 }
 
 async function withNextPage(runId: string, log: LogPage | undefined): Promise<LogPage> {
@@ -77,7 +78,7 @@ export function Logs({ run }: { readonly run: RunRecord }): VNode {
   const { output } = splitDetail(run.history.at(-1)?.detail);
   const aside = (
     <div class="buttons">
-      {!isFinished && <span class="live">Live</span>}
+      {!isFinished && log.error === null && <span class="live">Live</span>}
       {lines.length > 0 && <TextFilter field="find" label="Find" hint="text in the logs" />}
     </div>
   );
@@ -95,7 +96,7 @@ export function Logs({ run }: { readonly run: RunRecord }): VNode {
           )
         }
       </Loaded>
-      {lines.length === 0 && output !== '' && !log.isPending && <Code text={output} />}
+      {lines.length === 0 && output !== '' && (log.data ?? log.error) !== null && <Code text={output} />}
     </Card>
   );
 }

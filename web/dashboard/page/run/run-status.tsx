@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { RunRecord } from '../../../../scheduler/model/index.js';
-import { path, useApi, useRefetchAfterChange } from '../api/client.js';
+import { currentData, path, useApi, useRefetchAfterChange } from '../api/client.js';
 import { Code, Collapsed, Notice } from '../components/layout.js';
 import { useNow } from '../components/time.js';
 import { formatRelative, formatTime, splitDetail } from '../format.js';
@@ -41,7 +41,7 @@ export function WhyWaiting({ run }: Props): VNode | null {
   const polling = { enabled, everyMs: HELD_BACK_EVERY_MS };
   const heldBack = useApi<{ reason: string | null }>(path`tasks/${executionId}/held-back`, {}, polling);
   useRefetchAfterChange(heldBack, enabled && `${attempt} ${snooze?.count} ${isDue}`);
-  const reason = heldBack.data?.reason;
+  const reason = currentData(heldBack)?.reason;
   if (!enabled || (state !== 'PENDING' && !reason)) return null;
   const when = `${formatRelative(notBeforeMs, nowMs)}, at ${formatTime(notBeforeMs)}`;
   const describe = (): string => {

@@ -1,7 +1,7 @@
 import { Ban, RotateCcw } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
 import type { RunRecord } from '../../../../scheduler/model/index.js';
-import { path, post } from '../api/client.js';
+import { currentData, path, post, postOnce } from '../api/client.js';
 import { isOpen, useRun } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
 import { Card, Code, Empty, Facts, Json, Loaded, Page } from '../components/layout.js';
@@ -34,7 +34,7 @@ export function RunView({ id }: { readonly id: string }): VNode {
     <Page
       title={[task, ...steps].join(' › ')}
       crumbs={crumbs}
-      badge={run && <Badge state={run.state} />}
+      badge={run && <Badge state={currentData(query)?.state ?? 'unknown'} />}
       subtitle={<code class="run-id">{id}</code>}
       actions={run && <Actions run={run} isStep={steps.length > 0} />}
     >
@@ -155,13 +155,13 @@ function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
   const isRetried = useDurableSteps(run).data?.retriedAs !== undefined;
   const canRetry = !isStep && !isRetried && (state === 'FAILED' || state === 'CANCELLED');
   const canResume = canRetry && task.durable && state === 'FAILED' && !run.parent && run.undo?.state !== 'UNDO_FAILED';
-  const cancel = async (_submission: string, form: FormData): Promise<Outcome> => {
+  const cancel = async (form: FormData): Promise<Outcome> => {
     const query = form.has('force') ? { force: 'true' } : {};
     const { isRequested } = await post<{ isRequested?: boolean }>(path`tasks/${executionId}/cancel`, query);
     return { message: isRequested ? `Asked ${executionId} to stop and compensate.` : `Cancelled ${executionId}.` };
   };
   const retry = async (query: Record<string, string>): Promise<Outcome> => {
-    location.assign(runHref((await post<Accepted>(path`tasks/${executionId}/retry`, query)).executionId));
+    location.assign(runHref((await postOnce<Accepted>(path`tasks/${executionId}/retry`, query)).executionId));
     return { message: `Retried ${executionId} as this run.` };
   };
   return (
@@ -171,7 +171,7 @@ function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
           label="Retry from failed step"
           icon={RotateCcw}
           dialog={`Retry ${executionId} from its failed step?`}
-          perform={(submission) => retry({ submission, fromFailedStep: 'true' })}
+          perform={() => retry({ fromFailedStep: 'true' })}
         >
           <RetrySteps executionId={executionId} />
         </Action>
@@ -182,7 +182,7 @@ function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
             task.executor.kind === 'workflow' ? 'Retry failed steps' : canResume ? 'Retry from the start' : 'Retry'
           }
           icon={RotateCcw}
-          perform={(submission) => retry({ submission })}
+          perform={() => retry({})}
         />
       )}
       {task.durable && isOpen(state) && <SignalAction run={run} />}

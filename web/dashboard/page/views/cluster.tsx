@@ -1,9 +1,10 @@
 import type { VNode } from 'preact';
+import { useContext } from 'preact/hooks';
 import type { SchedulerAnswer } from '../../../../scheduler/index.js';
 import type { NodeOverview } from '../../../../service/http/api/node-overview.js';
-import { useApi } from '../api/client.js';
-import { useStatus } from '../api/queries.js';
-import { Card, Facts, Loaded, Page } from '../components/layout.js';
+import { currentData, useApi } from '../api/client.js';
+import { NodeRespondsContext, useStatus } from '../api/queries.js';
+import { Card, Empty, Facts, Loaded, Page } from '../components/layout.js';
 import { Badge, Meter } from '../components/state.js';
 import { Table } from '../components/table.js';
 import { Relative } from '../components/time.js';
@@ -14,9 +15,24 @@ type Props = { readonly status: NodeOverview };
 const STATES = { 'this node': 'up', answers: 'up', 'does not answer': 'down', 'no member': 'absent' };
 
 export function ClusterView(): VNode {
+  const query = useStatus();
+  const nodeResponds = useContext(NodeRespondsContext);
+  // The last status would say that the silent node is up.
+  if (!nodeResponds || query.error !== null) {
+    return (
+      <Page title="Cluster">
+        <Card title="Members">
+          <Empty>
+            The members and workers are unknown. {nodeResponds && query.error?.message} Try the dashboard of another
+            node.
+          </Empty>
+        </Card>
+      </Page>
+    );
+  }
   return (
     <Page title="Cluster">
-      <Loaded query={useStatus()}>
+      <Loaded query={query}>
         {(status) => (
           <>
             <Members status={status} />
@@ -89,16 +105,16 @@ function roleOf(name: string, { leader, members, learners = [], diskProblems = [
   return entries === undefined ? role : `${role}, behind by ${formatCount(entries)} in the log`;
 }
 
-function Workers({ status: { workers, remoteWorkers, serves } }: Props): VNode {
+function Workers({ status: { workers, remoteWorkers, knowsWorkers } }: Props): VNode {
   const offers = useApi<Extract<SchedulerAnswer, { type: 'workers' }>>(
     'workers',
     {},
-    { everyMs: 10_000, enabled: serves },
+    { everyMs: 10_000, enabled: knowsWorkers },
   );
   const { count = 0, listed = [] } = remoteWorkers ?? {};
   const rows = [...workers.map((worker) => ({ ...worker, member: undefined })), ...listed];
   const acceptedBy = (worker: string): string => {
-    const offer = offers.data?.workers.find(({ node }) => node === worker)?.offer ?? {};
+    const offer = currentData(offers)?.workers.find(({ node }) => node === worker)?.offer ?? {};
     return Object.entries(offer)
       .map(([name, values]) => [name, [values].flat().join(', ')])
       .flatMap(([name, values]) => (values === '' ? [] : [`${name}: ${values}`]))
@@ -110,7 +126,11 @@ function Workers({ status: { workers, remoteWorkers, serves } }: Props): VNode {
       <Table
         rows={rows}
         keyOf={({ worker }) => worker}
-        empty={serves ? 'No worker is connected, so no run can start.' : 'The workers are unknown during an outage.'}
+        empty={
+          knowsWorkers
+            ? 'No worker is connected, so no run can start.'
+            : 'The workers are unknown, because this node cannot read the store.'
+        }
         columns={[
           { title: 'Worker', kind: 'main', cell: ({ worker }) => worker },
           {

@@ -59,7 +59,8 @@ function PausedTasks(): VNode {
           <>
             <Table
               rows={names}
-              keyOf={(name) => name}
+              // The next task moves under the pointer when one is resumed. Its button then counts as changed.
+              keyOf={(name) => String(names.indexOf(name))}
               empty="No task is paused."
               columns={[
                 { title: 'Task', kind: 'main', cell: (name) => <a href={taskHref(name)}>{name}</a> },
@@ -178,7 +179,9 @@ function VersionAction({ version: { rollout, name, rolledBack } }: { readonly ve
     return { message: `${isActive ? 'Rolled back' : 'Resumed'} ${subject}.` };
   };
   return (
+    // The key closes an open dialog, instead of reversing its meaning, when someone else changes the version.
     <Action
+      key={label}
       {...{ label, subject, perform }}
       icon={isActive ? Undo2 : Play}
       isDangerous={isActive}

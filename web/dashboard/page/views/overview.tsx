@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Series } from '../../../../service/http/api/history-routes.js';
+import { currentData } from '../api/client.js';
 import {
   useOpenBreakers,
   usePausedTasks,
@@ -34,7 +35,7 @@ export function Overview(): VNode {
       <Gaps gaps={series.data?.gaps} />
       <HeldBack />
       <OldBacklog />
-      <Totals range={range} series={series.data} />
+      <Totals range={range} series={currentData(series)} />
       <FailingTasks range={range} />
       <div class="columns">
         <HistoryChart title="Throughput" query={series} />
@@ -49,8 +50,8 @@ export function Overview(): VNode {
 }
 
 function HeldBack(): VNode | null {
-  const breakers = useOpenBreakers().data?.open ?? [];
-  const paused = usePausedTasks().data?.names ?? [];
+  const breakers = currentData(useOpenBreakers())?.open ?? [];
+  const paused = currentData(usePausedTasks())?.names ?? [];
   const listOf = (names: readonly string[], noun: string): readonly string[] =>
     names.length === 0
       ? []
@@ -65,7 +66,7 @@ function HeldBack(): VNode | null {
 }
 
 function OldBacklog(): VNode | null {
-  const ageMs = useStatus().data?.backlogAgeMs ?? 0;
+  const ageMs = currentData(useStatus())?.backlogAgeMs ?? 0;
   if (ageMs < OLD_BACKLOG_MS) return null;
   return (
     <Notice tone="warning">
@@ -76,7 +77,7 @@ function OldBacklog(): VNode | null {
 }
 
 function Totals({ range, series }: Props & { readonly series: Series | undefined }): VNode {
-  const current = useQueueDepth(range).data?.current;
+  const current = currentData(useQueueDepth(range))?.current;
   const sumOf = (field: 'succeeded' | 'failed'): number | undefined =>
     series?.buckets.reduce((sum, bucket) => sum + bucket[field], 0);
   const [succeeded, failed] = [sumOf('succeeded'), sumOf('failed')];

@@ -3,19 +3,16 @@ import { useEffect, useState } from 'preact/hooks';
 import type { TaskList, TaskRow } from '../../../../service/http/api/response-schemas.js';
 import { isOpen, useCaller, useRuns } from '../api/queries.js';
 import { findRange, RANGES } from '../api/ranges.js';
+import { MatchingAction, SelectionAction } from '../components/bulk-actions.js';
 import { FIRST_PAGE, SelectFilter, TextFilter, TimeFilter } from '../components/filters.js';
 import { Loaded, Page } from '../components/layout.js';
-import { MatchingAction } from '../components/matching-action.js';
-import { BulkAction } from '../components/run-actions.js';
 import { Gaps, RunTable } from '../components/run-table.js';
 import { Pager, type Column } from '../components/table.js';
 import { labelOf, plural } from '../format.js';
 import { href, hrefWith, useLocation, type Location } from '../location.js';
+import { RUN_STATES } from '../url-fields.js';
 
-const STATES = ['', 'running', 'pending', 'failed', 'succeeded', 'cancelled'];
-/** The query fields that the page passes on to the API. */
-const FILTERS = ['state', 'name', 'error', 'task', 'key', 'attributes', 'namespace', 'fromMs', 'toMs'];
-const RARE_FILTERS = ['task', 'key', 'attributes', 'namespace'];
+const RARE_FILTERS = ['task', 'key', 'attributes', 'namespace', 'limit'];
 const TIMES = [
   ['', 'Any time'],
   ...RANGES.map(({ name, label }) => [name, `Last ${label}`] as const),
@@ -23,19 +20,13 @@ const TIMES = [
 ] as const;
 const PAGE_SIZES = ['50', '200'].map((size) => [size, size] as const);
 
-function filtersOf(query: Location['query']): Location['query'] {
-  return Object.fromEntries(Object.entries(query).filter(([field]) => FILTERS.includes(field)));
-}
-
 export function RunsView(): VNode {
   const { query } = useLocation();
-  const filters = filtersOf(query);
-  // The API adds unfinished runs to a time range. A cursor at the end of the range leaves them out.
-  const before = query['before'] ?? (query['toMs'] && query['state'] === undefined ? `${query['toMs']},` : undefined);
-  const runs = useRuns({ ...filters, before, limit: query['limit'] }, findRange(query['range'])?.lastMs);
+  const { range, ...fields } = query;
+  const runs = useRuns(fields, findRange(range)?.lastMs);
   const states = (
     <nav class="segments" aria-label="State">
-      {STATES.map((state) => (
+      {['', ...RUN_STATES].map((state) => (
         <a href={hrefWith({ state, ...FIRST_PAGE })} aria-current={state === (query['state'] ?? '')}>
           {state === '' ? 'All' : labelOf(state)}
         </a>
@@ -58,13 +49,20 @@ function Filters({ query }: Pick<Location, 'query'>): VNode {
   const [isExpanded, setExpanded] = useState(false);
   const isRareUsed = RARE_FILTERS.some((field) => query[field] !== undefined);
   useEffect(() => setExpanded((was) => was || isRareUsed), [isRareUsed]);
+  const isBetween = query['range'] === 'custom' || (query['fromMs'] ?? query['toMs']) !== undefined;
   return (
     <div class="filters" role="search">
       <TextFilter field="name" label="Task name" hint="contains…" />
       <TextFilter field="error" label="Error" hint="contains…" />
-      <SelectFilter field="range" label="Time" options={TIMES} resets={{ fromMs: undefined, toMs: undefined }} />
-      {query['range'] === 'custom' && <TimeFilter field="fromMs" label="From" />}
-      {query['range'] === 'custom' && <TimeFilter field="toMs" label="To" />}
+      <SelectFilter
+        field="range"
+        label="Time"
+        options={TIMES}
+        implied={isBetween ? 'custom' : ''}
+        resets={{ fromMs: undefined, toMs: undefined }}
+      />
+      {isBetween && <TimeFilter field="fromMs" label="From" />}
+      {isBetween && <TimeFilter field="toMs" label="To" />}
       {isExpanded && (
         <>
           <TextFilter field="task" label="Exact task" hint="send-email" />
@@ -86,13 +84,15 @@ function Filters({ query }: Pick<Location, 'query'>): VNode {
 }
 
 function MatchingActions({ query }: Pick<Location, 'query'>): VNode | null {
-  const props = { filters: filtersOf(query), lastMs: findRange(query['range'])?.lastMs };
-  if (props.lastMs === undefined && Object.keys(props.filters).every((field) => field === 'namespace')) return null;
+  const { limit: _limit, before: _before, ...filters } = query;
+  const narrows = ([field, value]: [string, string | undefined]): boolean =>
+    field === 'range' ? value !== 'custom' : field !== 'namespace';
+  if (!Object.entries(filters).some(narrows)) return null;
   const state = query['state'] ?? '';
   return (
     <>
-      {['', 'failed', 'cancelled'].includes(state) && <MatchingAction verb="retry" {...props} />}
-      {['', 'pending', 'running'].includes(state) && <MatchingAction verb="cancel" {...props} />}
+      {['', 'failed', 'cancelled'].includes(state) && <MatchingAction verb="retry" filters={filters} />}
+      {['', 'pending', 'running'].includes(state) && <MatchingAction verb="cancel" filters={filters} />}
     </>
   );
 }
@@ -154,12 +154,12 @@ function useSelection(
       <div class="selection" role="group" aria-label="Selection">
         <span>{plural(selected.size, 'run')} selected</span>
         {/* A step is retried with its workflow. */}
-        <BulkAction
+        <SelectionAction
           verb="retry"
-          executionIds={idsWhere(({ state, task }) => !isOpen(state) && state !== 'SUCCEEDED' && !task.includes('+'))}
+          runIds={idsWhere(({ state, task }) => !isOpen(state) && state !== 'SUCCEEDED' && !task.includes('+'))}
           onDone={deselect}
         />
-        <BulkAction verb="cancel" executionIds={idsWhere(({ state }) => isOpen(state))} onDone={deselect} />
+        <SelectionAction verb="cancel" runIds={idsWhere(({ state }) => isOpen(state))} onDone={deselect} />
         <button type="button" onClick={() => setSelected(new Map())}>
           Deselect
         </button>

@@ -56,7 +56,7 @@ export function ScheduleCard({ schedule }: Props): VNode {
 }
 
 function Actions({ schedule: { task, isPaused } }: Props): VNode {
-  const backfill = async (_submission: string, form: FormData): Promise<Outcome> => {
+  const backfill = async (form: FormData): Promise<Outcome> => {
     const [fromMs, toMs] = ['from', 'to'].map((field) => Date.parse(String(form.get(field))));
     const { ticks } = await post<{ ticks: number }>(path`schedules/${task}/backfill`, { fromMs, toMs });
     return { message: `Backfilling ${plural(ticks, 'tick')} of ${task}.` };

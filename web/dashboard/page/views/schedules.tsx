@@ -1,11 +1,11 @@
 import { Play } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
 import type { ScheduleRow } from '../../../../service/http/api/response-schemas.js';
-import { path, post, useApi } from '../api/client.js';
+import { path, postOnce, useApi } from '../api/client.js';
 import { useCaller } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
 import { Loaded, Page } from '../components/layout.js';
-import { PauseAction, type Accepted } from '../components/run-actions.js';
+import { PauseAction, startedMessage, type Accepted } from '../components/run-actions.js';
 import { Badge } from '../components/state.js';
 import { Pager, Table } from '../components/table.js';
 import { Relative } from '../components/time.js';
@@ -45,9 +45,9 @@ export function SchedulesView(): VNode {
 }
 
 function Actions({ row: { task, isPaused, nextMs } }: { readonly row: ScheduleRow }): VNode {
-  const run = async (submission: string): Promise<Outcome> => {
-    const { executionId } = await post<Accepted>(path`schedules/${task}/run`, { submission });
-    return { message: `Started ${task}.`, href: runHref(executionId) };
+  const run = async (): Promise<Outcome> => {
+    const accepted = await postOnce<Accepted>(path`schedules/${task}/run`);
+    return { message: startedMessage(task, accepted), href: runHref(accepted.executionId) };
   };
   return (
     <>

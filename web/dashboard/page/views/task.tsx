@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
+import { currentData } from '../api/client.js';
 import { usePausedTasks, useRun, useRuns, useSeries } from '../api/queries.js';
 import { rangeOrDefault } from '../api/ranges.js';
 import { RangePicker } from '../components/filters.js';
@@ -17,7 +18,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   const runs = useRuns({ task: name, limit: 10 });
   const scheduleQuery = useSchedule(name);
   const schedule = scheduleQuery.error?.status === 404 ? undefined : scheduleQuery.data;
-  const isPaused = usePausedTasks({ name }).data?.names.includes(name) ?? false;
+  const isPaused = currentData(usePausedTasks({ name }))?.names.includes(name);
   // A task without a schedule has no stored definition, except in its runs. Newer runs are ignored, so that the
   // input does not change while the user reviews it.
   const pinned = useRef<string>();
@@ -27,7 +28,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   const actions = (
     <>
       {definition && <RunAction label="Run now" id={schedule?.task ?? latest?.executionId ?? ''} task={definition} />}
-      <PauseAction kind="task" name={name} isPaused={isPaused} />
+      {isPaused !== undefined && <PauseAction kind="task" name={name} isPaused={isPaused} />}
       <RangePicker range={range} />
     </>
   );
@@ -39,7 +40,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
       actions={actions}
     >
       <Gaps gaps={series.data?.gaps} />
-      {schedule && <ScheduleCard schedule={schedule} />}
+      {schedule && <Loaded query={scheduleQuery}>{(loaded) => <ScheduleCard schedule={loaded} />}</Loaded>}
       <div class="columns">
         <HistoryChart title="Throughput" query={series} task={name} />
         <HistoryChart title="Latency" query={series} task={name} />

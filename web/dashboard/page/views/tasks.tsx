@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { currentData } from '../api/client.js';
 import { usePausedTasks, useTaskStats } from '../api/queries.js';
 import { rangeOrDefault } from '../api/ranges.js';
 import { RangePicker, SelectFilter, TextFilter } from '../components/filters.js';
@@ -22,7 +23,7 @@ export function TasksView(): VNode {
   const { name, sort, offset, range: rangeName } = useLocation().query;
   const range = rangeOrDefault(rangeName);
   const stats = useTaskStats(range, { name, sort, offset, limit: PAGE_SIZE });
-  const columns = columnsOf(range.name, usePausedTasks().data?.names ?? []);
+  const columns = columnsOf(range.name, currentData(usePausedTasks())?.names ?? []);
   const nextOffset = Number(offset ?? 0) + PAGE_SIZE;
   const subtitle = `${stats.data ? plural(stats.data.total, 'task') : 'Tasks'} with runs that ended in the last ${range.label}`;
   return (

@@ -1,0 +1,216 @@
+import { Ban, RotateCcw } from 'lucide-preact';
+import type { ComponentChildren, VNode } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { BulkResponse, MatchingResponse } from '../../../../service/http/dashboard/bulk-routes.js';
+import { post, postOnce, send } from '../api/client.js';
+import { findRange } from '../api/ranges.js';
+import { formatCount, formatFullTime, labelOf, plural } from '../format.js';
+import type { Location, Query } from '../location.js';
+import { Action, useRefusal, type Outcome } from './action.js';
+import { Facts, Notice } from './layout.js';
+import { CANCEL_WARNING } from './run-actions.js';
+
+/** The most runs that one bulk request accepts. */
+const BATCH_RUNS = 200;
+const LISTED_RUNS = 200;
+
+const VERBS = {
+  retry: {
+    past: 'Retried',
+    icon: RotateCcw,
+    warning: 'Each run is retried immediately as a new run, even if it had a delay.',
+    skipped: 'Retried runs are left out. Steps and children are retried only with their parent.',
+  },
+  cancel: {
+    past: 'Cancelled',
+    icon: Ban,
+    warning: CANCEL_WARNING,
+    skipped: 'The steps of a workflow are cancelled only with their workflow.',
+  },
+};
+type Verb = keyof typeof VERBS;
+type Results = BulkResponse['results'];
+
+/** Changes the runs in batches, until a request fails or `closed` aborts. The outcome accounts for every run. */
+async function changeRuns(
+  verb: Verb,
+  runIds: readonly string[],
+  closed: AbortSignal,
+  progress: (results: Results) => void,
+): Promise<Outcome> {
+  const results: Results = [];
+  let stop = 'were left, because the dialog was closed.';
+  try {
+    for (let start = 0; start < runIds.length && !closed.aborted; start += BATCH_RUNS) {
+      const json = { executionIds: runIds.slice(start, start + BATCH_RUNS) };
+      const batch = await (verb === 'retry'
+        ? postOnce<BulkResponse>('bulk/retry', {}, json)
+        : post<BulkResponse>('bulk/cancel', {}, json));
+      results.push(...batch.results);
+      progress(results);
+    }
+  } catch (error) {
+    stop = `may be left: ${(error as Error).message}`;
+  }
+  const failures = results.filter(({ error }) => error !== null);
+  const [first] = failures;
+  const left = runIds.length - results.length;
+  const sentences = [
+    `${VERBS[verb].past} ${plural(results.length - failures.length, 'run')}.`,
+    left > 0 && `${formatCount(left)} ${left === 1 ? stop.replace('were', 'was') : stop}`,
+    first && `It failed for ${plural(failures.length, 'run')}. ${first.executionId}: ${first.error}`,
+  ].filter(Boolean);
+  return { message: sentences.join(' '), isError: sentences.length > 1 };
+}
+
+type ChangeProps = {
+  readonly verb: Verb;
+  readonly label: string;
+  readonly dialog: string;
+  /** Returns the runs that the dialog shows. */
+  readonly runIds: () => readonly string[];
+  readonly onDone?: (runIds: readonly string[]) => void;
+  readonly children: ComponentChildren;
+};
+
+function ChangeRuns({ verb, label, dialog, runIds, onDone, children }: ChangeProps): VNode {
+  const [progress, setProgress] = useState<{ readonly count: number; readonly total: number }>();
+  const perform = async (_form: FormData, closed: AbortSignal): Promise<Outcome> => {
+    const all = runIds();
+    let latest: Results = [];
+    setProgress({ count: 0, total: all.length });
+    const outcome = await changeRuns(verb, all, closed, (results) => {
+      latest = results;
+      setProgress({ count: results.length, total: all.length });
+    });
+    setProgress(undefined);
+    onDone?.(latest.filter(({ error }) => error === null).map(({ executionId }) => executionId));
+    return outcome;
+  };
+  return (
+    <Action {...{ label, dialog, perform }} icon={VERBS[verb].icon} isDangerous={verb === 'cancel'}>
+      {children}
+      <p>{VERBS[verb].warning}</p>
+      {progress && (
+        <p>
+          <progress value={progress.count} max={progress.total} /> {formatCount(progress.count)} of{' '}
+          {plural(progress.total, 'run')}. Close this dialog to stop.
+        </p>
+      )}
+    </Action>
+  );
+}
+
+function RunIds({ runIds }: { readonly runIds: readonly string[] }): VNode {
+  const more = runIds.length - LISTED_RUNS;
+  return (
+    <ul class="code run-ids" tabIndex={0}>
+      {runIds.slice(0, LISTED_RUNS).map((runId) => (
+        <li>{runId}</li>
+      ))}
+      {more > 0 && <li class="muted">and {formatCount(more)} more</li>}
+    </ul>
+  );
+}
+
+type SelectionProps = {
+  readonly verb: Verb;
+  readonly runIds: readonly string[];
+  /** Called with the runs for which the action succeeded. */
+  readonly onDone: (runIds: readonly string[]) => void;
+};
+
+export function SelectionAction({ verb, runIds, onDone }: SelectionProps): VNode | null {
+  if (runIds.length === 0) return null;
+  const label = `${labelOf(verb)} ${plural(runIds.length, 'run')}`;
+  return (
+    <ChangeRuns {...{ verb, label, onDone }} dialog={`${label}?`} runIds={() => runIds}>
+      <RunIds runIds={runIds} />
+    </ChangeRuns>
+  );
+}
+
+type MatchingProps = { readonly verb: Verb; readonly filters: Location['query'] };
+
+/** Cancels or retries the runs on all pages of a search. It changes only the runs that its dialog has counted. */
+export function MatchingAction({ verb, filters }: MatchingProps): VNode {
+  const counted = useRef<readonly string[]>([]);
+  const label = `${labelOf(verb)} all matching`;
+  return (
+    <ChangeRuns {...{ verb, label }} dialog={`${label} runs?`} runIds={() => counted.current}>
+      <Matches key={JSON.stringify(filters)} {...{ verb, filters }} onCounted={(ids) => (counted.current = ids)} />
+    </ChangeRuns>
+  );
+}
+
+async function findMatches(
+  verb: Verb,
+  { range, ...filters }: Location['query'],
+  closed: AbortSignal,
+  progress: (count: number) => void,
+): Promise<readonly string[]> {
+  const lastMs = findRange(range)?.lastMs;
+  const query: Query = { ...filters, ...(lastMs && { fromMs: Date.now() - lastMs }), dryRun: 'true' };
+  const runIds = new Set<string>();
+  for (let cursor: string | null | undefined; cursor !== null && !closed.aborted;) {
+    const page: MatchingResponse = await send(`bulk/${verb}-matching`, { ...query, cursor });
+    for (const { executionId } of page.results) runIds.add(executionId);
+    progress(runIds.size);
+    cursor = page.next;
+  }
+  return [...runIds];
+}
+
+function Matches(props: MatchingProps & { readonly onCounted: (runIds: readonly string[]) => void }): VNode {
+  const { verb, filters, onCounted } = props;
+  const [count, setCount] = useState(0);
+  const [runIds, setRunIds] = useState<readonly string[]>();
+  const [error, setError] = useState<Error>();
+  useRefusal(runIds === undefined || runIds.length === 0);
+  useEffect(() => {
+    const open = new AbortController();
+    findMatches(verb, filters, open.signal, setCount).then((found) => {
+      if (open.signal.aborted) return;
+      onCounted(found);
+      setRunIds(found);
+    }, setError);
+    return () => open.abort();
+  }, []);
+  const state = filters['state'] ?? (verb === 'retry' ? 'failed' : 'unfinished');
+  const describe = (): ComponentChildren => {
+    if (runIds === undefined) return `Counting… ${formatCount(count)} so far`;
+    if (runIds.length === 0) return `No matching ${state} run is left to ${verb}. Choose another state or filter.`;
+    return (
+      <>
+        This will {verb} <strong>{plural(runIds.length, `${state} run`)}</strong>.
+      </>
+    );
+  };
+  return (
+    <>
+      <Facts facts={filterFacts(verb, filters)} />
+      {error ? <Notice tone="danger">{error.message}</Notice> : <p aria-live="polite">{describe()}</p>}
+      {runIds !== undefined && runIds.length > 0 && <RunIds runIds={runIds} />}
+      <p class="muted">{VERBS[verb].skipped}</p>
+    </>
+  );
+}
+
+function filterFacts(verb: Verb, filters: Location['query']): Record<string, string | undefined> {
+  const { state, name, error, task, key, attributes, namespace, range, fromMs, toMs } = filters;
+  const bounds = [
+    fromMs && `from ${formatFullTime(Number(fromMs))}`,
+    toMs && `until ${formatFullTime(Number(toMs))}`,
+  ].filter(Boolean);
+  const last = findRange(range);
+  return {
+    State: state,
+    'Task name contains': name,
+    'Error contains': error,
+    'Exact task': task,
+    Key: key,
+    Attributes: attributes,
+    Namespace: namespace,
+    [verb === 'retry' ? 'Ended' : 'Created']: last ? `in the last ${last.label}` : bounds.join(' '),
+  };
+}
