@@ -24,7 +24,7 @@ export type NodeOverview = Omit<NodeStatus, 'connectedTo' | 'outage'> &
     readonly advice: string | null;
     readonly nodes: readonly ClusterNode[];
     readonly workers: readonly Worker[];
-    /** False if the store did not respond. Workers may then be missing from `workers` and `remoteWorkers`. */
+    /** False if the node is starting, or the store did not respond. Workers may then be missing from `workers` and `remoteWorkers`. */
     readonly knowsWorkers: boolean;
     /** The number of runs that are delayed or waiting for a worker. Null if the coordinator cannot count them. */
     readonly waiting: number | null;
@@ -62,10 +62,6 @@ export async function nodeOverview(
 async function readWork(node: RunningNode, { remoteWorkers }: Diagnosis): Promise<Work> {
   const [announced] = await readCoordinator(node, [{ kind: 'range', prefix: KEYS.workers, limit: 0 }]);
   if (announced?.kind !== 'range') return UNKNOWN_WORK;
-  // The remote workers come from an earlier read, which may have failed.
-  const knowsWorkers =
-    remoteWorkers !== undefined ||
-    announced.found.every((entry) => decode(announcementType, entry)?.value.host === undefined);
   const workers = announced.found
     .flatMap((entry) => {
       const found = decode(announcementType, entry)?.value;
@@ -74,6 +70,10 @@ async function readWork(node: RunningNode, { remoteWorkers }: Diagnosis): Promis
         : [{ worker: lastPartOf(entry.key), slots: found.slots }];
     })
     .slice(0, MAX_WORKERS);
+  const hasRemote = announced.found.some((entry) => decode(announcementType, entry)?.value.host !== undefined);
+  // The remote workers come from an earlier read, which may have failed. Every member has slots, so a cluster without
+  // any worker is starting or stopping.
+  const knowsWorkers = hasRemote ? remoteWorkers !== undefined : workers.length > 0;
   const counts = workers.map(({ worker }) => countKeys(workPrefix(worker)));
   const given = (await readCoordinator(node, counts)).map(countIn);
   const waiting = (await readQueueLengths(node))?.waiting ?? null;

@@ -122,15 +122,11 @@ function Workers({ status: { workers, remoteWorkers, knowsWorkers } }: Props): V
   };
   const cut = count > listed.length && `The first ${listed.length} of ${plural(count, 'remote worker')} are shown`;
   return (
-    <Card title="Workers" aside={<span class="muted">{cut}</span>}>
+    <Card title="Workers" aside={<span class="muted">{knowsWorkers || rows.length === 0 ? cut : 'Some workers may be missing'}</span>}>
       <Table
         rows={rows}
         keyOf={({ worker }) => worker}
-        empty={
-          knowsWorkers
-            ? 'No worker is connected, so no run can start.'
-            : 'The workers are unknown, because this node cannot read the store.'
-        }
+        empty="The workers are unknown, because this node is starting or cannot read the store."
         columns={[
           { title: 'Worker', kind: 'main', cell: ({ worker }) => worker },
           {
