@@ -43,7 +43,7 @@ test('a run from release 0.4.0 is refused', async () => {
   const spec = { seed: 1, setup: { nodes, workload: [] }, plan: { faults: [] } };
   await expect(runInlineAsync(productEmbeddedScenario, spec, {})).rejects.toMatchObject({
     name: 'InvalidRun',
-    message: expect.stringContaining('replay it with 0.4.0'),
+    message: expect.stringContaining('replay it with that release'),
   });
 });
 

@@ -70,7 +70,7 @@ function parseApplication(params: string): Application {
   const application = JSON.parse(params) as Application;
   if (Object.hasOwn(application, 'theme')) return application;
   throw new InvalidRun(
-    'this run of a product scenario was saved by Orrery 0.4.0, and the scenario has changed; replay it with 0.4.0, or hunt for a new run',
+    'this run of a product scenario was saved by an earlier release, and the scenario has changed; replay it with that release, or hunt for a new run',
   );
 }
 

@@ -1,6 +1,6 @@
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Random } from '../../../runtime/ports.js';
-import { RUNNER_ACTOR, WORKER_ACTOR } from '../../../scheduler/model/index.js';
+import { RUNNER_ACTOR } from '../../../scheduler/model/index.js';
 import type { NodePlan, PlannedFault, Scenario } from '../../../sim/index.js';
 import { withDurableProperties } from '../../scheduler/durable/properties.js';
 import { runningScripts } from '../../scheduler/durable/scripted-executor.js';
@@ -43,8 +43,7 @@ function durableOn(remote: Scenario): Scenario {
     name: remote.name.replace('remote', 'durable'),
     programs: {
       ...programs,
-      // The claiming worker can get a run that is submitted just before the cluster leaves version 1.
-      member: (node, params) => runningScripts(programs['member']!(node, params), RUNNER_ACTOR, WORKER_ACTOR),
+      member: (node, params) => runningScripts(programs['member']!(node, params), RUNNER_ACTOR),
       'remote-worker': (node, params) => runningScripts(programs['remote-worker']!(node, params), 'worker'),
       'durable-client': (_node, members) => [durableClient(members as readonly string[])],
     },

@@ -133,8 +133,6 @@ function remoteOn(world: Scenario, coordinator: 'raft' | 'lease' | 'etcd'): Scen
     faults: {
       ...faults,
       maxFaults: 12,
-      // A member that never recovers can keep a new cluster below version 12, where remote workers are refused.
-      leavesBroken: false,
       reactTo: ['session-resumed', 'attempt-started', 'attempt-reported', 'task-accepted'],
       scripted: (setup, random) => [
         ...faults.scripted(setup, random),

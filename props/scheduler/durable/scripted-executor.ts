@@ -214,12 +214,12 @@ function emit(context: ScriptContext, { work, scope }: Attempt, fields: Own<Scri
 const scriptEnded = messages('script-ended', { 'script-ended': { workId: t.int, tag: t.plain, result: t.plain } });
 
 /**
- * Adds the executor of scripts to a node, and makes the named worker actors pass scripted work to it. The simulator's
+ * Adds the executor of scripts to a node, and makes the named worker actor pass scripted work to it. The simulator's
  * own work cannot make calls while it runs. The id of scripted work is its negated fencing token.
  */
-export function runningScripts(specs: readonly ActorSpec[], ...names: readonly string[]): readonly ActorSpec[] {
+export function runningScripts(specs: readonly ActorSpec[], worker: string): readonly ActorSpec[] {
   const workers = specs.map((spec) =>
-    names.includes(spec.name) ? withContext(takingResults(spec), (context) => divertingWork(context, spec.name)) : spec,
+    spec.name === worker ? withContext(takingResults(spec), (context) => divertingWork(context, spec.name)) : spec,
   );
   return [...workers, { name: EXECUTOR, definition: executor, params: null }];
 }
