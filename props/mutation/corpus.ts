@@ -27,6 +27,7 @@ const oneEdit = { ...common, ...edit.shape };
 /** A bug that needs several replacements, in one or more files. They are applied in order. */
 const severalEdits = { ...common, edits: z.array(edit).min(1).max(100) };
 
+/** The fields of a bug that a hunt must find. */
 const hunted = {
   /** The property that must fail. */
   expects: z.string().min(1),
@@ -38,6 +39,7 @@ const hunted = {
   leastFaults: z.int().min(0).max(1000).optional(),
 };
 
+/** The fields of a bug that a test must find. */
 const tested = {
   /** A substring of the full name of the test that must fail. */
   expects: z.string().min(1),
@@ -50,6 +52,7 @@ const testedBug = [z.strictObject({ ...oneEdit, ...tested }), z.strictObject({ .
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** Describes the patterns above in error messages. */
 const FORMS: Readonly<Record<string, string>> = {
   name: '3 to 80 lowercase letters, digits and "-"',
   file: 'a .ts file under runtime, protocols, scheduler, service, tasks, sim, props or testing, relative to the project root',
@@ -84,6 +87,7 @@ export function readTestedCorpus(files: readonly string[]): readonly TestedBug[]
 
 /** A schema for an entry, with access to its field names. */
 type Form<T> = z.ZodType<T> & { readonly shape: Readonly<Record<string, unknown>> };
+/** The schemas for an entry with one edit, and for one with several. */
 type Forms<One, Several> = readonly [Form<One>, Form<Several>];
 
 function readEntries<One extends Mutation, Several extends Mutation>(

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { PlantedBug } from './corpus.js';
 import { scout, type ScoutedSeed } from './scout.js';
 
+/** The part of the output of `orrery hunt --json` that is needed here. */
 const huntDocument = z.object({
   scenario: z.string(),
   runs: z.array(
@@ -117,6 +118,8 @@ export async function huntMutant(
   };
   const firstTried = bug.foundAt ?? 1;
   let hit = await hitAt(firstTried);
+  // `scout` advances `next` to a seed that fails as expected, crashes or hangs. If the hunt does not confirm that seed,
+  // a new scout starts after it.
   for (let next = firstTried === 1 ? 2 : 1; hit === undefined && next <= budget.lastSeed && leftMs() > 0; next++) {
     for await (const run of scout(cli, bug.scenario, next, budget.lastSeed)) {
       if (run.failed.includes(bug.expects)) break;

@@ -14,5 +14,6 @@ const placed = await PlacedRun.load(reference, { kind: 'inline' }, false);
 for (let seed = Number(first); seed <= Number(last); seed++) {
   const { steps, violations } = (await placed.run({ seed }, {})).result;
   const scouted: ScoutedSeed = { seed, steps, failed: violations.map(({ property }) => property) };
+  // Descriptor 3 is the pipe to `scout`, which a scenario's own output cannot disturb.
   writeSync(3, `${JSON.stringify(scouted)}\n`);
 }

@@ -19,6 +19,7 @@ const replayDocument = z.object({
   violations: z.array(z.object({ property: z.string(), step: z.string() })),
 });
 
+/** Replays a found bug, and runs the seeds that led to it without the bug: the remembered seed, or else all from 1. */
 export async function verifyMutant(
   outcome: MutantOutcome,
   plantedCli: string,

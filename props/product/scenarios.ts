@@ -98,6 +98,7 @@ function drawWorkload(dice: Dice, hand: Hand, application: Application): WorkIte
   const firstMs = members.length > 1 ? 3_000 : 1_500;
   const wavesMs = [firstMs, firstMs, dice.between(firstMs, FAULT_MS - 3_000)];
   const workload = [...jobs, ...calmJobs, ...drawOperations(dice, hand, application, jobs)].flatMap((item) => {
+    // Most operations come 500 ms after their wave. If one moves workers to another member, two long jobs precede it.
     const lagMs = ['job', 'pause', 'cart'].includes(item.kind) ? 0 : 500;
     const atMs = dice.pick(wavesMs) + dice.between(0, 700) + lagMs;
     const movesWorkers = cluster !== undefined && (item.kind === 'restart' || item.kind === 'hand-over');
@@ -138,6 +139,7 @@ function drawFaultsAtWork({ nodes }: Setup, random: Random): PlannedFault[] {
   const victims = theme === 'failover' ? members : nodes.filter(({ role }) => role !== 'client').map(({ id }) => id);
   return dice.list(theme === 'crashes' || theme === 'failover' ? 3 : 0, 4, (index): PlannedFault => {
     const node = dice.pick(victims);
+    // A third of the faults come at a random time or file operation, and the others at a step of a feature.
     const timing = {
       name: `at-work-${index + 1}`,
       at: dice.oneIn(3)
@@ -148,6 +150,7 @@ function drawFaultsAtWork({ nodes }: Setup, random: Random): PlannedFault[] {
         : { on: dice.pick(triggers), occurrence: dice.between(1, dice.pick([2, 8])) },
       forMs: dice.pick([20, 20, 300, 1_500, 4_000]),
     };
+    // In a cluster, half of the faults cut the node off. The others pause or crash it.
     if (cluster !== undefined && dice.oneIn(2)) {
       const reachable = members.length > 1 && dice.oneIn(2) ? members : nodes.map(({ id }) => id);
       const to = reachable.filter((id) => id !== node && id !== 'user');

@@ -26,7 +26,7 @@ export interface Application {
   readonly batchSize?: number;
   /** If true, the product's internal timeouts are so short that outages outlast them. */
   readonly hasShortTimeouts: boolean;
-  /** They fire until the end of the fault phase. */
+  /** These fault points fire until the end of the fault phase. */
   readonly faultPoints: FaultPoints;
   /** Whether there is a PostgreSQL server. It then also holds the effects. */
   readonly hasDatabase: boolean;
@@ -60,7 +60,10 @@ export interface ClusterSpec {
   readonly direct: readonly string[];
   /** How the application passes its database to the outbox: as a `pg` pool, or as a query function of either style. */
   readonly driver: 'pool' | 'function' | 'camel-case';
-  /** If true, the first rows that `app1` reads from the outbox arrive minutes late, after the store has forgotten their runs. */
+  /**
+   * If true, the first rows that `app1` reads from the outbox arrive minutes late, after the store has forgotten their
+   * runs.
+   */
   readonly delaysRows: boolean;
   readonly proxy: {
     readonly buffers: boolean;
@@ -81,6 +84,7 @@ export interface TaskSpec {
   readonly steps?: readonly WorkflowStep[];
 }
 
+/** The ways to add a step to a workflow (`programs/host/workflow.ts`). `taken` and `skipped` have a condition. */
 export const STEP_KINDS = [
   'step',
   'taken',
@@ -127,7 +131,7 @@ export interface Work {
     | 'broken';
 }
 
-/** A statement of a durable function. */
+/** A statement of a durable function. `programs/host/durable.ts` runs each kind. */
 export type Statement =
   | { readonly kind: 'step'; readonly work: Work; readonly undo?: Work }
   | { readonly kind: 'call'; readonly child: Program; readonly undo?: Work; readonly isOrdered?: boolean }
@@ -139,6 +143,7 @@ export type Statement =
   | { readonly kind: 'try'; readonly body: Statement; readonly isLate: boolean }
   | { readonly kind: 'patch'; readonly work: Work }
   | { readonly kind: 'loop'; readonly count: number }
+  /** These read the time and random values, time out, misuse the API, continue as new, or fail the run. */
   | { readonly kind: 'values' | 'overdue' | 'misuse' | 'continue' | 'continue-oversized' | 'throw' };
 
 /** What a run does. It travels in the run's input. */

@@ -27,8 +27,10 @@ import {
   type Theme,
 } from './themes.js';
 
+// The number of seeds in a round.
 const EMBEDDED_ROUND = 12;
 const CLUSTER_ROUND = 11;
+/** The exercises that any seed can run. */
 const UNRESTRICTED_EXERCISES: readonly Exercise[] = [...LIBRARY_EXERCISES, ...RACE_EXERCISES, ...FLOW_EXERCISES];
 
 /** One seed's share of its round. */
@@ -47,6 +49,7 @@ export function handOf(seed: number, isCluster: boolean): Hand {
   return itemAt(dice.shuffle(isCluster ? dealCluster(dice) : dealEmbedded(dice)), seed - 1 - round * size);
 }
 
+/** Makes one hand for each theme, without exercises. The two features of all hands together cover every feature. */
 function handsFor(dice: Dice, themes: readonly Theme[], allProbes: readonly Probe[]): Hand[] {
   const features = dice.shuffle(FEATURES);
   const probes = dice.shuffle(allProbes);
@@ -85,6 +88,7 @@ function dealEmbedded(dice: Dice): Hand[] {
 }
 
 function dealCluster(dice: Dice): Hand[] {
+  // `proxy` and `outbox` get two seeds each, which fills the round.
   const hands = handsFor(dice, [...CLUSTER_THEMES, 'proxy', 'outbox'], [...PROBES, 'malformed-requests']);
   deal(
     dice,

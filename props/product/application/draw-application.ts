@@ -37,6 +37,7 @@ export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): App
     ...(hand.hasTinyBatches && { batchSize: dice.between(2, 4) }),
     hasShortTimeouts: dice.oneIn(2),
     faultPoints: {
+      // `maybe(3, fields)` adds the fields in one seed of three.
       ...dice.maybe(3, { 'store.delay-request': 25 }),
       ...dice.maybe(3, { 'store.lose-response': 4, 'store.refuse-request': 4 }),
       ...dice.maybe(6, RESIGNATIONS),
@@ -93,7 +94,7 @@ function drawTask(
   allowsWebhooks: boolean,
   features: readonly Feature[],
 ): TaskSpec {
-  // Durable functions call the first tasks, and a child can be neither debounced nor short of attempts.
+  // Tasks 0 to 2 may be children of durable functions, so they are neither debounced nor short of attempts.
   const isTopLevel = index > 2;
   const webhook = { http: { url: 'http://user/', body: '{"runId":"{{runId}}","reason":"{{reason}}"}' } };
   const options: TaskOptions = {
@@ -141,6 +142,7 @@ function drawLimit(dice: Dice): NonNullable<TaskOptions['limit']> {
 
 function drawStep(dice: Dice, index: number): WorkflowStep {
   const kind = dice.oneIn(3) ? 'step' : dice.pick(STEP_KINDS);
+  // These kinds read the result of the first step, `list`. Any other kind follows a random earlier step.
   const followsList = index === 0 || ['taken', 'skipped', 'each', 'each-nested', 'planned'].includes(kind);
   return {
     id: `s${index}`,

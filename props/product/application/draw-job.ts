@@ -18,7 +18,9 @@ import { NO_VALUE, VALUE_KINDS, type ValueSpec } from './values.js';
 import { FOCUS } from './features.js';
 
 const SMALL_SIZES = [0, 1, 20, 20, 300];
-/** These sizes lie on both sides of the thresholds at which values are stored differently, up to the limit of a value. */
+/**
+ * These sizes lie on both sides of the thresholds at which values are stored differently, up to the limit of a value.
+ */
 const LARGE_SIZES = [5_000, 9_000, 20_000, 70_000, 140_000, 440_000];
 
 const LONG_LOGS = [
@@ -39,10 +41,12 @@ export function drawJob(dice: Dice, application: Application, id: string): Job {
 }
 
 function drawAnyJob(dice: Dice, application: Application, id: string): Job {
+  // Durable functions are listed twice, to be drawn twice as often.
   const task = dice.pick([...application.tasks, ...application.tasks.filter(({ kind }) => kind === 'durable')]);
   const story = drawStory(dice, task);
   const isDebounced = task.options.debounceMs !== undefined;
   const hasManyRuns = story.kind === 'burst' || story.kind === 'schedule';
+  // Debouncing and duplicates need a key. Two thirds of the other single runs get one too.
   const hasKey = !hasManyRuns && (isDebounced || story.kind === 'duplicates' || !dice.oneIn(3));
   const mayUseOutbox = application.hasDatabase && !reusesKeys(task) && !['duplicates', 'schedule'].includes(story.kind);
   const via =
@@ -192,6 +196,7 @@ class ProgramDrawer {
 
   #value(sizes?: readonly number[]): ValueSpec {
     const { dice, story } = this;
+    // A small store or a job with many runs cannot take the largest values.
     const isLimited =
       this.application.capacityBytes !== undefined || ['burst', 'schedule', 'shards'].includes(story.kind);
     const { features, theme } = this.application;
@@ -219,6 +224,7 @@ class ProgramDrawer {
     };
   }
 
+  /** Draws a few statements that succeed. With `failure`, a failing statement follows them. */
   #body(depth: number, failure: Work['behaviour'] | undefined): Statement[] {
     const { dice, story } = this;
     const body = dice.list(1, depth > 0 || story.kind === 'schedule' ? 2 : 4, () => this.#statement(depth));
@@ -227,6 +233,7 @@ class ProgramDrawer {
     if (failure === 'broken') body.push(this.#failing(depth, failure), this.#step());
     else if (failure !== undefined) body.push(this.#finalFailure(depth, failure));
     if (depth === 0 && dice.oneIn(6)) body.unshift({ kind: 'step', work: this.#work() }, { kind: 'continue' });
+    // No wait reads this signal, so the scheduler must report it as unread.
     if (depth === 0 && dice.oneIn(6)) this.#signal('unexpected');
     return body;
   }
@@ -280,6 +287,7 @@ class ProgramDrawer {
     return this.program(itemAt(this.application.tasks, taskIndex), 1, failure);
   }
 
+  /** Calls three to nine children concurrently. They are slow if the user cancels, so that some are still open. */
   #fanOut(): Statement {
     const work: Work = {
       ms: this.story.kind === 'cancel' ? 700 : 50,
@@ -311,6 +319,7 @@ class ProgramDrawer {
     ]);
   }
 
+  /** A wait without a timeout always gets its signal. One with a timeout gets it in two of three cases. */
   #wait(): Statement {
     const signal = this.dice.pick(['approve', 'approve', 'comment']);
     const hasTimeout = signal === 'comment' || !this.isReachable;

@@ -1,4 +1,5 @@
-// Computes what a program does without faults. It shares no code with the scheduler.
+// Computes what a program does without faults. It mirrors `work.ts`, `durable.ts` and `workflow.ts` of
+// `programs/host/`, which run the program, and shares no code with the scheduler.
 import { itemAt } from '../../required.js';
 import {
   taskOf,
@@ -13,7 +14,7 @@ import {
 import { describe, isStorable, NOT_KEPT, valueOf } from './values.js';
 import { detachedFrom } from './path.js';
 
-/** The result of every workflow's first step. It serves as a list and as a plan. */
+/** The result of every workflow's first step. `each` steps iterate over it, and `planned` steps run it as a plan. */
 export const LIST = ['a', 'b'].map((id) => ({ id, use: 'inner' as const, element: id }));
 
 export interface Expected {
@@ -22,6 +23,9 @@ export interface Expected {
   /** The paths of the work that has had its effect when the run succeeds. */
   readonly effects: readonly string[];
 }
+
+/** Stands for a result that cannot be stored. `describe` prints it as `NOT_KEPT`. */
+const PLACEHOLDER = { notKept: '' };
 
 /** `message` is what a durable function records when it catches the failure. */
 class Failure extends Error {}
@@ -60,16 +64,17 @@ class Model {
     if (task.kind === 'durable')
       return program.statements.map((statement, index) => describe(this.#statement(statement, `${path}/${index}`)));
     const work = itemAt(program.work, 0);
-    if (task.options.retry?.maxAttempts === 1 && ['flaky', 'postpones', 'hangs'].includes(work.behaviour))
-      throw new Failure();
+    const needsRetry = ['flaky', 'postpones', 'hangs'].includes(work.behaviour);
+    if (needsRetry && task.options.retry?.maxAttempts === 1) throw new Failure();
     return this.#work(work, path);
   }
 
   #work({ behaviour, result }: Work, path: string): unknown {
+    // Both fail in every attempt: `throws` with an error, and `lingers` with a timeout.
     if (behaviour === 'throws' || behaviour === 'lingers') throw new Failure('exhausted');
     if (behaviour === 'rejects' || (behaviour === 'broken' && !this.isRepaired)) throw new Failure(`Rejection ${path}`);
     this.effects.push(path);
-    return isStorable(result) ? valueOf(result, path) : { notKept: '' };
+    return isStorable(result) ? valueOf(result, path) : PLACEHOLDER;
   }
 
   #statement(statement: Statement, path: string): unknown {
@@ -85,10 +90,7 @@ class Model {
       case 'all':
         return statement.branches.map((branch, index) => this.#statement(branch, `${path}.${index}`));
       case 'try':
-        return this.#catching(
-          () => this.#statement(statement.body, path),
-          (message) => message,
-        );
+        return this.#try(statement.body, path);
       case 'loop':
         return Array.from({ length: statement.count }, (_, index) => index);
       case 'overdue':
@@ -110,15 +112,15 @@ class Model {
     }
   }
 
-  /** The effects of a body that fails are not certain, so they are forgotten. */
-  #catching(body: () => unknown, handle: (message: string) => unknown): unknown {
+  /** Returns the body's result, or the message of its failure. A failed body's effects are uncertain, and forgotten. */
+  #try(body: Statement, path: string): unknown {
     const { length } = this.effects;
     try {
-      return body();
+      return this.#statement(body, path);
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       this.effects.length = length;
-      return handle(error.message);
+      return error.message;
     }
   }
 
@@ -132,11 +134,16 @@ class Model {
   }
 }
 
-/** `before` is the result of the step that it follows. Only a skipped step has the result null. */
+/**
+ * Returns what `addStep` in `programs/host/workflow.ts` makes a step of this kind return. `before` is the result of the
+ * step that it follows, and `perform` does its work. Only a skipped step has the result null.
+ */
 function resultOfStep({ kind }: WorkflowStep, before: unknown, perform: (suffix?: string) => unknown): unknown {
   if (kind === 'always') return [perform(), before === null ? 'SKIPPED' : 'SUCCEEDED'];
+  // No step has failed here, so `on-failure` is skipped. A skip spreads to later steps, except to a join.
   if (kind === 'skipped' || kind === 'on-failure' || (before === null && kind !== 'join')) return null;
   if (kind === 'each' || kind === 'sharded') return LIST.map(({ id }) => perform(`.${id}`));
+  // A nested workflow returns its results by step. Its only step is called `inner`, or `echo` if it returns its input.
   if (kind === 'nested') return { inner: perform() };
   if (kind === 'each-nested') return LIST.map((echo) => ({ echo }));
   if (kind === 'planned') return Object.fromEntries(LIST.map(({ id }) => [id, { echo: id }]));

@@ -27,6 +27,7 @@ function hasStatement({ program }: Job, ...kinds: readonly Statement['kind'][]):
   return statementsOf(program).some(({ kind }) => kinds.includes(kind));
 }
 
+/** For each feature: how to recognise a job that uses it, and when to inject faults. */
 export const FOCUS: Readonly<Record<Feature, Focus>> = {
   handlers: {
     isUsedBy: ({ program }, { kind }) =>

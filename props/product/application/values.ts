@@ -59,6 +59,7 @@ export function describe(value: unknown): string {
 /** The description of a result that the scheduler could not store. */
 export const NOT_KEPT = '(not kept)';
 
+/** Writes a value with its types, and with sorted fields. A result's placeholder is written as `NOT_KEPT`. */
 function spell(value: unknown): string {
   if (typeof value === 'string') return `'${value}'`;
   if (typeof value === 'bigint') return `${value}n`;

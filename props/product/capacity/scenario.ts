@@ -35,14 +35,15 @@ export function setupOf(plan: Plan): Setup {
   return { nodes: [...hosts, { id: 'user', role: 'client', program: 'user', params }], workload: [], storage: {} };
 }
 
-/** Checks each observation of one type. */
+/** Checks each observation of one type. `violation` returns a message, or false or '' if all is well. */
 function each(type: string, violation: (seen: Observation) => string | false): Monitor {
   return { watches: [type], observe: ({ observation }) => violation(observation) || undefined };
 }
 
 /**
- * The store may exceed its capacity only by what running work needs in order to finish: 1/16 up to the last level that
- * admits writes, a reserve of 1/8, one run of each writer that borrows beyond the reserve, and the results in flight.
+ * The store may exceed its capacity only by what running work needs in order to finish. It accepts writes up to 1/16
+ * over its capacity, and has a reserve of another 1/8. Beyond that, one run of each writer may borrow space, and each
+ * slot may have results in flight.
  */
 function storeIsBounded({ nodes }: Setup): Monitor {
   const { writers, slots } = JSON.parse(itemAt(nodes, 0).params as string) as Plan;

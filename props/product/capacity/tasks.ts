@@ -61,7 +61,7 @@ export function registerTasks(scheduler: Scheduler): void {
     await run.step('translate', produce, { undo });
     await run.waitFor('never');
   });
-  // Every other run needs the order key that the next run holds.
+  // The run with input N holds the order key `kN`. Each even run calls a child that needs the next run's key.
   durable('order-keys', async (run, index) => {
     await run.step('read', produce);
     await run.step('translate', produce);

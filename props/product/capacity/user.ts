@@ -38,6 +38,7 @@ const unfinished = new Set<string>();
 /** The runs that have asked for their signal. */
 const asked = new Set<string>();
 
+/** Reports the store's size every second, until the simulation ends. */
 async function measure(): Promise<never> {
   const headers = { authorization: `Bearer ${TOKEN}` };
   for (;;) {
@@ -72,6 +73,7 @@ function signal(run: Run<unknown>, name: string, sent: unknown): Promise<unknown
   return insist(() => run.signal(name, sent, { key: name }));
 }
 
+/** The writer `ticks`: a schedule piles up runs of the paused `sink`, and is removed soon after the resume. */
 async function tick(id: string): Promise<void> {
   await insist(() => sink.schedule(id, { cron: '* * * * * *', overlap: 'allow' }, largeValue()));
   await sinkResumed;
@@ -79,6 +81,7 @@ async function tick(id: string): Promise<void> {
   await insist(() => scheduler.schedules.remove(id));
 }
 
+/** Submits one run of a writer, sends it the signals or the cancellation that it waits for, and reports its end. */
 async function submit(writer: Writer, key: string, index: number): Promise<void> {
   const run = await insist((): Promise<Run<unknown>> => {
     if (writer === 'inputs') return sink.submit(largeValue(), { key });

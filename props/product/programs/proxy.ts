@@ -81,6 +81,7 @@ async function serve(incoming: IncomingMessage, response: ServerResponse): Promi
   if (failure === 'page-before') return sendPage(response, undefined, randomInt(4) === 0);
   if (failure === 'repeat') (await forward(incoming, body, response)).destroy();
   const upstream = await forward(incoming, body, response);
+  // The proxy restarts after a member has accepted a submission, and before the client hears of it.
   const isSubmission = upstream.statusCode === 200 && body.includes('"submit"');
   if (isSubmission && ++submissionCount === stopsAfter && performance.now() < FAULT_MS) return restart();
   if (failure === 'page-after' || failure === 'cut') {

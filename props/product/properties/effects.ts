@@ -26,7 +26,7 @@ export function* effectsHappenOnce(history: History, excuses: Excuses): Iterable
       isRetried &&
       (isWorkflow ||
         (history.jobOf(path).story.kind === 'repair' && compensationsOf(history.effects, path).length > 0));
-    // After a restore, a run may take the other branch of a patch.
+    // After a restore, a run may take the other branch of a patch. That step's name, and so its key, ends in ` new`.
     const count = excuses('effect before a restore', history.isRewound(path))
       ? new Set(effects.map(({ key }) => key.replace('%20new', ''))).size
       : effects.length;
@@ -46,6 +46,7 @@ export function* successesHaveTheirEffects(history: History, excuses: Excuses): 
   for (const { path: run, value } of history.succeeded('result')) {
     const job = history.jobOf(run);
     if (value.state !== 'SUCCEEDED' || job.story.kind === 'duplicates') continue;
+    // Fencing tokens give the order of an effect and a compensation.
     for (const path of expectedOf(history.application, job, run, true).effects) {
       const tokens = history.effects.filter((effect) => effect.path === path).map(({ token }) => token);
       if (tokens.length === 0) yield `${run} succeeded without the effect of ${path}`;
@@ -70,6 +71,7 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
       excuses('forced, broken or restored', isForced || isStillBroken || history.isRewound(run))
     )
       continue;
+    // Only the attempts before a retry belong to the run that failed.
     const retryMs = story.kind === 'repair' ? firstResult.atMs : Infinity;
     const own = history.attempts.filter((attempt) => attempt.run === run && attempt.atMs < retryMs);
     for (const { path, hasUndo, token } of own) {

@@ -10,7 +10,10 @@ const ROUNDING_MS = 5;
 /** A calm scheduler acts on a change within this time. */
 const REACTION_MS = 1_000;
 
-/** The attempts that certainly held their slot from start to end: those in calm periods, and the last ones of successful runs. */
+/**
+ * The attempts that certainly held their slot from start to end: those in calm periods, and the last ones of successful
+ * runs.
+ */
 function slotHolders(history: History, excuses: Excuses): Attempt[] {
   return history.attempts.filter(({ path, token, outcome, atMs, endMs }) => {
     const isInterrupted = outcome === undefined || outcome === 'aborted' || history.isRewound(path);
@@ -62,6 +65,8 @@ export function* orderHolds(history: History, excuses: Excuses): Iterable<string
     if (history.attempts.some((attempt) => attempt.run === first && holders.has(attempt) && attempt.endMs > start.atMs))
       yield `${second} started before ${first} had ended`;
   }
+  // First, runs with an order key: each comes before the rest of its batch, and before all later submissions. The
+  // outbox does not keep the order.
   const ordered = history
     .succeeded('submit')
     .filter(({ path }) => history.jobOf(path).options.orderKey !== undefined && history.jobOf(path).via !== 'commit');
@@ -74,6 +79,7 @@ export function* orderHolds(history: History, excuses: Excuses): Iterable<string
       for (const next of [...value.slice(index + 1), ...later.flatMap((other) => other.value)])
         yield* inOrder(run.path, next.path);
   }
+  // Then the ordered children of a durable function, and the ticks of a schedule.
   for (const { id, program, story } of history.jobs) {
     for (const [index, statement] of program.statements.entries())
       for (let child = 1; child < countOrderedChildren(statement); child++)
@@ -128,6 +134,7 @@ export function* ticksRun(history: History, excuses: Excuses): Iterable<string> 
     const { story } = history.jobOf(path);
     const [read] = history.succeeded('ticks', path);
     if (story.kind !== 'schedule' || read === undefined) continue;
+    // The first tick is at least 500 ms after the call. So a call that took under 400 ms was in time for it.
     const isOwed = atMs - startMs < 400 && history.isCalm(history.submittedMs(path), read.atMs);
     const owed = story.options.overlap === 'allow' ? story.ticks : 1;
     const least = excuses('ticks during a fault', !isOwed) ? 0 : owed;

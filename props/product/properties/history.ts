@@ -158,6 +158,7 @@ export class History {
     const { cluster } = this.application;
     const faultKinds = Object.keys(this.end.faults);
     const recoveryMs = recoveryMsOf(this.application);
+    // The last call of `setFaultPoints` before the audit turns them off.
     const faultPointsEndMs = lastOf(this.calls('setFaultPoints')).atMs + recoveryMs;
     if (Object.keys(this.application.faultPoints).length > 0 && fromMs < faultPointsEndMs) return true;
     // In a cluster, any fault counts until all hosts have recovered.
@@ -172,7 +173,7 @@ export class History {
     return (hasDelays && fromMs < FAULT_MS + 1_000) || this.hasCrash(fromMs - 500, toMs);
   }
 
-  /** Whether neither a fault nor the operator has disturbed a process in this period. */
+  /** Whether neither a fault nor the operator, by a restart or a change of members, has disturbed this period. */
   isCalm(fromMs: number, toMs: number): boolean {
     const recoveryMs = recoveryMsOf(this.application);
     return (

@@ -15,6 +15,7 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
   for (const result of history.succeeded('result')) {
     const { runId, state, detail } = result.value;
     const job = history.jobOf(result.path);
+    // The work succeeds only in the run that the last repair has started.
     const isRepaired = history.succeeded('retry', job.id)[job.program.repairs - 1]?.value === runId;
     // A duplicate gets the result of the submission that created or last replaced the run.
     const paths =
@@ -138,6 +139,7 @@ export function* lateSignalsAreNotRead(history: History, excuses: Excuses): Iter
     const isRepeated = history.hasPhase('backup') || history.isRetried(path);
     if (call === undefined || excuses('deadline during a fault', isRepeated || !history.isCalm(atMs, call.atMs)))
       continue;
+    // The wait starts a little after it is reported, so 100 ms are allowed.
     if (call.startMs > atMs + ms + 100) yield `${path} read "${signal}", which was sent after its deadline`;
   }
 }
@@ -153,6 +155,7 @@ export function* timelySignalsAreRead(history: History, excuses: Excuses): Itera
       continue;
     const deadlineMs = history.waitAt(path).atMs + ms;
     for (const { value: sent, atMs } of history.succeeded('signal', run)) {
+      // Paths sort in the order of their statements, so this finds a read by an earlier wait.
       const isRead = history.all('signal-read').some((read) => read.signal === sent.id && read.path < path);
       if (sent.name === name && atMs < deadlineMs && !isRead)
         yield `${path} timed out, although "${sent.id}" had been accepted`;

@@ -25,6 +25,7 @@ function auditedLists(history: History): ValueOf<'list'>[] {
 /** Whether a search should find a run. Undefined if the user cannot know. */
 function matches(history: History, search: Search, run: Listed): boolean | undefined {
   const { namespace, task } = search;
+  // With a namespace, a task's plain name means the task in that namespace.
   const filters = namespace && task?.includes(':') === false ? { ...search, task: `${namespace}:${task}` } : search;
   const verdicts = Object.entries(filters).map(([name, value]) => matchesFilter(history, { [name]: value }, run));
   if (verdicts.includes(false)) return false;
@@ -115,6 +116,7 @@ export function* creationsAreTrue(history: History): Iterable<string> {
         yield `${id} was created by a call that promised to have had no effect`;
       const reads = history.all('rows-read').filter(({ runIds }) => runIds.includes(executionId));
       if (reads.length === 0 || task.schedule.kind !== 'delay' || options.delayMs === undefined) continue;
+      // The time that the row has spent in the outbox must have been taken off its delay.
       const waitedMs = Math.min(...reads.map(({ atMs, tookMs }) => atMs - tookMs)) - lastOf(calls).atMs;
       if (task.schedule.delayMs > Math.ceil(options.delayMs - waitedMs))
         yield `${id} waited ${Math.round(waitedMs)} ms in the outbox, and then ${task.schedule.delayMs} ms of its ${options.delayMs} ms`;
@@ -205,6 +207,7 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
     }
     if (ranges.reduce((sum, { count }) => sum + count, 0) > (options.tail ?? Infinity))
       yield `the tail of the log of ${path} is too long`;
+    // A stored line has about 50 characters of overhead.
     const isTooLong = own.reduce((sum, { lines, lineLength }) => sum + lines * (lineLength + 50), 0) > LOG_LENGTH;
     if (
       (options.tail ?? options.attempt) !== undefined ||
@@ -229,6 +232,7 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
 /** When no run is open, the store has room again and the archive has caught up. */
 export function* storeShrinks(history: History, excuses: Excuses): Iterable<string> {
   for (const { capacity, archiveStall } of bodiesOf<Status>(history, 'status')) {
+    // Finished runs may stay until the store is 70 % full, unless they have expired.
     const maxBytes = history.application.outlivesHistory ? IDLE_STORE_BYTES : 0.7 * capacity.limit;
     if (capacity.used > maxBytes)
       yield `no run is open, but the store uses ${capacity.used} of ${capacity.limit} bytes`;

@@ -9,12 +9,13 @@ const WARNING_MS = 2_000;
 export function* rejectionsAreJustified(history: History, excuses: Excuses): Iterable<string> {
   const warnedMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
   for (const { call, path, failure, value, atMs } of history.all('called')) {
+    // A run that has ended rejects signals. `onlyEndedRunsRefuse` checks those.
     if (call === 'signal') continue;
-    const mayBeFull =
-      history.application.capacityBytes !== undefined &&
-      ['submit', 'schedule', 'retry', 'repeat', 'addToCart', 'probe'].includes(call) &&
-      warnedMs !== undefined &&
-      (warnedMs < atMs + WARNING_MS || !history.isCalm(atMs, atMs + WARNING_MS));
+    const addsData = ['submit', 'schedule', 'retry', 'repeat', 'addToCart', 'probe'].includes(call);
+    // The warning must follow the rejection within `WARNING_MS`, unless a fault has delayed it.
+    const isWarned =
+      warnedMs !== undefined && (warnedMs < atMs + WARNING_MS || !history.isCalm(atMs, atMs + WARNING_MS));
+    const mayBeFull = history.application.capacityBytes !== undefined && addsData && isWarned;
     const mayBeGone = ['logs', 'retry', 'repeat'].includes(call) && history.hasGap;
     if (!excuses('full store or gap', mayBeFull || mayBeGone) && failure === 'rejected')
       yield `${call} of ${path} was refused: ${String(value)}`;
@@ -27,13 +28,17 @@ function mayBeCompensating(history: History, path: string): boolean {
   return isSaga && history.succeeded('result', path).every(({ value }) => value.state !== 'SUCCEEDED');
 }
 
-/** Only a run that has ended refuses a signal or a cancellation. The user reads the run's state after each refusal. */
+/**
+ * Only a run that has ended refuses a signal or a cancellation. So the state that the user reads after a refusal must
+ * be final, and no step of the run may succeed after it has refused a signal.
+ */
 export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterable<string> {
   for (const { call, path, failure, value, atMs } of [...history.calls('signal'), ...history.succeeded('cancel')]) {
     if (!history.isOfJob(path) || excuses('refusal before a restore', history.isRewound(path))) continue;
     if (excuses('compensating saga', value === false && mayBeCompensating(history, path))) continue;
     if (failure !== 'rejected' && value !== false) continue;
-    // The two times of a call come from different clocks.
+    // A call's start is computed with the process's clock, and its end is the simulator's time. They can differ by 1
+    // ms.
     const state = history.succeeded('state', path).find(({ startMs }) => startMs > atMs - 1)?.value;
     if (state === 'PENDING' || state === 'RUNNING') yield `${call} of ${path} was refused, but the run is ${state}`;
     const continues = history.attempts.some((one) => one.run === path && one.outcome === 'returned' && one.atMs > atMs);

@@ -124,12 +124,12 @@ export class Cluster extends ProcessGroup {
   }
 
   /**
-   * Waits until the members are connected and exactly one of them hosts the planner. The planner is the actor that
+   * Waits until the members are connected, have reached `version`, and exactly one of them hosts the planner, which
    * fires schedules. Returns the Raft leader, or the planner's node if the coordinator is not Raft.
    */
-  untilServing(version = 1): Promise<string> {
+  untilServing(version = 0): Promise<string> {
     const isReady = (status: NodeStatus): boolean =>
-      (status.version ?? 1) >= version &&
+      (status.version ?? 0) >= version &&
       status.outage === undefined &&
       this.members.every((peer) => peer === status.node || status.connectedTo.includes(peer));
     return this.untilMembers('all members are serving', (all) => {

@@ -26,7 +26,9 @@ export class JournalTail {
   read(): readonly ObservedRecord[] {
     const current = statSync(this.#file, { throwIfNoEntry: false });
     const records = this.#open === undefined ? [] : readOn(this.#open);
-    if (current === undefined || (this.#open && fstatSync(this.#open.descriptor).ino === current.ino)) return records;
+    // After a rotation, the name belongs to a new file. The old one has just been read to its end.
+    const isSameFile = this.#open !== undefined && fstatSync(this.#open.descriptor).ino === current?.ino;
+    if (current === undefined || isSameFile) return records;
     this.close();
     this.#open = { descriptor: openSync(this.#file, 'r'), lines: new SealedLines(this.#file), readBytes: 0 };
     return [...records, ...readOn(this.#open)];

@@ -65,6 +65,7 @@ export class OpenLoop {
     this.#sendDue();
     clearTimeout(this.#timer);
     const left = (): number => this.ledger.openCount + this.#inFlight;
+    // Each pass waits for one more task. A pass without progress ends the loop.
     for (let before = Infinity; left() > 0 && left() < before;) {
       before = left();
       await until('a task completes', timeoutMs, () => left() < before || undefined).catch(() => undefined);

@@ -19,6 +19,7 @@ const NAMES: Readonly<Record<string, string>> = Object.freeze({
   takeOverMs: 'time until a new leader',
   splitBrainMs: 'time with two would-be leaders',
 });
+/** Medians that differ by more than this factor are also compared with the range of the simulated values. */
 const CLOSE_FACTOR = 2;
 
 export function pairsOf(simulated: readonly Figures[], real: readonly Figures[]): readonly Pair[] {

@@ -79,6 +79,7 @@ export function loadFigures(measurement: Measurement): LoadFigures {
 
 function latencyOf(valuesMs: readonly number[]): Latency {
   const sorted = valuesMs.toSorted((a, b) => a - b);
+  // Bucket N holds the latencies up to 2 ** N ms. The histogram starts at the first bucket that is used.
   const bucketOf = (valueMs: number): number => Math.ceil(Math.log2(Math.max(1, valueMs)));
   const first = bucketOf(sorted[0] ?? 0);
   const counts: (number | undefined)[] = [];

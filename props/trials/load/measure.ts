@@ -63,6 +63,7 @@ async function killLeader({ ledger }: Trial, cluster: Cluster, ownMember: string
   const leader = await until('another process is the leader', WAIT_TIMEOUT_MS, async () => {
     const present = await cluster.untilServing();
     if (present !== ownMember) return present;
+    // The member in this process cannot be killed, so it hands its leadership over first.
     await cluster.ask(present, { verb: 'hand-over' }).catch(() => undefined);
     return undefined;
   });

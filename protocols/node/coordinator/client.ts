@@ -171,7 +171,7 @@ class Client implements CoordinatorClient {
     throw new CoordinationError('guard-failed', `${what} was refused, because its guard does not hold`, isInDoubt);
   }
 
-  /** A lock needs one order of revisions for all nodes. Only stores that have one accept `keysOnly`. */
+  /** A lock needs one order of revisions for all nodes. Gossip has none, and is recognised by refusing `keysOnly`. */
   async #canLock({ what, waiting }: Claim): Promise<boolean> {
     const read = { type: 'read', operations: [{ kind: 'get', key: OWN_PREFIX, keysOnly: true }] } as const;
     this.#hasOneOrder ??= await ask(this.#node, what, read, waiting).then(

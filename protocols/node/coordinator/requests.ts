@@ -33,6 +33,7 @@ export async function askOnce<R extends Request>(
 ): Promise<ReplyTo<R>> {
   const reply = (await node.ask(COORDINATOR_ACTOR, request as Request, options)) as CoordinatorAnswer;
   if (reply.type !== 'failed') return reply as ReplyTo<R>;
+  // `unknown` means that the request may have taken effect. `retry` repeats an `unavailable` error unless it is final.
   if (reply.isFinal === true) throw new FinalRequestError('unavailable', reply.detail, true, { cause: reply });
   const code = reply.error === 'unavailable' || reply.error === 'unknown' ? 'unavailable' : 'invalid';
   throw new RequestError(code, reply.detail, reply.error === 'unknown', { cause: reply });

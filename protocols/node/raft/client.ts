@@ -82,7 +82,9 @@ export type RaftClient<M extends TypedMachine> = GroupMethods<NoticeOf<M['comman
  */
 export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M, name = RAFT_ACTOR): RaftClient<M> {
   if (typeof machine?.commands !== 'object') throw new TypeError('raftClient needs the result of stateMachine()');
-  if (!node.signal.aborted && node.stateOf(name, (state: object) => 'upgrade' in state) !== true)
+  // Only the member of a `stateMachine` has the field `upgrade`.
+  const isMachineMember = (state: object): boolean => 'upgrade' in state;
+  if (!node.signal.aborted && node.stateOf(name, isMachineMember) !== true)
     throw new TypeError(
       `node ${node.node} has no stateMachine named ${name}; add raftMember(machine, …) to its actors`,
     );
@@ -126,7 +128,8 @@ class Member {
       throw invalid(`requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`);
     const call = callOf(name, input);
     const requestId = `${name}:${id}`;
-    // A log index from before the command could have been applied, so it stays fixed once an attempt is in doubt.
+    // The group remembers only recent request ids. So the leader refuses a command whose `after`, the last applied
+    // index when it was sent, is too old. Once an attempt may have happened, `after` must not move on.
     let after = 0;
     const outcome = await retry(name, options, (attempt, mayHaveHappened) => {
       if (!mayHaveHappened) after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
@@ -251,6 +254,7 @@ function callOf(name: string, input: unknown): Call {
   }
 }
 
+/** Returns a call's result, or throws what its function threw. A command that threw may have changed the state. */
 function resultOf(outcome: Outcome, isCommand: boolean): unknown {
   if (outcome.isDropped === true)
     throw new RequestError('failed', 'the command has already run, but its large result is no longer stored', true);

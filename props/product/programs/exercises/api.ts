@@ -58,7 +58,7 @@ export function remoteScheduler(settings: Partial<SchedulerSettings>): Scheduler
   } as SchedulerSettings);
 }
 
-/** Sends a request as the command line does. `base` is the prefix of another scheduler's routes. */
+/** Sends a request as the command line does, to `/control/v1/`. `base` is the `/api/v1/` URL of another scheduler. */
 export function control(verb: string, fields: object, base = ''): Promise<unknown> {
   return api(`POST ${base}../../control/v1/${verb}`, { id: 1, verb, ...fields });
 }

@@ -81,6 +81,7 @@ export async function failureClasses(scheduler: Scheduler): Promise<void> {
       const [error] = itemAt(cases, index);
       const ownStartsMs = itemAt(startsMs, index);
       ownStartsMs.push(performance.now());
+      // A run has two attempts. Only snoozes, which use up none, reach the fourth call.
       if (ownStartsMs.length < 4) throw error;
       return attempt;
     },
@@ -119,6 +120,8 @@ export async function timeouts(scheduler: Scheduler): Promise<void> {
   expect('the cancellation of a running attempt', await cancelled.cancel(), true);
   expect('the ends of stopped attempts', await resultsOf(runs), ['CANCELLED', 'FAILED', 'FAILED']);
   expect('the cancellation of a failed run', await silent.cancel(), false);
+  // After the cancellation: the first abort, and then each start and abort. An aborted attempt takes 500 ms to end. The
+  // silent one is aborted after `heartbeatMs`, and the last one after `timeoutMs`.
   const timesMs = spans.flatMap(({ startMs, abortMs }) => [startMs, abortMs]).slice(1);
   expectGaps('aborts and starts under a limit', [cancelledMs, ...timesMs], [0, 500, 1_000, 500, 2_200]);
 }
@@ -187,6 +190,7 @@ export async function rollouts(scheduler: Scheduler): Promise<void> {
   const version = async (plan: string, isGood = true, options = {}): Promise<string> =>
     (await task.submit(isGood, { attributes: { plan }, ...options })).result();
   expect('the chosen versions', [await version('free'), await version('beta')], ['stable', 'next']);
+  // `next` fails until it is rolled back. The run's next attempt then gets the stable version.
   expect('the retry after a rollback', await version('beta', false), 'stable');
   const next = (await task.versions.list()).find(({ name }) => name === 'next');
   expect('the counts of a version', [next?.attempts, next?.failures], [failures + 1, failures]);

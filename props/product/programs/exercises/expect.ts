@@ -14,6 +14,8 @@ const EARLY_MS = 100;
 const POLL_MS = 100;
 const POLLS_MAX = 40;
 
+/** The input with which a run of `recordingTask` keeps running until its gate is opened. */
+export const HOLD = 'hold';
 /** Options for a task that is not retried. */
 export const ONCE = { retry: { maxAttempts: 1 } };
 /** A schedule that is too rare to tick during an exercise. */
@@ -101,7 +103,7 @@ interface RecordingTask {
   readonly started: (count: number) => Promise<void>;
 }
 
-/** Registers a task that returns its input and records its starts. A run with the input `hold` waits for the gate. */
+/** Registers a task that returns its input and records its starts. A run takes `workMs`, unless its input is `HOLD`. */
 export function recordingTask(
   scheduler: Scheduler,
   name: string,
@@ -117,7 +119,7 @@ export function recordingTask(
       seen.startsMs.push(performance.now());
       seen.running++;
       seen.peak = Math.max(seen.peak, seen.running);
-      await Promise.race([input === 'hold' ? gate.opened : sleep(workMs), untilAborted(signal)]).finally(
+      await Promise.race([input === HOLD ? gate.opened : sleep(workMs), untilAborted(signal)]).finally(
         () => seen.running--,
       );
       return input;

@@ -41,7 +41,7 @@ export class OwnScheduler<Tasks> {
     return this.scheduler.close({ graceMs });
   }
 
-  /** The next start finds the files as they are now. Unlike in a real crash, the running handlers are aborted. */
+  /** Copies the folder before closing, so the next start finds the files as they are now. Handlers are aborted. */
   crash(): Promise<void> {
     const old = this.folder;
     this.folder = nextFolder();

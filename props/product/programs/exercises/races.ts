@@ -15,6 +15,7 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from './expect.js';
 
 /** Makes `count` calls concurrently. About half of them start after a short random delay. */
@@ -30,7 +31,7 @@ export async function racingKeys(scheduler: Scheduler): Promise<void> {
     // The second round competes for a key that has just been released.
     const rounds = options.dedupeWhileOpen || options.debounceMs ? 2 : 1;
     for (let round = 0; round < rounds; round++) {
-      const runs = await race(4, () => task.submit('hold', { key: 'one' }));
+      const runs = await race(4, () => task.submit(HOLD, { key: 'one' }));
       const counts = [new Set(runs.map(({ id }) => id)).size, runs.filter(({ isDuplicate }) => !isDuplicate).length];
       expect(`the runs and first submissions with ${JSON.stringify(options)}`, counts, [1, 1]);
       await itemAt(runs, 0).cancel();
@@ -43,19 +44,19 @@ export async function racingQuota(scheduler: Scheduler): Promise<void> {
   const namespace = 'raced';
   const open = randomInt(2, 5);
   const { task, seen } = recordingTask(scheduler, 'raced-quota');
+  // Resolves with the run if it is accepted, and otherwise with the name of the error.
   const submit = (index: number) => outcomeOf(task.submit(index, { namespace, key: `k${index}` }));
+  const isAccepted = <Run>(outcome: Run | string): outcome is Run => typeof outcome !== 'string';
   await scheduler.setQuota(namespace, { open, atOnce: 0 });
   const outcomes = await race(open + 3, submit);
-  const runs = outcomes.filter((one) => typeof one !== 'string');
-  expect(
-    'the refusals of a quota',
-    outcomes.filter((one) => typeof one === 'string'),
-    Array(3).fill('TaskRejected'),
-  );
-  expect('a duplicate under a full quota', typeof (await submit(outcomes.indexOf(itemAt(runs, 0)))), 'object');
+  const runs = outcomes.filter(isAccepted);
+  const refusals = outcomes.filter((one) => !isAccepted(one));
+  expect('the refusals of a quota', refusals, Array(3).fill('TaskRejected'));
+  const acceptedIndex = outcomes.findIndex(isAccepted);
+  expect('whether a full quota accepts a duplicate', isAccepted(await submit(acceptedIndex)), true);
   expect('openNow', (await collect(scheduler.quotas())).find((one) => one.namespace === namespace)?.openNow, open);
   await itemAt(runs, 0).cancel();
-  const more = (await race(3, (index) => submit(10 + index))).filter((one) => typeof one !== 'string');
+  const more = (await race(3, (index) => submit(10 + index))).filter(isAccepted);
   expect('the runs that fit after a cancellation', more.length, 1);
   expect('a retry under a full quota', await outcomeOf(itemAt(runs, 0).retry()), 'TaskRejected');
   expect('the starts with atOnce: 0', seen.inputs, []);
@@ -92,6 +93,7 @@ export async function racingSignals(scheduler: Scheduler): Promise<void> {
     await run.step('save', () => failFirst(++tries), ONCE);
     return read;
   });
+  // Signals 0 to 2 race. Then 3 to 5 race, each sent twice with one key. The rest are sent in order.
   const runs = await race(3, (index) => task.submitWithSignal(null, { name: 'item', payload: index }, { key: 'one' }));
   const run = itemAt(runs, 0);
   await race(6, (index) => task.signal('one', 'item', 3 + (index % 3), { key: `k${index % 3}` }));
@@ -101,8 +103,9 @@ export async function racingSignals(scheduler: Scheduler): Promise<void> {
   const retries = await race(3, () => run.retry({ fromFailedStep: true }));
   const read = await itemAt(retries, 0).result();
   expect('the retries and the calls of their step', [new Set(retries.map(({ id }) => id)).size, tries], [1, 2]);
-  const sorted = (from: number): number[] => read.slice(from, from + 3).sort((left, right) => left - right);
-  expect('the signals', [...sorted(0), ...sorted(3), ...read.slice(6)], [...upTo(8), END]);
+  const sorted = (raced: number[]): number[] => raced.sort((left, right) => left - right);
+  const groups = [sorted(read.slice(0, 3)), sorted(read.slice(3, 6)), read.slice(6)];
+  expect('the signals', groups.flat(), [...upTo(8), END]);
 }
 
 /** Of two concurrent changes to a schedule, neither is lost. */

@@ -53,6 +53,7 @@ export class Calls {
     const inputs = paths.map((path) => inputOf(job.program, path));
     const submit = async (options: SubmitOptions): Promise<readonly Run<unknown>[]> =>
       inputs.length > 1 ? task.submitMany(inputs, options) : [await task.submit(itemAt(inputs, 0), options)];
+    // `job.via` chooses among equivalent ways to submit.
     const usesDate = job.via === 'date' && delayMs !== undefined;
     const options = usesDate ? { ...undelayed, at: new Date(Date.now() + delayMs) } : job.options;
     const runs = await (job.via === 'commit' || job.via === 'rollback'
@@ -153,7 +154,7 @@ export class Calls {
     await runExercise(name, this.scheduler);
   }
 
-  /** Runs a task with an input of this size. */
+  /** Runs a task with an input of this many characters. `days` parses the padded input as the number 1. */
   async fill(size: number): Promise<void> {
     compare('the result of new work', await (await this.tasks.days.submit('1'.padEnd(size))).result(), 1);
   }
@@ -186,6 +187,7 @@ export class Calls {
       .logs({ ...options, onGap: () => (hasGap = true) })) {
       // A thread that logs too fast reports its dropped messages in a line of the log.
       omitted += omittedBefore + Number(/^\[(\d+) messages omitted/.exec(text)?.[1] ?? 0);
+      // A long line comes in parts. Only its first part has the id, and the others add to the range's length.
       const [, id, number] = /^(\w{8}) (\d+) я/.exec(text) ?? [];
       const last = ranges.at(-1);
       if (id !== undefined) {
@@ -232,7 +234,9 @@ export class Calls {
     return this.http('GET', `tasks/${encodeURIComponent(runId)}/steps?limit=1000`);
   }
 
-  /** Makes PostgreSQL refuse the archive's writes as a full disk would. It fails until a member has created the tables. */
+  /**
+   * Makes PostgreSQL refuse the archive's writes as a full disk would. It fails until a member has created the tables.
+   */
   async setArchiveFull(isFull: boolean): Promise<void> {
     const change = (table: string): string =>
       isFull

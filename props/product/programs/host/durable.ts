@@ -23,6 +23,7 @@ export interface Payload {
 
 type StatementOf<Kind> = Statement & { readonly kind: Kind };
 
+/** The options of a step that `lingers`: it times out once, and its compensation gets the usual attempts. */
 const ONE_SHORT_ATTEMPT = {
   retry: { maxAttempts: 1 },
   timeoutMs: 500,
@@ -75,6 +76,7 @@ export class Interpreter {
       case 'step':
         return this.#step(path, path, statement.work, statement.undo);
       case 'patch': {
+        // The patched release gives the step another name, as new code would.
         const isPatched = this.release === 'patched' && run.patched(path);
         return this.#step(isPatched ? `${path} new` : path, path, statement.work);
       }
@@ -132,6 +134,7 @@ export class Interpreter {
       case 'misuse':
         return misuseDurableContext(run);
       case 'continue-oversized':
+        // This is more than an input may be.
         return run.continueAsNew('x'.repeat(470_000));
       default:
         throw new Error(`"${path}" gave up`);
@@ -178,6 +181,7 @@ export class Interpreter {
     await this.run.sleep(path, isAbsolute ? { until } : { ms });
     if (!isAbsolute) report({ type: 'wait-elapsed', path, ms });
     else if (!this.#isRetriedLater)
+      // Clocks are rounded, so 5 ms early is allowed.
       compare(`whether ${path} slept until its date`, Date.now() + 5 >= until.getTime(), true);
   }
 

@@ -5,7 +5,7 @@ import type { FaultPoints } from '../../application/application.js';
 import { application } from '../environment.js';
 import { changeState, readState } from './state.js';
 
-/** These delay nothing, so they stay on in calm periods. */
+/** These fault points make batches and pages smaller. They delay nothing, so they stay on in calm periods. */
 const SHRINKING: FaultPoints = application.batchSize ? { 'store.shrink-batch': 80, 'store.shrink-page': 50 } : {};
 
 /** A remote application has actors only while an exercise runs a scheduler of its own. */

@@ -44,6 +44,7 @@ export function misuseDurableContext(run: DurableContext): Promise<void> {
   ]);
 }
 
+// Each element of these lists has one mistake: a misspelt name, a wrong type or range, or options that conflict.
 const SUBMIT_OPTIONS = [
   { delay: 1 },
   { delayMs: NaN },

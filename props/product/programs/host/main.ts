@@ -30,6 +30,7 @@ const administration = {
    * only the new process reports success. If `graceMs` is null, the scheduler reloads its configuration instead.
    */
   async configure(changes: Partial<HostState> & Pick<HostState, 'change'>, graceMs: number | null): Promise<void> {
+    // Changes are numbered. A repeated one is not stored again, and is complete if this process started after it.
     if (changes.change > readState().change) changeState(changes);
     if (changes.change <= stateAtBoot.change) return;
     if (graceMs === null) {
@@ -97,11 +98,13 @@ async function start(): Promise<void> {
   const lightClient = cluster?.usesLightClient
     ? new (await import('../../../../tasks/remote/exports.js')).Client(CONNECTION)
     : undefined;
+  // No relay starts if a restart has been requested meanwhile.
   if (isApp && application.hasDatabase && readState().change === stateAtBoot.change)
     startRelay(lightClient ?? scheduler);
   calls = new Calls(scheduler, tasks, lightClient ?? scheduler);
 }
 
+// The process starts here. It first does what the operator ordered before the restart.
 process.on('uncaughtExceptionMonitor', (error) => report({ type: 'uncaught', message: error.stack ?? String(error) }));
 if (stateAtBoot.backup !== '') await restore(stateAtBoot.backup);
 if (stateAtBoot.archive !== 'kept') {

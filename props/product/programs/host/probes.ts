@@ -111,6 +111,7 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
     }
     compare('the status of too many lines', (await post('requests', 'x-ndjson', '{}\n'.repeat(10_001)))[0], 413);
     compare("the status of a worker's unknown request", (await post('worker', 'json', '{"type":"dance"}'))[0], 400);
+    // Log lines for a run that does not exist.
     const chunks = [
       {
         executionId: 'days=unknown',

@@ -6,6 +6,7 @@ import { report } from '../../application/observations.js';
 import { application } from '../environment.js';
 import { pool, throughDriver } from './database.js';
 
+/** Finds run ids in the JSON of rows, also where a row's own JSON is escaped. */
 const RUN_ID = /(?<="run_id\\*": ?\\*")[^\\]+/g;
 
 let delaysRows = application.cluster?.delaysRows === true && hostname() === 'app1';

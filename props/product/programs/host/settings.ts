@@ -19,6 +19,7 @@ export const CONNECTION = {
 };
 /** A member that has been away needs a snapshot, and its watches cannot resume. */
 const SHORT_LOG = { compactAfterEntries: 100, keepEntries: 5 };
+/** By `HostState.archiveLimit`. Without limits of its own, the archive keeps runs as long as the store does. */
 const ARCHIVE_LIMITS = {
   usual: { successDays: 7, failureDays: 30 },
   age: {},

@@ -38,6 +38,7 @@ export function schemaOf<T>(parse: (value: unknown) => T | undefined): StandardS
 
 /** A task's options, with the schema that its specification names. */
 export function optionsOf({ options, schema }: TaskSpec): TaskOptions {
+  // `random` and `instance` add values that a second parse would not repeat, or that cannot be stored.
   const generated = (): unknown[] => [randomUUID(), ...(schema === 'instance' ? [new Money(), { pattern: /a/ }] : [])];
   const parse = (input: unknown): unknown =>
     schema === 'plain' ? input : { ...(input as Input), generated: generated() };
@@ -111,6 +112,7 @@ function handleBatch(inputs: Input[], { runs, signal }: BatchContext): Promise<u
   return inputs.map((input, index) => handle(input, itemAt(runs, index)).catch((error: unknown) => error));
 }
 
+/** Stands in for a durable function in the release `plain`. It must never get a run that has started. */
 function waitForNextRelease({ path }: Input): never {
   report({ type: 'plain-handler-called', path });
   throw new Snooze({ ms: 2_000 });

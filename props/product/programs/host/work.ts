@@ -98,6 +98,7 @@ export async function perform(
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
     if (ms === LONG_WORK_MS) context.progress(new Set([path]));
     if (work.behaviour === 'broken' && !isRepaired(owner, path)) throw new PermanentFailure('broken');
+    // Work misbehaves only in its first attempt. With `maxAttempts: 1` that is any attempt, whatever its number.
     // An attempt that never reached a worker has a number, but does not count against `maxAttempts`.
     const isFirst = attempt === 1 || taskOf(application, owner.program).options.retry?.maxAttempts === 1;
     await misbehave(path, work, isFirst, context);

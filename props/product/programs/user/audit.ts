@@ -26,6 +26,7 @@ export async function drain(): Promise<void> {
     return emptyPolls > 1 ? undefined : `the end of ${open?.runId}`;
   });
   const { capacityBytes = 0 } = application;
+  // Seven fifths of the capacity fit only if the store drops finished runs.
   const fillCount = capacityBytes > 0 ? 7 : 1;
   for (let count = 0; count < fillCount; count++) await auditor.insist('fill', capacityBytes / 5);
 }
@@ -37,6 +38,7 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
   report({ type: 'clock-read', wallMs: Date.now() });
   const { runs } = await auditor.insist('list', {});
   const sample = runs[randomInt(runs.length || 1)];
+  // The name and the error match parts of `durable1` and `100% refused`, in another case.
   const searches: Search[] = [
     ...(['SUCCEEDED', 'FAILED', 'CANCELLED'] as const).map((state) => ({ state })),
     { namespace: 'acme' },
@@ -48,6 +50,7 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
   ];
   const anySearch = (): Search => itemAt(searches, randomInt(searches.length));
   const combined = Array.from({ length: application.cluster ? 2 : 5 }, () => ({ ...anySearch(), ...anySearch() }));
+  // Cluster seeds are slow, so they try only a third of the searches that have no state.
   const chosen = searches.filter(({ state }) => !application.cluster || state !== undefined || randomInt(3) === 0);
   const notifications = runs.filter(({ task }) => task.endsWith('.on-failure'));
   const withoutEmptyRange = combined.filter(({ sinceMs, untilMs }) => !sinceMs || !untilMs);
@@ -62,6 +65,7 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
   report({ type: 'phase', phase: 'audited' });
 }
 
+/** Reads a run's result again. For a job's own run, it also reads the record, the log and the steps. */
 async function auditRun(runId: string, path: string, job: Job | undefined): Promise<void> {
   const reader = new Caller(path);
   await reader.insist('result', runId);

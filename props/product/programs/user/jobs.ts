@@ -20,6 +20,7 @@ export async function runJob(job: Job): Promise<void> {
     story.kind === 'burst' || story.kind === 'duplicates'
       ? Array.from({ length: story.count }, (_, index) => copyOf(id, index))
       : [id];
+  // A burst is one `submitMany`. Duplicates are separate submissions, up to 600 ms apart.
   const accepted: ValueOf<'submit'> = [];
   if (story.kind !== 'duplicates') accepted.push(...(await submit(job, id, paths)));
   else
@@ -91,6 +92,7 @@ async function sendSignals(job: Job, user: Customer, runId: string): Promise<voi
     await sleep(afterMs);
     await user.insist('inspect', runId);
     // A webhook may be delivered twice. A run that has ended rejects the signal.
+    // The drawn delay also decides whether this one is.
     const deliveries = 1 + (afterMs % 2);
     for (let count = 0; count < deliveries; count++) {
       const accepted = await user.retrying(TRANSIENT, 'signal', runId, job, index);
@@ -99,6 +101,7 @@ async function sendSignals(job: Job, user: Customer, runId: string): Promise<voi
   }
 }
 
+/** Creates a schedule that starts at a full second, waits for its ticks, and then for the result of each. */
 async function schedule(job: Job, ticks: number): Promise<void> {
   const user = new Customer(job.id);
   await user.untilServing();

@@ -92,6 +92,7 @@ async function deliverLateRows(): Promise<void> {
   });
 }
 
+/** Runs an exercise on the application's first host. The races need a store that delays requests. */
 async function exercise(name: Exercise): Promise<void> {
   await setFaultPoints(RACE_EXERCISES.some((race) => race === name) ? { 'store.delay-request': 30 } : {});
   await new Caller(name, application.apps[0]).insist('exercise', name);

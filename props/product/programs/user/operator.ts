@@ -26,6 +26,7 @@ export async function operate(operation: Exclude<Operation, { kind: 'exercise' }
       return user.insist('resume', operation.task);
     }
     case 'cart': {
+      // With `isPaused`, the cart's task is paused after the first item, so its run wakes up late.
       let pausing: Promise<unknown> | undefined;
       for (const [index, gapMs] of operation.gapsMs.entries()) {
         await new Customer('cart').retrying(['unavailable'], 'addToCart', `item ${cartItemCount++}`);
@@ -74,6 +75,7 @@ export async function setFaultPoints(faultPoints: FaultPoints): Promise<void> {
 export async function finishOperations(): Promise<void> {
   await setFaultPoints({});
   await lastProcedure;
+  // Only `patched` can finish the runs of every release.
   if (releases.at(-1) !== 'patched' && releases.some((release) => release !== 'original'))
     await deploy('patched', 5_000);
   await Promise.all([...members, ...application.apps].map((host) => new Caller(host, host).insist('ping')));
@@ -136,6 +138,7 @@ async function replaceMember({ stopsFirst, viaLearner }: Operation & { kind: 're
   await configure(stopsFirst ? ['n1', 'n2'] : members, { peers }, null);
   await configure(['n4'], { peers, isStopped: false }, 0);
   members = ['n1', 'n2', 'n4'];
+  // Repeats a change until the cluster has exactly these members and learners.
   const change = (route: string, all: readonly string[], learners: readonly string[] = []): Promise<void> =>
     waitUntil(async () => {
       const { body: refusal } = await admin.insist('http', 'POST', `members/${route}`);
@@ -163,6 +166,7 @@ async function backUpAndRestore(cancelsFirst: boolean): Promise<void> {
   // This is the mistake that the restore reverts. It is forced, because a restore cannot revert a compensation.
   const { runs } = await operator.insist('list', { state: 'PENDING' });
   for (const { runId, task } of cancelsFirst ? runs : [])
+    // Tasks 0 and 1 may be children, whose parents would notice the cancellation.
     if (application.tasks.slice(2).some(({ name, kind }) => name === task && kind !== 'workflow'))
       await operator.insist('cancel', runId, true);
   await sleep(500);

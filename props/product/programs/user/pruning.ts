@@ -17,6 +17,7 @@ const operator = new Caller('pruning');
 export async function pruneArchive(): Promise<void> {
   // Pruning must spare the last runs of schedules.
   const ticks = ticksAmong(await operator.insist('list', {}));
+  // By size: of 1.4 MB of new runs, at most a megabyte may stay.
   await configure(application.members, { archiveLimit: 'size' }, 0);
   const sinceMs = Date.now();
   for (let count = 0; count < FILLER_COUNT; count++) await operator.insist('fill', FILLER_BYTES);
@@ -27,6 +28,7 @@ export async function pruneArchive(): Promise<void> {
   compare(`whether ${fillers.length} large runs fit into a megabyte`, fillers.length * FILLER_BYTES <= 1e6, true);
   compare('whether the newest run was kept', fillers.length > 0, true);
 
+  // By age: of the older runs, only those of schedules may stay.
   await configure(application.members, { archiveLimit: 'age' }, 0);
   await sleep(PRUNED_MS);
   const old = await operator.insist('list', { untilMs: sinceMs });

@@ -11,6 +11,7 @@ function dateOf(time: string): Date {
   return new Date(`2090-${time}Z`);
 }
 
+/** Each row has a schedule's options, the time at which it starts, and its first tick. Times are UTC, in 2090. */
 const FIRST_TICKS: readonly [options: ScheduleOptions, start: string, first?: string][] = [
   [NIGHTLY, '03-26T00:00', '03-26T01:00'],
   [{ ...NIGHTLY, skippedTimes: 'before' }, '03-26T00:00', '03-26T00:59:59'],

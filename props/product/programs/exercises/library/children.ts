@@ -2,7 +2,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
-import { expect, expectMention, fail, Gate, ONCE, outcomeOf, recordingTask, untilAborted, upTo } from '../expect.js';
+import {
+  expect,
+  expectMention,
+  fail,
+  Gate,
+  ONCE,
+  outcomeOf,
+  recordingTask,
+  untilAborted,
+  upTo,
+  HOLD,
+} from '../expect.js';
 import { scriptOf } from './durable-cases.js';
 import { endOf, Ledger, typed } from './ledger.js';
 
@@ -87,7 +98,7 @@ async function starvedParent(scheduler: Scheduler): Promise<void> {
   const { task, started } = recordingTask(scheduler, 'greedy-child', options);
   const parent = scheduler.durable(
     'starved-parent',
-    (_input: null, run) => Promise.all(upTo(3).map(() => run.call('child', task, 'hold'))),
+    (_input: null, run) => Promise.all(upTo(3).map(() => run.call('child', task, HOLD))),
     options,
   );
   const run = await parent.submit(null);

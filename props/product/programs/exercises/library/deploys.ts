@@ -47,6 +47,7 @@ function registerChange(scheduler: Scheduler, version: Version, ledger: Ledger):
   );
 }
 
+/** Deploys `old`, `patched`, `old` again and `deprecated`. There is one run in `changed` for each of `CHANGES`. */
 export async function deploys(): Promise<void> {
   let version: Version = 'old';
   const ledgers = CHANGES.map((change) => new Ledger(change));
@@ -67,6 +68,7 @@ export async function deploys(): Promise<void> {
   const changed = await Promise.all(CHANGES.map((change) => own.scheduler.task(change).submit(null)));
 
   await deploy('patched', 'crash');
+  // The changed runs wake up and are paused, because their code differs. The first of them is cancelled instead.
   await Promise.all([wake([...older.slice(0, 2), ...changed.slice(1)]), current(itemAt(changed, 0)).cancel()]);
   expect('the branches of older runs', await resultsOf(older.map(current)), ['old old', 'new new', 'old old']);
   const newer = await own.scheduler.task('patch').submit('waits');

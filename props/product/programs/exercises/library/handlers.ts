@@ -34,6 +34,7 @@ async function finalCheckpoints(scheduler: Scheduler): Promise<void> {
     'checkpoints',
     async (_input: null, { attempt, checkpoint, progress, signal }: HandlerContext<unknown>) => {
       seen.push([attempt, checkpoint]);
+      // Call 1 snoozes, 2 times out, 3 throws before any progress, 4 throws after progress of 0, and 5 succeeds.
       const call = seen.length;
       if (call === 3) fail();
       progress(new Date(0));
@@ -112,6 +113,7 @@ export async function interruptedBatches(scheduler: Scheduler): Promise<void> {
   await second.cancel();
   await expectSoon('the abort of a batch without live runs', () => batch.signal.aborted, true);
 
+  // These batches would wait a minute to fill up. A short timeout or heartbeat must start them sooner.
   const slow = (name: string, options: object) =>
     scheduler.handle(name, batched(work, { maxSize: 2, maxWaitMs: 60_000 }), { ...ONCE, ...options });
   const incomplete = await slow('incomplete-batch', {}).submitMany(['omitted', 'kept']);
@@ -153,6 +155,7 @@ export async function notifications(scheduler: Scheduler): Promise<void> {
     .step('a', [], () => 1, { ...ONCE, undo: () => fail() })
     .step('b', ['a'], () => booked.open())
     .step('c', ['b'], () => 1, { route: { queue: 'nobody' } });
+  // The first three runs fail. The saga is cancelled, and its compensation fails. The last two need no notification.
   const runs = await Promise.all([
     task.submit('throws'),
     task.submit('hangs', { namespace: 'notified' }),

@@ -12,10 +12,11 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { endOf } from './ledger.js';
 
-/** Returns the place in which a step or child starts, if it joins a limit behind four other runs. */
+/** A step or child joins a busy limit behind four runs. Returns its place among the starts: 1 is first, and 5 last. */
 async function placeInLine(scheduler: Scheduler, kind: 'step' | 'child', options: SubmitOptions): Promise<number> {
   const name = `line-${kind}-${Object.keys(options)[0]}`;
   const limit = { key: name, concurrency: 1 };
@@ -26,11 +27,11 @@ async function placeInLine(scheduler: Scheduler, kind: 'step' | 'child', options
       : scheduler.durable(`${name}-run`, (_input: null, run) =>
           run.call('a', task, kind, options.priority ? options : {}),
         );
-  await task.submit('hold');
+  await task.submit(HOLD);
   await started(1);
   const runs = [...(await task.submitMany(upTo(4))), await parent.submit(null, options)];
   await sleep(2 * REACTION_MS);
-  expect(`the starts behind the limit of ${name}`, seen.inputs, ['hold']);
+  expect(`the starts behind the limit of ${name}`, seen.inputs, [HOLD]);
   gate.open();
   await allSucceed(runs);
   return seen.inputs.indexOf(kind);
@@ -47,6 +48,7 @@ async function urgentParent(scheduler: Scheduler): Promise<void> {
         Promise.all(upTo(5).map((index) => run.call('a', task, index))),
         run.sleep('b', { ms: 400 }),
       ]);
+      // The parent was urgent if it got here before the fourth of its five children started.
       return run.step('count', () => seen.inputs.length < 4);
     },
     options,
@@ -69,6 +71,7 @@ async function workflowOptions(scheduler: Scheduler): Promise<void> {
     .workflow('c', ['b'], inner)
     .step('d', ['c'], ([input]) => (input === 2n ? true : fail()), ONCE);
   await resultsOf([await workflow.submit(1n), await workflow.submit(2n)]);
+  // In each run, `b` gets the result of `a`, and `c` the parsed input. The first run then fails, and compensates `a`.
   expect('the inputs within two ordered workflows', calls, ['result', [1n], [1n], 'result', [2n]]);
 
   const routed = await scheduler

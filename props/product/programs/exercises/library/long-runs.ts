@@ -8,11 +8,13 @@ import { endOf } from './ledger.js';
 
 /** Of 70 concurrent steps, 64 run at first. A retry keeps all their results, and all 40 signals. */
 async function longJournal(scheduler: Scheduler): Promise<void> {
+  // The first three results are so large that they need several appends.
   const resultOf = (index: number): string => String(index).repeat(index < 3 ? 110_000 : 1);
   const counts = { calls: 0, running: 0, peak: 0, tries: 0 };
   const work = async (index: number): Promise<string> => {
     counts.calls++;
     counts.running++;
+    // `peak` counts the steps that start before the first one ends.
     const noneHasEnded = counts.calls === counts.running;
     if (noneHasEnded) counts.peak = counts.running;
     await sleep(50);
@@ -43,6 +45,7 @@ async function longJournal(scheduler: Scheduler): Promise<void> {
   expect('the steps of a long run', counts, { calls: 70, running: 0, peak: 64, tries: 2 });
 }
 
+/** Cancelling a parent cancels all of its 55 children, which no worker handles. */
 async function manyChildren(scheduler: Scheduler): Promise<void> {
   const child = scheduler.task('unhandled');
   const waiting = new Gate();
@@ -63,6 +66,7 @@ async function fullInbox(scheduler: Scheduler): Promise<void> {
   const task = scheduler.durable('full-inbox', (_input: null, run) => run.waitFor('last'));
   await task.pause();
   const run = await task.submit(null);
+  // The limit is 32 signals of this size.
   const replies = await Promise.all(upTo(34).map(() => outcomeOf(run.signal('long', 'x'.repeat(65_537)))));
   expect('the refusals of 34 long signals', replies.filter(Boolean), ['TaskRejected', 'TaskRejected']);
   await run.signal('last', 'read');

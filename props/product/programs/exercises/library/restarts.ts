@@ -157,6 +157,7 @@ const WORK: Record<string, Work> = {
   },
 };
 
+/** Starts all of `WORK`, stops the scheduler in the middle, starts it again, and checks each run's end and calls. */
 async function restartedWork(stop: Stop): Promise<void> {
   const stopping = new Gate();
   const all = Object.entries(WORK).map(([name, work]) => ({ ...work, ledger: new Ledger(`${stop}-${name}`) }));
@@ -183,7 +184,7 @@ async function restartedWork(stop: Stop): Promise<void> {
 export const closedWork = (): Promise<void> => restartedWork('close');
 export const crashedWork = (): Promise<void> => restartedWork('crash');
 
-/** The scheduler is down during ticks 0 to 2, and returns at tick 4. */
+/** The scheduler is down during ticks 0 to 2, and returns at tick 4. A result is a tick's number if it ran. */
 const MISFIRES: readonly [options: ScheduleOptions, results: unknown[]][] = [
   [{}, ['coalesced', 'coalesced', 2]],
   [{ misfire: 'run-all' }, [0, 1, 2]],

@@ -25,7 +25,10 @@ async function startedRuns(scheduler: Scheduler, change: 'pause' | 'remove'): Pr
   await expectSoon(`the attempts of started ticks after ${change}()`, () => calls, [0, 1, 0, 1]);
 }
 
-/** The task is paused, so each tick's run waits through the later changes. */
+/**
+ * The task is paused, so each tick's run waits through the later changes. Tick 0 keeps its input. Pausing the schedule
+ * cancels tick 1 and skips tick 2, and tick 3 gets the last input.
+ */
 async function redefinition(scheduler: Scheduler): Promise<void> {
   const ticks = new Ticks();
   const id = 'redefined';
@@ -59,6 +62,7 @@ async function pausedBackfill(scheduler: Scheduler): Promise<void> {
     outcomeOf(schedules.backfill(id, { from: new Date('2000-02-29'), to: new Date(to) }));
   const ticks = new Ticks();
   await Promise.all([task.pause(), task.schedule(id, LEAP_DAY, null)]);
+  // A backfill returns its number of ticks: here the leap days of 2000, 2004 and 2008.
   const replies = [await backfill('2100-01-01'), await backfill('2008-02-29'), await backfill('2004-02-29')];
   expect('a future, a valid and a second backfill', replies, ['TaskRejected', 3, 'TaskRejected']);
   await expectSoon('the ticks of a waiting backfill', async () => (await schedules.ticks(id)).length, 1);
@@ -70,7 +74,10 @@ async function pausedBackfill(scheduler: Scheduler): Promise<void> {
   await expectSoon('the runs of a resumed backfill', () => years, [2000, 2004, 2008]);
 }
 
-/** Tick 1 waits for the run of tick 0 when the schedule changes. */
+/**
+ * The schedule changes while tick 1 waits for the run of tick 0. A pause drops tick 1, and any other change applies to
+ * it.
+ */
 async function queuedTick(scheduler: Scheduler, change: 'pause' | 'input' | 'times'): Promise<void> {
   const ticks = new Ticks();
   const id = `queued-${change}`;
@@ -162,6 +169,7 @@ async function failureCounts(scheduler: Scheduler): Promise<void> {
     if (input === 'waits') await run.step('start', started.open).then(() => run.waitFor('never'));
     if (input === 'fails') fail();
   });
+  // Takes the state of the schedule's last result, and its number of consecutive failures.
   const expectResults = (...expected: unknown[]): Promise<void> =>
     expectSoon(
       'the results of a manual schedule',

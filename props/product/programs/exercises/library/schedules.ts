@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { itemAt, required } from '../../../../required.js';
 import { collect } from '../../host/probes.js';
-import { expect, expectMs, expectSoon, fail, ONCE, REACTION_MS, recordingTask, upTo } from '../expect.js';
+import { expect, expectMs, expectSoon, fail, ONCE, REACTION_MS, recordingTask, upTo, HOLD } from '../expect.js';
 import { tickResults, Ticks } from './ticks.js';
 
 const DAY_MS = 86_400_000;
@@ -31,6 +31,7 @@ export async function overlaps(scheduler: Scheduler): Promise<void> {
     const task = scheduler.handle(id, async (_input: null, { dueAt, signal }) => {
       const tick = ticks.numberOf(dueAt);
       if (tick === 0 && hasSnoozed) return tick;
+      // Tick 0 takes until 2.4, so the queued tick 2 starts 400 ms late.
       const delayMs = overlap === 'queue-one' && tick === 2 ? 400 : 0;
       expectMs(`the delay of tick ${tick} with ${overlap}`, Date.now() - Number(dueAt), delayMs, lateMs(tick));
       if (tick > 0) return tick;
@@ -78,6 +79,7 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
     4,
   );
   // Each run can wait for a poll of the planner, so four runs can outlast one `expectSoon`.
+  // Day 2 is a Wednesday. Only the second run succeeds, so two failures follow it.
   await expectSoon('the first days of a backfill', () => days.slice(0, 2), [0, 1]);
   await expectSoon('the days of a backfill', () => days, [0, 1, 3, 4]);
   await expectSoon(
@@ -100,7 +102,7 @@ async function piledTicks(scheduler: Scheduler, change: 'pause' | 'remove'): Pro
   const { task, gate } = recordingTask(scheduler, `piling-${change}`, { limit: { concurrency: 1 } });
   const count = async (state: 'PENDING' | 'RUNNING'): Promise<number> =>
     (await collect(scheduler.runs({ task: id, state }))).length;
-  await task.schedule(id, { cron: '@every 1s', overlap: 'allow' }, 'hold');
+  await task.schedule(id, { cron: '@every 1s', overlap: 'allow' }, HOLD);
   await sleep(5_000 + REACTION_MS);
   expect(`whether ticks are waiting before ${change}()`, (await count('PENDING')) > 0, true);
   await scheduler.schedules[change](id);

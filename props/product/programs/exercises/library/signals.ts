@@ -26,6 +26,7 @@ async function overdueWaits(scheduler: Scheduler): Promise<void> {
       return Promise.race([run.sleep('deadline', { ms: 2_500 }), run.call('child', child, childMs)]);
     return [await run.waitFor('go', { timeoutMs: 2_500 }), await run.waitFor('go', { timeoutMs: 0 })];
   });
+  // Two runs wait for a signal, and two for a child. In each pair, the first gets it before the deadline of 2.5 s.
   const runs = await task.submitMany([null, null, 1_000, 2_700]);
   await sleep(2 * REACTION_MS);
   await task.pause();
@@ -40,6 +41,7 @@ async function overdueWaits(scheduler: Scheduler): Promise<void> {
 /** A signal shortens neither a delay, a sleep nor a backoff, and stays buffered across `continueAsNew`. */
 async function earlySignals(scheduler: Scheduler): Promise<void> {
   const timesMs = [performance.now()];
+  // Records the time, and returns how many times there are. The first is the submission's.
   const mark = (): number => timesMs.push(performance.now());
   const failsOnce = (): true => failFirst(mark() - 1);
   scheduler.durable('early-signals', async (first: unknown, run) => {
@@ -90,6 +92,7 @@ async function signalsDuringStep(scheduler: Scheduler): Promise<void> {
   await task.signal(KEY.key, 'winner', 2n, { key: 'event' });
   for (const payload of [3n, 4n]) await run.signal('loser', payload);
   await run.signal('winner', 5n);
+  // Signal 2 repeats a key. The wait that lost the race takes signal 3.
   expect('the signals during a step', await run.result(), [1n, 4n, 5n]);
   await aborted.opened;
 }

@@ -58,6 +58,8 @@ async function recordedFields(scheduler: Scheduler): Promise<void> {
 /** A step's own `retry` replaces only the fields that it sets. */
 async function stepClasses(scheduler: Scheduler): Promise<void> {
   const startsMs: number[] = [];
+  // Step `a` throws the first four in turn: they ask for 1.5 s, no delay, the usual backoff and no retry. Then `b`
+  // snoozes, which is a `TypeError` in a step.
   const errors = [
     new RetryLater('busy', 1_500),
     new SyntaxError(),

@@ -17,6 +17,7 @@ import {
   resultsOf,
   untilAborted,
   upTo,
+  HOLD,
 } from '../expect.js';
 
 /** Step `c` throws or misses the workflow's deadline. A retry keeps the one step that has no compensation. */
@@ -147,6 +148,7 @@ export async function durableSteps(scheduler: Scheduler): Promise<void> {
   const signalledMs = performance.now() - lastOf(timesMs);
   await run.signal('go', null);
   expect('the recorded errors', await run.result(), ['RangeError', 'attempt 3', 503, false, 'TimeoutError']);
+  // Two backoffs, the sleep, the step's timeout, the wait's timeout, and the wait for the signal.
   expectGaps('steps', timesMs, [500, 1_500, 1_200, 600, 700, signalledMs]);
   expect(
     'the first use of each idempotency key',
@@ -169,7 +171,7 @@ async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 't
     await run.step('first', () => 'step', { undo });
     await run.call('second', child.task, 'child', { undo });
     await outcomeOf(run.step('refused', () => fail(), { ...ONCE, undo }));
-    await Promise.race([run.waitFor('end'), ...upTo(5).map((index) => run.call(`held${index}`, child.task, 'hold'))]);
+    await Promise.race([run.waitFor('end'), ...upTo(5).map((index) => run.call(`held${index}`, child.task, HOLD))]);
     return ending === 'throw' ? fail() : 'SUCCEEDED';
   });
   const run = await parent.submit(null, { namespace: 'family' });

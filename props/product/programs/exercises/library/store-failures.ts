@@ -40,6 +40,7 @@ async function family(scheduler: Scheduler, name: string): Promise<void> {
   await ledger.play(submit, [{ broken: ['d'], calls: 'a b c d -c -b -a' }]);
 }
 
+/** A workflow is cancelled during a fan-out, and compensates its first step once. */
 async function cancelledSteps(scheduler: Scheduler): Promise<void> {
   const ledger = new Ledger('cancelled-steps');
   const booked = new Gate();
@@ -60,6 +61,7 @@ async function cancelledSteps(scheduler: Scheduler): Promise<void> {
   ledger.expectCalls('a -a');
 }
 
+/** Each of five ticks runs once. */
 async function everyTick(scheduler: Scheduler): Promise<void> {
   const ticks = new Ticks();
   const calls: number[] = [];
@@ -144,6 +146,7 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
   expect('the starts after resent calls', starts, runs.length);
 }
 
+/** Each signal whose call resolved is read once, in order. The payload 0 ends the run. */
 async function resentSignals(scheduler: Scheduler): Promise<void> {
   const task = scheduler.durable(
     'resent-signals',

@@ -58,6 +58,7 @@ export async function debouncing(scheduler: Scheduler): Promise<void> {
   ]);
 }
 
+/** Keys that differ only in a separator or after 128 characters get their own runs, and so does an expired key. */
 async function distinctKeys(scheduler: Scheduler): Promise<void> {
   const later = { delayMs: 600_000 };
   const task = scheduler.task('keyed');
@@ -96,6 +97,7 @@ async function retriedInputs(scheduler: Scheduler): Promise<void> {
   expect('the retried run', await endOf(run), 'CANCELLED');
 }
 
+/** Inputs, step results and results are all converted in the same way. */
 async function convertedValues(scheduler: Scheduler): Promise<void> {
   const date = new Date(1);
   const error = Object.assign(new RangeError('far'), { at: date });
@@ -109,6 +111,7 @@ async function convertedValues(scheduler: Scheduler): Promise<void> {
   expect('a converted result', await (await task.submit(given(), { at: date })).result(), stored);
 }
 
+/** A schema sees a field that is `undefined`, although storing the input would drop it. */
 async function undefinedFields(scheduler: Scheduler): Promise<void> {
   const schema = schemaOf((input) => ('note' in (input as object) ? Object.keys(input as object) : undefined));
   const task = scheduler.handle('strict', (names) => names, { schema });

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import type { HandlerContext } from '../../../../../tasks/index.js';
 
-/** Each attempt ends in another way, and adds to the checkpoint. */
+/** Attempt 1 throws, 2 sends heartbeats until its timeout, 3 exits the thread, and 4 returns the checkpoint. */
 export async function work(input: unknown, context: HandlerContext<unknown[]>): Promise<unknown> {
   const { attempt, checkpoint = [], progress, heartbeat, signal } = context;
   if (input === null) throw new RangeError('never');

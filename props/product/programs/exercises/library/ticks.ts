@@ -4,6 +4,7 @@ import { outcomeOf } from '../expect.js';
 
 /** Numbered ticks, one second apart, that start soon. A fraction, such as 1.5, is a time between two ticks. */
 export class Ticks {
+  /** Tick 0 is the first full second that leaves 0.7 s to create the schedule. */
   readonly #startMs = 1_000 * Math.ceil(Date.now() / 1_000 + 0.7);
 
   /** The options of a schedule that has the ticks 0 to `count - 1`. */

@@ -49,6 +49,7 @@ const STATES = {
   noAlert: 'SKIPPED',
 };
 
+/** One workflow has a step for each way to be taken, skipped or unreached. Its last step reads all their states. */
 async function branches(scheduler: Scheduler): Promise<void> {
   const work = (): unknown => typed('branch');
   let states: unknown;
@@ -98,6 +99,7 @@ async function plans(scheduler: Scheduler): Promise<void> {
   expect('the order of planned steps', elements, [typed(1), typed(2)]);
 }
 
+/** `each` works on an empty list, and on elements of any type. */
 async function lists(scheduler: Scheduler): Promise<void> {
   const workflow = scheduler
     .workflow<unknown[]>('lists')
@@ -108,6 +110,7 @@ async function lists(scheduler: Scheduler): Promise<void> {
   await Promise.all([[], [null, typed(1), 2n]].map(check));
 }
 
+/** A result that is too large to pass on fails the workflow, but its compensation still gets it. */
 async function largeResult(scheduler: Scheduler): Promise<void> {
   const large = [new Date(1), 'x'.repeat(32_768)];
   const received: unknown[] = [];

@@ -135,6 +135,7 @@ async function doubtfulStep(scheduler: Scheduler, doubt: 'timeout' | 'snooze'): 
     keys,
     ['', '', '+undo', '+undo'].map((end) => itemAt(keys, 0) + end),
   );
+  // The first attempt may still be running, so the compensation waits for its lease. It then fails twice.
   expectMs(`the wait for a compensation after a ${doubt}`, itemAt(timesMs, 2) - itemAt(timesMs, 1), 1_500, 1_000);
 }
 

@@ -16,6 +16,7 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { FAR_AHEAD, idsOf, resultOf } from './parts.js';
@@ -101,10 +102,12 @@ export async function revocations(scheduler: Scheduler): Promise<void> {
   ]);
   const { seen, started, task } = recordingTask(worker, 'confined');
   const submit = (namespace?: string) =>
-    scheduler.task('confined', ONCE).submit('hold', { ...(namespace && { namespace }) });
+    scheduler.task('confined', ONCE).submit(HOLD, { ...(namespace && { namespace }) });
+  // The worker's token covers only `mail`, so the other two runs stay pending.
   const [own, ...others] = await Promise.all([submit('mail'), submit('mail-b'), submit()]);
   await started(1);
   await expectRefusals('a worker', { submit: task.submit(1), state: worker.run(own.id).state() });
+  // No role may read the value of a task's environment variable.
   const shellTask = { id: 'env', schedule: { delay: '1h' }, run: { shell: 'true' }, env: { KEY: 'hunter2' } };
   const shell = itemAt(await submitFile([shellTask]), 0);
   const shown = [
@@ -160,6 +163,7 @@ export async function tokenFiles(): Promise<void> {
   await own.start();
   expect('the tokens after a restart', await statuses(), [200, 401, 401]);
   await sleep(1_000);
+  // A token may have 16 streams.
   const streams = await Promise.all(upTo(17).map(() => open(`GET ${base}changes`, undefined, tokens.kept)));
   expect(
     'the streams beyond the limit',

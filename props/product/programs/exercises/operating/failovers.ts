@@ -19,10 +19,12 @@ import {
   resultsOf,
   untilAborted,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { OwnScheduler, sideBySide, withFaults } from '../interruptions.js';
 import { QUICK_RETRY, resultOf } from './parts.js';
 
+/** The period of the rate limits, which is long enough to span a restart. */
 const INTERVAL_MS = 7_000;
 const FAULTS_MS = 4_000;
 const PAUSE_MS = 4_000;
@@ -72,6 +74,8 @@ async function limitsAcross(stop: 'close' | 'crash'): Promise<void> {
     own.scheduler.setQuota('full', { atOnce: 0, open: 1 }),
     tasks.paused.pause(),
   ]);
+  // Before the restart: use up two rates, start an ordered retry, hold two runs, open a breaker, open and close
+  // another, and roll a version back.
   const waiting = await Promise.all([
     tasks.rated.submitMany([false, false]),
     tasks.quoted.submitMany([false, false], { namespace: 'paced' }),
@@ -186,6 +190,7 @@ async function interruptedAttempts(stop: 'close' | 'crash'): Promise<void> {
       return outcomeOf(untilAborted(signal));
     }),
   ).start();
+  // Attempt 1 is interrupted, 2 fails, and 3 returns `'bigint'` if it got the checkpoint and a higher token.
   const retries = [{ maxAttempts: 1 }, { maxAttempts: 2 }, { maxAttempts: 3 }, { never: ['handed-over'] }];
   const runs = await Promise.all(
     retries.map((retry) => own.scheduler.task('interrupted', { retry: { ...QUICK_RETRY, ...retry } }).submit(null)),
@@ -208,9 +213,10 @@ async function prefetchedAttempts(): Promise<void> {
     prefetch: 4,
   }).start();
   const { task, seen, gate } = own.tasks;
+  // These short runs make the worker prefetch. The next three then wait behind a held run.
   await allSucceed(await task.submitMany(upTo(24)));
   await sleep(REACTION_MS);
-  const runs = [await task.submit('hold'), ...(await task.submitMany([1, 2, 3]))];
+  const runs = [await task.submit(HOLD), ...(await task.submitMany([1, 2, 3]))];
   await sleep(50);
   await itemAt(runs, 1).cancel();
   await sleep(1_500);
@@ -223,13 +229,13 @@ async function prefetchedAttempts(): Promise<void> {
   expectMs('the end of a drain', performance.now() - openedMs, 0);
   await own.start();
   expect('the results of prefetched runs', await resultsOf(runs.map(({ id }) => own.scheduler.run(id))), [
-    'hold',
+    HOLD,
     'CANCELLED',
     2,
     3,
     4,
   ]);
-  expect('the starts on a busy worker', [seen.peak, seen.inputs.slice(24)], [1, ['hold']]);
+  expect('the starts on a busy worker', [seen.peak, seen.inputs.slice(24)], [1, [HOLD]]);
   await own.close();
 }
 

@@ -1,4 +1,4 @@
-// Which waiting run starts next.
+// Which waiting run starts next, and which run a submission with a key gets.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, SubmitOptions, TaskOptions } from '../../../../../tasks/index.js';
@@ -14,13 +14,14 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { largestLead } from './parts.js';
 
 /** Queues runs behind a busy limit, and returns their indexes in the order of their starts. */
 async function startOrder(scheduler: Scheduler, name: string, queued: readonly SubmitOptions[]): Promise<number[]> {
   const { task, seen, gate, started } = recordingTask(scheduler, name, { limit: { concurrency: 1 } }, 50);
-  const runs = [await task.submit('hold')];
+  const runs = [await task.submit(HOLD)];
   await started(1);
   for (const [index, options] of queued.entries()) runs.push(await sleep(5).then(() => task.submit(index, options)));
   await sleep(REACTION_MS);
@@ -37,6 +38,7 @@ export async function priorities(scheduler: Scheduler): Promise<void> {
   const outranks = (run: number, other: number): boolean =>
     priorityOf(run) === priorityOf(other) ? run < other : priorityOf(run) > priorityOf(other);
   const outOfTurn = order.filter((run, at) => order.slice(at).some((later) => outranks(later, run)));
+  // At most one of the seven may jump the queue, and it must be the oldest run that was still waiting.
   const allowed = outOfTurn.slice(0, 1).map((run) => Math.min(...order.slice(order.indexOf(run))));
   expect(`the runs that started out of turn in ${order.join()}`, outOfTurn, allowed);
 }
@@ -47,6 +49,7 @@ export async function fairness(scheduler: Scheduler): Promise<void> {
   const light = upTo(4).map(() => ({ fairnessKey: 'light' }));
   const heavy = upTo(4 * weight).map(() => ({ fairnessKey: 'heavy', fairnessWeight: weight }));
   const order = await startOrder(scheduler, 'fairness', [...light, ...heavy]);
+  // A light start counts `weight`, and a heavy one -1. So the total stays near zero if the shares are fair.
   const lead = largestLead(order.map((run) => (run < light.length ? weight : -1)));
   expect(`whether ${order.join()} is fair for the weight ${weight}`, lead <= weight + 1, true);
 }
@@ -60,7 +63,7 @@ export async function limits(scheduler: Scheduler): Promise<void> {
   if (isQuota) await scheduler.setQuota('limited', { atOnce: concurrency });
   const busy = recordingTask(scheduler, 'busy', isQuota ? {} : { limit: { concurrency } }, 100);
   const holding = await busy.task.submitMany(
-    upTo(peak).map(() => 'hold'),
+    upTo(peak).map(() => HOLD),
     options,
   );
   await busy.started(peak);
@@ -92,7 +95,7 @@ export async function orderKeys(scheduler: Scheduler): Promise<void> {
       retry: { maxAttempts: 2 },
     },
   );
-  const holder = await task.submit('hold');
+  const holder = await task.submit(HOLD);
   const retried = await failing.submit(null);
   const numbered = await task.submitMany(upTo(4));
   const urgent = await task.submit(4, { priority: 9 });
@@ -103,12 +106,13 @@ export async function orderKeys(scheduler: Scheduler): Promise<void> {
   await itemAt(numbered, 1).cancel();
   await holder.cancel();
   await resultsOf([retried, ...numbered, urgent]);
-  expect('the order of a key', seen.inputs, ['hold', 'other key', 'other namespace', 'failure', 'failure', 0, 2, 3, 4]);
+  expect('the order of a key', seen.inputs, [HOLD, 'other key', 'other namespace', 'failure', 'failure', 0, 2, 3, 4]);
 }
 
 /** An open breaker and a spent retry budget each delay the next attempt. */
 export async function breakers(scheduler: Scheduler): Promise<void> {
   const retry = { maxAttempts: 9, initialMs: 150, multiplier: 1, jitterPercent: 0 };
+  // Submits runs one after another. `failures` says how many attempts of each run fail.
   const startsOf = async (
     name: string,
     limit: NonNullable<TaskOptions['limit']>,
@@ -130,7 +134,10 @@ export async function breakers(scheduler: Scheduler): Promise<void> {
     startsOf('breaker', { concurrency: 1, breaker: { failures: 2, pauseMs: 1_000 } }, [1, 3, 1]),
     startsOf('budget', { retryBudget: { percent: 0, floor: 1, perMs: 1_000 } }, [3, 0]),
   ]);
+  // A retry follows after 150 ms, and the next run immediately. Only the second run fails twice in a row, which opens
+  // the breaker for 1 s, and its third failure opens it again.
   expectGaps('attempts under a breaker', brokenMs, [150, 0, 150, 1_000, 1_000, 0, 150]);
+  // The budget allows one retry a second. The second run's first attempt needs none.
   expectGaps('retries under a budget', budgetedMs.slice(1), [1_000, 1_000, 0]);
 }
 
@@ -162,32 +169,26 @@ export async function pausing(scheduler: Scheduler): Promise<void> {
 /** Submits the inputs 0, 1, 2… with one key, and checks which input's run each submission gets. */
 export async function keyLifetimes(scheduler: Scheduler): Promise<void> {
   const key = { key: 'one' };
-  const resultsAfter = async (name: string, options: TaskOptions, gapsMs: readonly number[]): Promise<unknown[]> => {
+  // `gapsMs` are the pauses before the submissions. `expected` is the input that ran for each submission.
+  const check = async (name: string, options: TaskOptions, gapsMs: number[], expected: number[]): Promise<void> => {
     const { task } = recordingTask(scheduler, name, options);
-    const submit = async (input: number): Promise<unknown> => (await task.submit(input, key)).result();
     let atMs = 0;
-    return Promise.all(
-      gapsMs.map((gapMs, index) => {
-        atMs += gapMs;
-        return sleep(atMs).then(() => submit(index));
-      }),
-    );
+    const results = gapsMs.map(async (gapMs, input) => {
+      atMs += gapMs;
+      await sleep(atMs);
+      return (await task.submit(input, key)).result();
+    });
+    expect(`the inputs that ran for ${name}`, await Promise.all(results), expected);
   };
-  const results = await Promise.all([
-    resultsAfter('key-kept', {}, [0, 2_000]),
-    resultsAfter('key-expires', { dedupeForMs: 1_500 }, [0, 1_000, 1_000, 500]),
-    resultsAfter('debounced', { debounceMs: 1_000 }, [0, 600, 600, 1_500]),
-    resultsAfter('debounced-briefly', { debounceMs: 1_000, debounceMaxWaitMs: 1_500 }, [0, 600, 600, 700]),
-  ]);
-  expect('the inputs that ran for each submission', results, [
-    [0, 0],
-    [0, 0, 2, 2],
-    [2, 2, 2, 3],
-    [2, 2, 2, 3],
+  await Promise.all([
+    check('key-kept', {}, [0, 2_000], [0, 0]),
+    check('key-expires', { dedupeForMs: 1_500 }, [0, 1_000, 1_000, 500], [0, 0, 2, 2]),
+    check('debounced', { debounceMs: 1_000 }, [0, 600, 600, 1_500], [2, 2, 2, 3]),
+    check('debounced-briefly', { debounceMs: 1_000, debounceMaxWaitMs: 1_500 }, [0, 600, 600, 700], [2, 2, 2, 3]),
   ]);
   const { task } = recordingTask(scheduler, 'key-while-open', { dedupeWhileOpen: true });
   const runs = [
-    await task.submit('hold', key),
+    await task.submit(HOLD, key),
     await task.submit(1, key),
     await task.submit(2, { ...key, namespace: 'other' }),
   ];

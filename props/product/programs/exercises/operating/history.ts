@@ -30,6 +30,7 @@ const VALUE = new Map([[1n, new Date(7)]]);
 /** Only the step's own run keeps a result of this size. */
 const LARGE = 'x'.repeat(40_000);
 
+/** `echo` fails on null. `flow` pauses itself halfway, so that it stays open. `fenced` hangs in its first attempt. */
 function register(scheduler: Scheduler) {
   const echo = scheduler.handle(
     'echo',
@@ -123,6 +124,7 @@ async function byAge(): Promise<void> {
 /** The store drops its oldest runs and keys when they exceed their limits, but no run within its first minute. */
 async function bySize(): Promise<void> {
   const own = await new OwnScheduler(register, { history: { megabytes: 1, dedupeKeyCount: 1 } }).start();
+  // The keys sort against their age, so dropping them in key order would drop the wrong ones.
   const submit = (index: number) => own.tasks.token.submit('x'.repeat(200_000), { key: `k${9 - index}` });
   const runs = [];
   for (const index of upTo(5)) runs.push(await submit(index).finally(() => sleep(REACTION_MS)));
@@ -204,6 +206,7 @@ export async function archivedRuns(): Promise<void> {
   await own.close();
 }
 
+/** Runs `orrery restore` into a new folder, which the next start uses. */
 async function restore(own: Own, backup: Buffer): Promise<void> {
   own.folder += '-restored';
   writeFileSync('/tmp/own.backup', backup);

@@ -25,6 +25,7 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { idsOf } from './parts.js';
 
@@ -53,11 +54,12 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
       .sort();
   const later = { delayMs: 3_600_000 };
   const lot = { attributes: { lot: 'a' } };
+  // The filter must spare a run that is too old, and one with another attribute.
   const spared = [await task.submit('older', { ...later, ...lot })];
   const fromMs = Date.now() + 200;
   await sleep(400);
   spared.push(await task.submit('other lot', later));
-  const runs = [await task.submit('hold', lot), ...(await task.submitMany(upTo(5), { ...later, ...lot }))];
+  const runs = [await task.submit(HOLD, lot), ...(await task.submitMany(upTo(5), { ...later, ...lot }))];
   await started(1);
   expect('a bulk change without a filter', await statusOf('POST bulk/cancel-matching'), 400);
   for (const dryRun of [true, false])
@@ -67,6 +69,7 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
       idsOf(runs),
     );
   gate.open();
+  // A dry run, the real retry, and a second one that finds nothing left.
   for (const [dryRun, expected] of [
     [true, runs],
     [false, runs],
@@ -78,6 +81,7 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
       idsOf(expected),
     );
   await started(7);
+  // Changes by id. The repeated retry has the same submission id, so it has no effect.
   for (const route of ['cancel', 'retry?submission=once', 'retry?submission=once'])
     await api(`POST bulk/${route}`, { executionIds: idsOf(spared) });
   await api(`POST tasks/${itemAt(spared, 0).id}/run`, { input: 'new' });
@@ -144,6 +148,7 @@ export async function monitoring(scheduler: Scheduler): Promise<void> {
       if (run) states.set(run.executionId, run.state);
     });
   await ready.opened;
+  // Three runs succeed, and two fail twice. Of four delayed runs, one is cancelled.
   const ended = await task.submitMany(upTo(5));
   const pending = await task.submitMany(upTo(4), { delayMs: 3_600_000 });
   await resultsOf([...ended, await scheduler.task('days').submit(1)]);
@@ -199,6 +204,7 @@ export async function monitoring(scheduler: Scheduler): Promise<void> {
 export async function tokens(scheduler: Scheduler): Promise<void> {
   const task = { id: 'guarded', schedule: 'now', run: { function: 'days', input: 1 } };
   const runId = itemAt(await submitFile([task]), 0);
+  // Each request, with the roles that may make it. Only an operator may create a schedule.
   const requests: [line: string, roles: string[], body?: object][] = [
     ['GET status', ['monitor', 'reader', 'operator']],
     ['GET schedules', ['reader', 'operator']],
@@ -254,6 +260,7 @@ export async function taskFiles(scheduler: Scheduler): Promise<void> {
   const backfill = `backfill?fromMs=${Date.UTC(2004, 1, 29)}&toMs=${Date.UTC(2008, 1, 29)}`;
   for (const route of ['a/run?submission=one', 'a/run?submission=one', 'a/pause', `b/${backfill}`])
     await api(`POST schedules/file:${route}`);
+  // `a` ran manually once, `b` for two leap days, `c` as a one-off task, and `soon` before and after its correction.
   await expectSoon('the runs of a file', () => seen.inputs.map(String).sort(), [
     'a',
     'b',

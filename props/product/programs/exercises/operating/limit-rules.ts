@@ -15,6 +15,7 @@ import {
   resultsOf,
   untilAborted,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
 import { largestLead, QUICK_RETRY, resultOf } from './parts.js';
@@ -27,7 +28,7 @@ async function limitKeys(scheduler: Scheduler): Promise<void> {
   const limit = { key: 'shared/"я"', concurrency: 1 };
   const first = recordingTask(scheduler, 'first', { limit });
   const second = recordingTask(scheduler, 'second', { limit });
-  await first.task.submit('hold');
+  await first.task.submit(HOLD);
   await first.started(1);
   const cases: Record<string, SubmitOptions> = {
     plain: {},
@@ -52,10 +53,11 @@ async function changingQuota(scheduler: Scheduler): Promise<void> {
   const { task, seen, gate } = recordingTask(scheduler, 'quoted', { limit: { concurrency: 3 } });
   await scheduler.setQuota(namespace, { atOnce: 0 });
   const runs = await task.submitMany(
-    upTo(4).map(() => 'hold'),
+    upTo(4).map(() => HOLD),
     { namespace },
   );
   expectMention('why a run waits for its quota', await itemAt(runs, 0).heldBack(), namespace);
+  // A lower quota aborts nothing. Without `atOnce`, the task's own limit of 3 applies.
   for (const [quota, running] of [
     [{ atOnce: 2 }, 2],
     [{ atOnce: 1 }, 2],
@@ -113,6 +115,7 @@ async function stubbornAttempts(scheduler: Scheduler): Promise<void> {
   });
   const runs = [await task.submit(4_000), await task.submit(4_000), await task.submit(0)];
   await sleep(REACTION_MS);
+  // The first gap counts from the cancellation. The second is the timeout, and then the grace period.
   startsMs[0] = performance.now();
   await itemAt(runs, 0).cancel();
   expect('the ends of attempts that ignore their signals', await resultsOf(runs), ['CANCELLED', 'FAILED', 3]);
@@ -123,8 +126,9 @@ async function stubbornAttempts(scheduler: Scheduler): Promise<void> {
 async function turns(scheduler: Scheduler): Promise<void> {
   const { task, seen, gate, started } = recordingTask(scheduler, 'turns', {}, 60);
   await scheduler.setQuota('heavy', { weight: 3 });
-  const runs = [await task.submit('hold')];
+  const runs = [await task.submit(HOLD)];
   await started(1);
+  // The inputs are the steps of `largestLead`: +3 for a light run, and -1 for a heavy one.
   for (const fairnessKey of ['a', 'b', 'c', 'd']) runs.push(await task.submit(3, { namespace: 'light', fairnessKey }));
   runs.push(
     ...(await task.submitMany(
@@ -186,7 +190,10 @@ async function singleProbe(scheduler: Scheduler): Promise<void> {
   expectGaps('a slow probe and the next starts', [openedMs, ...seen.startsMs], [PAUSE_MS, 1.5 * PAUSE_MS, 0]);
 }
 
-/** Four first attempts earn two retries. A snooze neither earns nor costs one, and an allowance expires. */
+/**
+ * Four first attempts earn two retries under a budget of 50 %. A snooze neither earns nor costs one. `retries` is how
+ * many of them are left after `idleMs`, because earned retries expire.
+ */
 async function earnedRetries(scheduler: Scheduler, idleMs: number, retries: number): Promise<void> {
   const limit = { key: `earned${idleMs}`, retryBudget: { percent: 50, floor: 1, perMs: 4_000 } };
   let snoozes = 0;

@@ -39,6 +39,7 @@ function createRuns(scheduler: Scheduler): Promise<Known[]> {
     upTo(16).map(async (index) => {
       const task = itemAt(tasks, index % 3);
       const state = itemAt(STATES, index % 4);
+      // Three of five runs have no namespace.
       const namespace = ['found', 'found-b'][index % 5];
       const attributes = { listed: 'yes', half: index < 8 ? '1' : '1,0' };
       const run = await task.submit(index, {
@@ -46,6 +47,7 @@ function createRuns(scheduler: Scheduler): Promise<Known[]> {
         key: `я/${index}`,
         priority: 1 + (index % 3),
         ...(namespace && { namespace }),
+        // Cancelled and pending runs are delayed. A higher index is due sooner.
         ...(index % 4 > 1 && { delayMs: 3_600_000 - 10_000 * index }),
       });
       if (state !== 'PENDING') await (state === 'CANCELLED' ? run.cancel() : resultsOf([run]));
@@ -78,6 +80,7 @@ async function search(scheduler: Scheduler): Promise<void> {
   );
   const endOf = ({ id }: Known): Date | undefined => all.find((run) => run.id === id)?.endedAt;
   const edge = required(endOf(itemAt(known, 5)), 'the end of a failed run');
+  // Each filter, with the model of the runs that it must find.
   const cases: [RunFilter, (run: Known) => boolean][] = [
     ...STATES.map((state): (typeof cases)[0] => [{ ...listed, state }, (run) => run.state === state]),
     [{ task: 'Found_a' }, ({ task }) => task === 'Found_a'],
@@ -136,6 +139,7 @@ async function longLog(scheduler: Scheduler): Promise<void> {
     `${long}|warn||warn|end|warn|stopped|debug|`,
   );
   const lines = await collect(run.logs());
+  // A line's number follows from the lines before it, including the omitted ones.
   let next = 0;
   const numbers = lines.map(({ omittedBefore = 0 }) => {
     next += omittedBefore + 1;
@@ -146,6 +150,7 @@ async function longLog(scheduler: Scheduler): Promise<void> {
     lines.map((line) => Number(line.text)),
     numbers,
   );
+  // The log keeps about 250 kB of its head and 750 kB of its tail, which are 2 and 6 units of 125 kB.
   const head = lines.findIndex(({ omittedBefore }) => omittedBefore);
   expect(
     'the end, head and tail of a long log',

@@ -20,6 +20,7 @@ async function createOutbox(name: string): Promise<Query> {
   return query;
 }
 
+/** `SqlGuard` refuses an older fencing token, and all but the first write of an idempotency key. */
 async function guards(): Promise<void> {
   const guard = new SqlGuard('postgresql', async (text, values) => (await pool().query(text, values)).rows);
   for (const [resource, fencingToken, isNewest] of [
@@ -53,6 +54,7 @@ export async function outbox(): Promise<void> {
   const forgotten = new Gate();
   const rarely = { pollMs: 60_000 };
 
+  // The slow relay claims the first row, and then hangs. A healthy relay must take it over, and serve the other rows.
   const stalled = await task.submit('stalled', { transaction: stalling });
   const slow = scheduler.relay(async (text, values) => {
     const rows = await stalling(text, values);
@@ -71,6 +73,7 @@ export async function outbox(): Promise<void> {
   await sleep(2_000);
   const healthy = scheduler.relay(stalling, { pollMs: 3_000 });
 
+  // The broken relay submits its row, but cannot delete it.
   let canDelete = false;
   runs.push(await task.submit('undeleted', { transaction: failing }));
   const broken = scheduler.relay(
@@ -85,6 +88,7 @@ export async function outbox(): Promise<void> {
   await sleep(15_000);
   await healthy.close();
 
+  // Once the store has forgotten the runs, both relays recover. None of the eight rows may start a second run.
   await sleep(FORGOTTEN_MS - (performance.now() - submittedMs));
   canDelete = true;
   await failing('UPDATE orrery_outbox SET next_try_at = now()');

@@ -13,6 +13,7 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { OwnScheduler, sideBySide } from '../interruptions.js';
 import { resultOf } from './parts.js';
@@ -29,7 +30,7 @@ export async function shardOwners(scheduler: Scheduler): Promise<void> {
   const task = scheduler.task('owned');
   const route = { shard: 'one' };
   const workers = await Promise.all([startWorker('owned', 2), startWorker('owned', 2)]);
-  const runs = await task.submitMany(['hold', 'hold', 'hold'], { route });
+  const runs = await task.submitMany([HOLD, HOLD, HOLD], { route });
   await sleep(2 * REACTION_MS);
   const [owner, other] = workers.sort((left, right) => right.seen.running - left.seen.running);
   expect('the attempts of a shard on two workers', [owner.seen.running, other.seen.running], [2, 0]);
@@ -58,18 +59,18 @@ export async function leavingWorkers(scheduler: Scheduler): Promise<void> {
   expect('a broadcast that waited for a worker', Object.values(await early.result()), ['early']);
   const leaving = await startWorker('everywhere', 2);
   await sleep(REACTION_MS);
-  const run = await task.submit('hold');
+  const run = await task.submit(HOLD);
   await leaving.started(1);
   const late = await startWorker('everywhere', 2);
   staying.gate.open();
   const leftMs = performance.now();
   await leaving.worker.close({ graceMs: 0 });
-  expect('a broadcast that a worker has left', Object.values(await run.result()), ['hold']);
+  expect('a broadcast that a worker has left', Object.values(await run.result()), [HOLD]);
   expectMs('the wait for that worker', performance.now() - leftMs, 1_000, 3_000);
-  expect('the starts of broadcasts', [staying.seen.inputs, late.seen.inputs], [['early', 'hold'], []]);
+  expect('the starts of broadcasts', [staying.seen.inputs, late.seen.inputs], [['early', HOLD], []]);
   await staying.worker.close();
   await sleep(REACTION_MS);
-  const abandoned = await task.submit('hold');
+  const abandoned = await task.submit(HOLD);
   await late.started(1);
   await late.worker.close({ graceMs: 0 });
   expect('a broadcast that all workers have left', await outcomeOf(abandoned.result()), 'FAILED');
@@ -100,7 +101,7 @@ async function failingShard(scheduler: Scheduler): Promise<void> {
 
 async function cancelledShards(scheduler: Scheduler): Promise<void> {
   const { task, seen, started } = recordingTask(scheduler, 'cancelled');
-  const run = await task.sharded({ count: 3, concurrency: 2 }).submit('hold');
+  const run = await task.sharded({ count: 3, concurrency: 2 }).submit(HOLD);
   await started(2);
   await run.cancel();
   await expectSoon('the shards of a cancelled run', () => [seen.running, seen.inputs.length], [0, 2]);
@@ -114,7 +115,9 @@ async function returningWorker(): Promise<void> {
     flow: scheduler.workflow<null>('routed', { route: { labels: ['gpu'] } }).step('only', [], () => 1),
   })).start();
   const { task, flow, started } = own.tasks;
-  const runs = [await task.broadcast().submit('hold'), await flow.submit(null)];
+  const runs = [await task.broadcast().submit(HOLD), await flow.submit(null)];
+  // The only worker is n1. After its restart it serves `video` and has `gpu=small`, so only n2 and `gpu=large` still
+  // wait.
   const routed = await Promise.all(
     [{ node: 'n1' }, { node: 'n2' }, { queue: 'video' }, { labels: ['gpu=large'] }].map((route) =>
       task.submit(0, { route }),
@@ -128,7 +131,7 @@ async function returningWorker(): Promise<void> {
   await own.close();
   await own.start({ labels: ['gpu=small'], queues: ['default', 'video'] });
   own.tasks.gate.open();
-  expect('a broadcast to a worker that returned', await own.scheduler.run(itemAt(runs, 0).id).result(), { n1: 'hold' });
+  expect('a broadcast to a worker that returned', await own.scheduler.run(itemAt(runs, 0).id).result(), { n1: HOLD });
   await expectSoon('the routed runs after a change of labels', states, [
     'SUCCEEDED',
     'SUCCEEDED',

@@ -4,7 +4,7 @@ import { SchedulerUnavailable, type Scheduler } from '../../../../../tasks/index
 import { Client } from '../../../../../tasks/remote/exports.js';
 import { TOKEN } from '../../environment.js';
 import { remoteScheduler } from '../api.js';
-import { expect, expectGaps, expectMs, outcomeOf, REACTION_MS, recordingTask, resultsOf } from '../expect.js';
+import { expect, expectGaps, expectMs, outcomeOf, REACTION_MS, recordingTask, resultsOf, HOLD } from '../expect.js';
 import { FAR_AHEAD, resultOf } from './parts.js';
 import { ScriptedProxy, type Fate } from './scripted-proxy.js';
 
@@ -51,6 +51,7 @@ async function resentRequests({ scheduler, proxy, producer, name }: Stage): Prom
   );
   proxy.script('retry-run', 'lose-response');
   await resultOf(run.retry());
+  // The three submissions travel in one request, which is too large. The library must split it.
   proxy.rule = (_kind, body) => (body.length > 5_000 ? { status: 413 } : 'buffer');
   const outcomes = await Promise.all(
     ['small', 'large'.repeat(1_200), 'small'].map((input) => outcomeOf(resultOf(task.submit(input)))),
@@ -63,7 +64,7 @@ async function resentRequests({ scheduler, proxy, producer, name }: Stage): Prom
 async function outage({ scheduler, proxy, producer, name }: Stage): Promise<void> {
   const { seen, gate } = recordingTask(scheduler, name);
   const task = producer.task(name);
-  const run = await task.submit('hold');
+  const run = await task.submit(HOLD);
   const result = resultsOf([run]);
   proxy.script('submit', { lateMs: TIMEOUT_MS });
   const sentMs = performance.now();
@@ -81,9 +82,10 @@ async function outage({ scheduler, proxy, producer, name }: Stage): Promise<void
   expect('a submission that was stored before an outage', await stored, 'unknown');
   expectMs('the timeout of that submission', performance.now() - sentMs, TIMEOUT_MS, 2 * TIMEOUT_MS + REACTION_MS);
   await proxy.start();
-  expect('the result and starts after an outage', [await result, seen.inputs], [['hold'], ['hold', 'stored']]);
+  expect('the result and starts after an outage', [await result, seen.inputs], [[HOLD], [HOLD, 'stored']]);
   proxy.script('submit', 'ignore');
   expect('a submission that a member ignored', await resultOf(task.submit('ignored')), 'ignored');
+  // A member refuses the resent request, but the first one may have been stored.
   proxy.script('submit', 'lose-response', { status: 403, headers: { 'orrery-member': 'n1' } });
   expect('a refusal after a lost response', await verdictOf(task.submit('twice')), 'unknown');
 }

@@ -17,9 +17,12 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from '../expect.js';
 
-/** A TCP relay to each running member. While it is down, it drops all data. */
+/**
+ * Starts a TCP relay to each member. It cuts a connection at `cutPercent` of its chunks, and drops all data while down.
+ */
 async function startRelays(cutPercent: number) {
   const { members } = await api<{ members: string[] }>('GET members');
   const sockets = new Set<Socket>();
@@ -35,6 +38,7 @@ async function startRelays(cutPercent: number) {
       } else if (!relays.isDown) to.write(data);
     });
   };
+  // A sole member gets two relays, so that the client can fail over.
   for (const member of members.length > 1 ? members : [MEMBER, MEMBER]) {
     const server = createServer((client) => {
       const upstream = connect(API_PORT, member);
@@ -109,6 +113,7 @@ export async function handOver(scheduler: Scheduler): Promise<void> {
   scheduler.handle('moved', (_ms: number, { attempt, checkpoint }) =>
     attempt === 2 ? fail() : [attempt, checkpoint ?? 'none'],
   );
+  // One finished in time, one had no second attempt, one resumed from its checkpoint, and one came after the close.
   expect('the runs after a shutdown', await resultsOf(runs), ['first worker', 'FAILED', [3, 'saved'], [1, 'none']]);
   expectMs('a hand-over', performance.now() - closingMs, 1_500, 1_500);
 }
@@ -129,7 +134,7 @@ export async function cutConnections(scheduler: Scheduler): Promise<void> {
     }
   });
   await remote.start();
-  const held = await task.submit('hold');
+  const held = await task.submit(HOLD);
   const journey = await durable.submit(null);
   await started(1);
   for (const item of ['a', 'b', 'c']) {
@@ -157,12 +162,13 @@ export async function lostLease(scheduler: Scheduler): Promise<void> {
   const remote = remoteScheduler({ url: relays.url, leaseMs, requestTimeoutMs: 1_000 });
   const { task, seen, gate, started } = recordingTask(remote, 'leased', { retry: { initialMs: 10 } });
   await remote.start();
-  const retried = await task.submit('hold');
-  const unretried = await remote.task('leased', ONCE).submit('hold');
+  const retried = await task.submit(HOLD);
+  const unretried = await remote.task('leased', ONCE).submit(HOLD);
   const results = resultsOf([retried, unretried]);
   await started(2);
   await sleep(randomInt(1.5 * leaseMs));
   relays.isDown = true;
+  // This request is sent into the outage, and never answered.
   const lost = remote
     .run('leased=none')
     .cancel()
@@ -179,6 +185,6 @@ export async function lostLease(scheduler: Scheduler): Promise<void> {
   gate.open();
   relays.isDown = false;
   relays.cut();
-  expect('the results and starts after an outage', [await results, seen.inputs.length], [['hold', 'FAILED'], 3]);
+  expect('the results and starts after an outage', [await results, seen.inputs.length], [[HOLD, 'FAILED'], 3]);
   await remote.close();
 }

@@ -9,7 +9,10 @@ import { resultOf } from './parts.js';
 type Rule = NonNullable<NonNullable<TaskOptions['rollout']>['rollBack']>;
 type Attempt = 'succeeds' | 'fails' | 'hangs' | 'lags' | 'cancelled' | 'stable-fails' | 'stable-succeeds';
 
-/** A rule and a series of attempts. Only the last attempt rolls the version back, unless the rule is `never`. */
+/**
+ * A rule and a series of attempts. Only the last attempt rolls the version back, unless the rule is `never`. The
+ * `stable-` attempts run the stable version, whose failures are subtracted from those of the new one.
+ */
 const STORIES: [Rule, (Attempt | 'resume')[]][] = [
   [{ window: 3, failures: 2 }, ['fails', 'succeeds', 'succeeds', 'fails', 'cancelled', 'succeeds', 'hangs']],
   [{ slowerThanMs: 400, slow: 2, failures: 3 }, ['lags', 'fails', 'succeeds', 'lags']],
@@ -25,6 +28,7 @@ async function work(attempt: Attempt, { signal }: { signal: AbortSignal }): Prom
   if (attempt === 'lags') await sleep(500);
 }
 
+/** Plays one of `STORIES`, and checks after each attempt whether the version has been rolled back. */
 async function follow(scheduler: Scheduler, index: number): Promise<void> {
   const [rollBack, story] = itemAt(STORIES, index);
   const versions = [{ name: 'next', run: scheduler.handle(`next${index}`, work), when: { isStable: 'false' } }];

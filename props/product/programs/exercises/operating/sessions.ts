@@ -14,11 +14,13 @@ import {
   recordingTask,
   resultsOf,
   upTo,
+  HOLD,
 } from '../expect.js';
 import { withFaults } from '../interruptions.js';
 import { linesOf, QUICK_RETRY } from './parts.js';
 import { ScriptedProxy, type Fate } from './scripted-proxy.js';
 
+/** Runs a script with a new worker that reaches the members only through a proxy. The script starts the worker. */
 async function behindProxy(
   settings: Partial<SchedulerSettings>,
   script: (worker: Scheduler, proxy: ScriptedProxy) => Promise<void>,
@@ -93,6 +95,7 @@ export async function lostRequests(scheduler: Scheduler): Promise<void> {
 }
 
 export function failingSessions(scheduler: Scheduler): Promise<void> {
+  // One in five of the first 40 store requests of the sessions actor fails.
   const when = (visit: number): boolean => visit < 40 && Math.random() < 0.2;
   const points = ['store.refuse-request', 'store.lose-response'] as const;
   return withFaults(
@@ -121,10 +124,12 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
       Promise.all([run.waitFor('go').then(up.open), run.step('busy', () => up.opened)]).then(() => 'woken'),
     );
     await worker.start();
+    // Four runs are in flight at the outage: one gets cancelled, one finishes, one reports, and one gets a signal
+    // later.
     proxy.script('report', 'lose-request');
     const [toCancel, toFinish, reporting, toSignal] = await Promise.all([
-      cancelled.task.submit('hold'),
-      finished.task.submit('hold'),
+      cancelled.task.submit(HOLD),
+      finished.task.submit(HOLD),
       chatty.submit(null),
       waiting.submit(null),
     ]);
@@ -136,6 +141,7 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
     proxy.stop();
     down.open();
     finished.gate.open();
+    // Two more are assigned during the outage. The withdrawn one must never start.
     const unstarted = scheduler.task(fresh.task.name, ONCE);
     const kept = await unstarted.submit('kept');
     const withdrawn = await unstarted.submit('withdrawn');
@@ -155,7 +161,7 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
     const runs = [...[toCancel, toFinish, reporting, toSignal].map(direct), kept, withdrawn, next];
     expect('the results after an outage', await resultsOf(runs), [
       'CANCELLED',
-      'hold',
+      HOLD,
       null,
       'woken',
       'kept',
@@ -163,7 +169,7 @@ export function missedCommands(scheduler: Scheduler): Promise<void> {
       'next',
     ]);
     expectMs('the recovery from an outage', performance.now() - restoredMs, 0, 4_000);
-    expect('the starts around an outage', [finished.seen.inputs, fresh.seen.inputs], [['hold'], ['kept']]);
+    expect('the starts around an outage', [finished.seen.inputs, fresh.seen.inputs], [[HOLD], ['kept']]);
   });
 }
 
@@ -184,7 +190,7 @@ function deafWorker(scheduler: Scheduler): Promise<void> {
   return behindProxy({ leaseMs: 1_500 }, async (worker, proxy) => {
     const { task, seen, started } = recordingTask(worker, 'deaf', ONCE);
     await worker.start();
-    const { id } = await task.submit('hold');
+    const { id } = await task.submit(HOLD);
     await started(1);
     const deafMs = performance.now();
     proxy.rule = () => (performance.now() < deafMs + 9_000 ? 'lose-response' : 'pass');
