@@ -88,7 +88,7 @@ test.each([
   expect((await echo.submit(page(0), { key: 'k0' })).isDuplicate).toBe(true);
   if (state === 'down') return;
   expect(await scheduler.run('echo~k0').result()).toBe('small');
-  expect(await scheduler.run('echo~k1').result()).toEqual({ notKept: expect.any(String) });
+  await expect(scheduler.run('echo~k1').result()).rejects.toMatchObject({ name: 'ResultNotKept' });
 });
 
 test.each([3_000, 50_000])(

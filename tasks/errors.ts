@@ -19,6 +19,21 @@ export class TaskFailed extends Error {
 }
 
 /**
+ * A run has succeeded, but its result could not be stored or has expired. Thrown by `run.result()`. The work is done,
+ * so do not submit it again.
+ */
+export class ResultNotKept extends Error {
+  override readonly name = 'ResultNotKept';
+
+  constructor(
+    message: string,
+    readonly runId: string,
+  ) {
+    super(message);
+  }
+}
+
+/**
  * The scheduler is not running or did not respond in time. If `mayHaveHappened` is true, the request may have taken
  * effect anyway. Submit with a `key` to make a retry safe.
  */

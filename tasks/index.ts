@@ -56,7 +56,14 @@ export type { RunFailure } from '../scheduler/model/index.js';
 export type { Handler, HandlerContext, LoggingHandler, TaskContext } from './handler.js';
 export type { LimitOptions, RetryOptions, ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
 export type { Quota, Route, StartLimit, TickOutcome } from '../scheduler/index.js';
-export { PermanentFailure, RetryLater, SchedulerUnavailable, TaskFailed, TaskRejected } from './errors.js';
+export {
+  PermanentFailure,
+  ResultNotKept,
+  RetryLater,
+  SchedulerUnavailable,
+  TaskFailed,
+  TaskRejected,
+} from './errors.js';
 export { Snooze } from '../service/executors/function/snooze.js';
 export type { SchemaOption } from './input.js';
 export type { Stored } from '../service/values/stored.js';

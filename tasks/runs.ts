@@ -1,11 +1,19 @@
 import type { ExecutionState } from '../scheduler/index.js';
 import type { Plain } from '../runtime/schema/data.js';
-import { fannedStepOf, reasonOf, stepRunId, type RunRecord } from '../scheduler/model/index.js';
+import {
+  fannedStepOf,
+  findNotKept,
+  reasonOf,
+  stepRunId,
+  whyNotKept,
+  type RunRecord,
+  type TypedResult,
+} from '../scheduler/model/index.js';
 import type { AnySignals, PayloadOf, SignalArguments, SignalName } from './replay/signal-types.js';
 import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
 import { sendSignal, type SignalOptions } from './durable/signals.js';
-import { TaskFailed } from './errors.js';
+import { ResultNotKept, TaskFailed } from './errors.js';
 import { retryRun, unwrapReply, type Accepted } from './requests.js';
 import type { LogOptions, RunLogLine } from './reporting/run-logs.js';
 import { requireKnown } from './task-options.js';
@@ -38,8 +46,8 @@ export interface Run<Result, Signals = AnySignals> {
    */
   state(): Promise<RunState | undefined>;
   /**
-   * Waits for the run to succeed, and resolves with the handler's result. If the handler succeeded but its result could
-   * not be stored, resolves with `{ notKept }`, which gives the reason.
+   * Waits for the run to succeed, and resolves with the handler's result.
+   * @throws ResultNotKept if the run has succeeded, but its result could not be stored or has expired.
    * @throws TaskFailed if the run fails, is cancelled or does not exist.
    * @throws SchedulerUnavailable if the scheduler is closed first.
    */
@@ -133,7 +141,7 @@ export class Runs {
 
   async #result(id: string): Promise<unknown> {
     const ended = await this.client().ended(id);
-    if (ended !== null) return 'type' in ended ? decodedResult(ended) : resultOf(ended);
+    if (ended !== null) return 'type' in ended ? keptResult(id, ended) : resultOf(ended);
     throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
   }
 
@@ -172,11 +180,25 @@ export function whyFailed({ history, createdMs, reason }: RunRecord): string {
   return last === undefined ? 'no attempt was made' : reasonOf(last);
 }
 
-/** The result of a finished run. Throws TaskFailed unless the run succeeded. */
+function keptResult(runId: string, stored: TypedResult): unknown {
+  const reason = whyNotKept(stored.result);
+  if (reason !== undefined) throw notKept(runId, reason);
+  return decodedResult(stored);
+}
+
+function notKept(runId: string, reason: string): ResultNotKept {
+  return new ResultNotKept(`${runId} succeeded, but its result was not kept: ${reason}`, runId);
+}
+
+/** The result of a finished run. Throws TaskFailed unless the run succeeded, and ResultNotKept. */
 export function resultOf(run: RunRecord): unknown {
   const { executionId, task, state, steps } = run;
   if (state === 'SUCCEEDED') {
-    if (steps === undefined) return decodedResult(run);
+    if (steps === undefined) return keptResult(executionId, run);
+    for (const { id, result } of steps) {
+      const reason = findNotKept(result);
+      if (reason !== undefined) throw notKept(executionId, `step ${id}: ${reason}`);
+    }
     // A sharded or broadcast task is stored as a workflow with one step.
     if (fannedStepOf(task) !== undefined) return decodedResult(steps[0] ?? { result: null });
     return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));

@@ -168,7 +168,7 @@ test('undefined fields of a result are dropped, and a circular reference is repo
   const endless = tasks.handle('endless', () => circle, { retry: { maxAttempts: 1 } });
   await tasks.start();
   expect(await (await partial.submit(null)).result()).toStrictEqual({ rows: [{ id: 1 }] });
-  expect((await (await endless.submit(null)).result()).notKept).toContain('result.left: is a circular reference');
+  await expect((await endless.submit(null)).result()).rejects.toThrow('result.left: is a circular reference');
 });
 
 test('rejects invalid inputs and options with the path and the remedy', async () => {

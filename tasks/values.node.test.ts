@@ -117,7 +117,7 @@ test('a result that cannot be stored is reported, and the work does not run agai
   let calls = 0;
   const task = scheduler.handle('task', (index: number): unknown => (calls++, results[index]));
   await scheduler.start();
-  const stored = await Promise.all(results.map((_, index) => resultOf(task.submit(index))));
+  const stored = await Promise.all(results.map((_, index) => resultOf(task.submit(index)).catch(String)));
   const reasons = [
     'result.socket.self: is a circular',
     'result.save: a function',
@@ -125,7 +125,7 @@ test('a result that cannot be stored is reported, and the work does not run agai
     '900000',
   ];
   expect(stored.slice(0, -1)).toEqual(
-    reasons.map((reason) => ({ notKept: expect.stringContaining(reason) as unknown })),
+    reasons.map((reason) => expect.stringMatching(`^ResultNotKept: .* succeeded, .*${reason}`) as unknown),
   );
   expect(Buffer.isBuffer(stored.at(-1))).toBe(true);
   expect(calls).toBe(results.length);

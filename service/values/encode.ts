@@ -8,6 +8,7 @@ import {
   type StoredValue,
   type ValueTypes,
 } from '../../scheduler/model/index.js';
+import { hiddenStateOf } from './hidden-state.js';
 import { isDate, isInstance, kindOf } from './kinds.js';
 import { plainSizeBytes } from '../../runtime/schema/plain-value.js';
 
@@ -196,7 +197,13 @@ class Encoder implements Measure {
     }
     // A plain object from another realm has another prototype, but that prototype has none of its own.
     const prototype = Object.getPrototypeOf(value) as object | null;
-    return this.#fields(value, this.trimsInstances && prototype !== null && Object.getPrototypeOf(prototype) !== null);
+    if (prototype === null || Object.getPrototypeOf(prototype) === null) return this.#fields(value);
+    const hidden = hiddenStateOf(value, prototype);
+    if (hidden === undefined) return this.#fields(value, this.trimsInstances);
+    const name = (prototype.constructor as { readonly name?: string } | undefined)?.name || 'a class';
+    throw this.refusal(
+      `an instance of ${name} cannot be stored, because ${hidden}; give the class a toJSON method, or pass a plain object`,
+    );
   }
 
   #list(list: readonly unknown[]): Plain {

@@ -193,3 +193,50 @@ test('JSON shows bytes as base64', () => {
     '{"a":["aGk=","aGk="],"b":{"0":1}}',
   );
 });
+
+const secrets = new WeakMap<object, number>();
+class Private {
+  #cents = 900;
+  get cents(): number {
+    return this.#cents;
+  }
+}
+class WithCurrency extends Private {
+  currency = 'EUR';
+}
+class WithMethod {
+  #cents = 900;
+  cents(): number {
+    return this.#cents;
+  }
+}
+class Compiled {
+  currency = 'EUR';
+  constructor() {
+    secrets.set(this, 900);
+  }
+  get cents(): number | undefined {
+    return secrets.get(this);
+  }
+}
+
+test.each([Private, WithCurrency, WithMethod, Compiled])(
+  '%o is refused, because its private data would be lost',
+  (Money) => {
+    for (const trimsInstances of [false, true])
+      expect(() => encodeValue({ amount: new Money() }, 'input', 44, { trimsInstances })).toThrow(
+        `input.amount: an instance of ${Money.name} cannot be stored`,
+      );
+  },
+);
+
+test('an instance is stored if it has toJSON, has no data, or computes its getters from its fields', () => {
+  class Computed {
+    cents = 900;
+    get euros(): number {
+      return this.cents / 100;
+    }
+  }
+  const converted = Object.assign(new Private(), { toJSON: () => 900 });
+  expect(restored([new Computed(), converted, new (class Marker {})()])).toEqual([{ cents: 900 }, 900, {}]);
+});

@@ -1,7 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { inVirtualTime, performance, sleep as wait } from '../../runtime/node/real-time.js';
 import { copyPlain } from '../../runtime/schema/data.js';
-import { reasonOf, type RunRecord } from '../../scheduler/model/index.js';
+import { reasonOf, whyNotKept, type RunRecord } from '../../scheduler/model/index.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { inItsVersion } from '../../scheduler/rollouts/index.js';
@@ -178,7 +178,8 @@ function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: RunRecord |
     executor?.kind === 'function'
       ? { task: executor.name, input: decodeValue(executor.input, executor.inputTypes) }
       : { task: run?.task.id ?? runId.replace(/[=~@].*/, ''), input: undefined };
-  if (outcome === 'succeeded') return { ...work, result: run && decodedResult(run) };
+  if (outcome === 'succeeded')
+    return { ...work, result: run && whyNotKept(run.result) === undefined ? decodedResult(run) : undefined };
   const ended = run?.history.findLast((one) => one.attempt === attempt);
   return { ...work, error: new Error(ended === undefined ? `the attempt ended as ${outcome}` : reasonOf(ended)) };
 }

@@ -13,7 +13,7 @@ export type { InitialSignal, SignalOptions } from '../durable/signals.js';
 export type { LogOptions, RunLogLine } from '../reporting/run-logs.js';
 export type { ListedRun, RunFilter } from '../listed-runs.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from '../task-options.js';
-export { SchedulerUnavailable, TaskFailed, TaskRejected } from '../errors.js';
+export { ResultNotKept, SchedulerUnavailable, TaskFailed, TaskRejected } from '../errors.js';
 export type { DatabaseClient, Queryable } from '../outbox/drivers.js';
 export { OUTBOX_TABLES } from '../outbox/table.js';
 export type { OutboxRelay } from '../outbox/relay.js';

@@ -114,8 +114,8 @@ test('a low size limit splits batches, and fails only the value that exceeds it'
     numbers(6).map((n) => repeat.submit({ times: n === 0 ? 30_000 : 12_000, padding: '字'.repeat(3_000) })),
   );
   expect(await tooLarge).toMatch(/^TaskRejected.*client_max_body_size/);
-  expect(await Promise.all(runs.map((run) => run.result()))).toEqual([
-    { notKept: expect.stringContaining('client_max_body_size') },
+  expect(await Promise.all(runs.map((run) => run.result().catch(String)))).toEqual([
+    expect.stringMatching(/^ResultNotKept.*client_max_body_size/),
     ...numbers(5).map(() => 'x'.repeat(12_000)),
   ]);
   await expect.poll(() => all(runs[1]!.logs()), { timeout: 60_000 }).toHaveLength(6);

@@ -170,11 +170,16 @@ export function resultsOf(ids: readonly string[], context: FunctionContext): unk
   return Object.fromEntries(ids.map((id) => [id, resultOf(id, context)]));
 }
 
-/** The outcomes of these steps, by id. An oversized result is not an error here, so failure handlers still run. */
+/** The outcomes of these steps, by id. A result that was not kept throws only when it is read, so failure handlers still run. */
 export function endsOf(ids: readonly string[], { steps }: FunctionContext): unknown {
-  const endOf = ({ state, result, reason }: StepEnd): unknown =>
-    state === 'SUCCEEDED' ? { state, result } : { state, reason };
-  return Object.fromEntries(Object.entries(steps).flatMap(([id, end]) => (ids.includes(id) ? [[id, endOf(end)]] : [])));
+  const endOf = (id: string, { state, result, reason }: StepEnd): unknown => {
+    if (state !== 'SUCCEEDED') return { state, reason };
+    if (findNotKept(result) === undefined) return { state, result };
+    return Object.defineProperty({ state }, 'result', { get: () => requireKept(id, result) });
+  };
+  return Object.fromEntries(
+    Object.entries(steps).flatMap(([id, end]) => (ids.includes(id) ? [[id, endOf(id, end)]] : [])),
+  );
 }
 
 function resultOf(id: string, { steps }: FunctionContext): Plain {

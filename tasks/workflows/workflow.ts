@@ -148,7 +148,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   /**
    * Adds a step that handles failures. It waits until all steps in `after` have ended. It runs if any of them failed or
    * was cancelled, or if an earlier failure or cancellation prevented one from running. The handler receives the
-   * outcome of each step in `after`. An oversized result appears as `{ notKept }`. The workflow run still fails
+   * outcome of each step in `after`. Reading a result that was not kept throws. The workflow run still fails
    * afterwards.
    */
   onFailure<const Id extends string, Returned, Before extends keyof StepResults & string>(

@@ -186,3 +186,22 @@ test('a rejected promise that the function never awaits is logged', async () => 
   await (await task.submit(null)).result();
   expect(warnings).toEqual(['durable-function-misused']);
 });
+
+test('a workflow gives no placeholder for a result that is too large to pass on', async () => {
+  const { scheduler } = await startedScheduler();
+  const large = () => 'x'.repeat(40_000);
+  const report = scheduler.workflow('report').step('rows', [], large);
+  await expect((await report.submit(null)).result()).rejects.toMatchObject({ name: 'ResultNotKept' });
+  const seen: unknown[] = [];
+  const failing = scheduler
+    .workflow('failing')
+    .step('rows', [], large)
+    .step('send', [], () => fail('down'), { retry: { maxAttempts: 1 } })
+    .onFailure('alert', ['rows', 'send'], (_input, { rows }) => {
+      seen.push({ ...rows });
+      expect(() => 'result' in rows && rows.result).toThrow('step rows');
+      seen.push('threw');
+    });
+  await expect((await failing.submit(null)).result()).rejects.toMatchObject({ name: 'TaskFailed' });
+  expect(seen).toEqual([{ state: 'SUCCEEDED' }, 'threw']);
+});

@@ -104,7 +104,7 @@ test('a run that is only remembered by its key says that its outcome is gone', a
   await scheduler.start();
   const [valid, invalid] = [await task.submit(true, { key: 'a' }), await task.submit(false, { key: 'b' })];
   await scheduler.advance(2 * DAY_MS);
-  expect(await valid.result()).toEqual({ notKept: 'the run has expired' });
+  await expect(valid.result()).rejects.toThrow('succeeded, but its result was not kept: the run has expired');
   await expect(invalid.result()).rejects.toThrow('failed: the reason is no longer stored');
 });
 

@@ -17,7 +17,7 @@ export interface FinishedRun {
   readonly task: string;
   readonly state: 'SUCCEEDED' | 'FAILED' | 'CANCELLED';
   readonly input: any;
-  /** The value of `run.result()`. Undefined unless the run succeeded. */
+  /** The value of `run.result()`. Undefined unless the run succeeded, and its result was kept. */
   readonly result: any;
   /** Why the run did not succeed. */
   readonly reason: string | undefined;

@@ -1,8 +1,10 @@
 import {
   allSteps,
+  findNotKept,
   LIMITS,
   stepsIn,
   storedValue,
+  whyNotKept,
   type StoredValue,
   type RunRecord,
 } from '../../scheduler/model/index.js';
@@ -17,15 +19,19 @@ const RESULT_DEPTH_MAX = 2 * LIMITS.storedDepth;
 export function runEnded(run: RunRecord): RunEnded {
   const { executionId: runId, task, state, undo, history } = run;
   const input = inputOf(run);
+  const isKept = (run.steps?.map(({ result }) => findNotKept(result)) ?? [whyNotKept(run.result)]).every(
+    (reason) => reason === undefined,
+  );
   return {
     type: 'run-ended',
     runId,
     task: task.id,
     state,
     ...(input !== undefined && { input }),
-    ...(state === 'SUCCEEDED' && {
-      result: encodeValue(resultOf(run), 'result', RESULT_DEPTH_MAX, { bytesMax: Infinity }),
-    }),
+    ...(state === 'SUCCEEDED' &&
+      isKept && {
+        result: encodeValue(resultOf(run), 'result', RESULT_DEPTH_MAX, { bytesMax: Infinity }),
+      }),
     ...(undo !== undefined && undo.state !== 'UNDOING' && { undo: undo.state }),
     attempts: history,
   };

@@ -54,11 +54,7 @@ function values(scheduler, { defineTask }) {
       ),
       await resultOf(echo.submit(undefined)),
     );
-    say(
-      'a function',
-      await resultOf(echo.submit({ call() {} })),
-      isText((await resultOf(unstorable.submit(null))).notKept),
-    );
+    say('a function', await resultOf(echo.submit({ call() {} })), await resultOf(unstorable.submit(null)));
     say('schema', await resultOf(next.submit('2')), await outcome(next.submit(0)));
     say('checkpoint', await resultOf(resuming.submit(null)));
   };
