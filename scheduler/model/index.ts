@@ -1,5 +1,5 @@
 export { NEWEST_VERSION, OLDEST_VERSION } from './cluster-versions.js';
-export { wasGivenBack } from './run/attempt-effect.js';
+export { hasStarted, wasGivenBack } from './run/attempt-effect.js';
 export { isTerminal, reasonOf } from './run/run.js';
 export { awaitsRetry } from './run/hand-over.js';
 export {

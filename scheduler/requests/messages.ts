@@ -167,6 +167,8 @@ export const schedulerRequests = messages('scheduler-request', {
     inputTypes: t.optional(t.plain),
     /** The run as the node's archive has it. It is used if the store no longer has the run. */
     archived: t.optional(runRecordType),
+    /** The steps that count as undone, and so run again with new keys. */
+    repeat: t.optional(t.array(t.string)),
     /** A durable run keeps its recorded results and idempotency keys. */
     fromFailedStep: t.optional(t.bool),
     /** See the response `journal-needed`. */

@@ -2,24 +2,15 @@ import type { Earlier } from '../journal/records.js';
 
 const STEPS_MAX = 1_000;
 
-export const RETRY_ACTIONS = [
-  'keep',
-  'keep-failure',
-  'keep-or-repeat',
-  'repeat',
-  'repeat-with-new-key',
-  'wait',
-  'continue',
-] as const;
+export const RETRY_ACTIONS = ['keep', 'keep-failure', 'repeat', 'repeat-with-new-key', 'wait', 'continue'] as const;
 type RetryAction = (typeof RETRY_ACTIONS)[number];
 
 /** What the command line and the dashboard show for each action. */
 export const RETRY_ACTION_LABELS: Readonly<Record<RetryAction, string>> = {
   keep: 'kept',
   'keep-failure': 'kept as a failure, which the function caught',
-  'keep-or-repeat': 'runs again with the same key if it is called after the failed step',
   repeat: 'runs again with the same key',
-  'repeat-with-new-key': 'runs again with a new key, because it was compensated',
+  'repeat-with-new-key': 'runs again with a new key',
   wait: 'waits again',
   continue: 'continues where it stopped',
 };

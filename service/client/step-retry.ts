@@ -5,17 +5,22 @@ import {
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
-import { isTerminal, stepRetryId, storedValue, type RunRecord } from '../../scheduler/model/index.js';
+import { hasStarted, isTerminal, stepRetryId, storedValue, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
-import { canRunAgain, inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
-import { retriedJournal } from '../journal/retried-journal.js';
-import { inputChanges, inputRecord } from '../journal/value-hash.js';
+import { readFailedRun, type Call, type FailedRun } from '../journal/failed-run.js';
+import { inputChanges, inputRecord } from '../journal/input-hash.js';
+import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
+import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import { mapInBatches } from './map-in-batches.js';
 import type { AnswerOf, AskScheduler, RequestFailure, SchedulerReply } from './replies.js';
 import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from './retry-preview.js';
 
 /* Writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
+
+/** Joins the ids of the calls that lead to a child's step, in `repeat` and in refusals. */
+const PATH_SEPARATOR = ' > ';
+const NAMED_MAX = 20;
 
 class NotPrepared extends Error {
   /** @param failure Set if a request has failed, so that trying again may help. */
@@ -33,13 +38,13 @@ export async function prepareJournal(
   request: Extract<SchedulerRequest, { type: 'retry-run' }>,
   { run, retryId }: AnswerOf<'journal-needed'>,
 ): Promise<SchedulerReply | undefined> {
-  const copy = new JournalCopy(ask, retryId);
+  const copy = new JournalCopy(ask, retryId, request.repeat);
   try {
     if ((await copy.find(retryId)) !== null) {
       const duplicate = { submissionId: request.submissionId, taskId: run.task.id, generation: 0, isDuplicate: true };
       return { ok: true, result: { type: 'accepted', executionId: retryId, ...duplicate } };
     }
-    await (request.fromFailedStep === true ? copy.fromFailedStep(run, retryId) : copy.forCompensation(run));
+    await (retryId === resumedCompensationId(run) ? copy.forCompensation(run) : copy.write(await copy.plan(run)));
     return undefined;
   } catch (error) {
     if (!(error instanceof NotPrepared)) throw error;
@@ -56,6 +61,7 @@ export async function previewRetry(
   ask: AskScheduler,
   askWithoutJournal: (request: Extract<SchedulerRequest, { type: 'retry-run' }>) => Promise<SchedulerReply>,
   executionId: string,
+  repeat: readonly string[] = [],
 ): Promise<RetryPreview | RequestFailure> {
   const shown = await ask({ type: 'show', executionId });
   if (!shown.ok) return shown;
@@ -73,33 +79,44 @@ export async function previewRetry(
   const { result } = reply;
   if ('reason' in result) return refusedPreview(result.reason);
   const retryId = stepRetryId(run);
-  const copy = new JournalCopy(ask, retryId, true);
+  const copy = new JournalCopy(ask, retryId, repeat);
   try {
     if (result.type !== 'journal-needed' || (await copy.find(retryId)) !== null)
       return refusedPreview(`it was already retried as ${retryId}`);
-    return previewOf(await copy.fromFailedStep(result.run, retryId));
+    return previewOf((await copy.plan(result.run)).steps);
   } catch (error) {
     if (!(error instanceof NotPrepared)) throw error;
     return error.failure ?? refusedPreview(error.message);
   }
 }
 
-function actionOf(step: Earlier, undoneBefore: number | undefined): PreviewedStep['action'] {
-  const { kind, outcome, late, undone } = step;
-  if (outcome !== undefined)
-    return isFailure(outcome) ? 'keep-failure' : late && canRunAgain(step) ? 'keep-or-repeat' : 'keep';
+function actionOf({ kind, undone }: Call, next: Earlier): PreviewedStep['action'] {
+  if (next.outcome !== undefined) return isFailure(next.outcome) ? 'keep-failure' : 'keep';
   if (kind === 'sleep' || kind === 'signal') return 'wait';
-  return undone === undoneBefore ? 'repeat' : 'repeat-with-new-key';
+  return next.undone === undone ? 'repeat' : 'repeat-with-new-key';
 }
 
-/** A step of the retry. `inner` lists the steps of its child, if that is a durable run which continues. */
-type Prepared = { readonly step: Earlier; readonly inner?: readonly PreviewedStep[] };
+/** The retry of a run, and of the durable children that continue with it. */
+interface Plan {
+  /** A parent precedes its children. */
+  readonly journals: readonly {
+    readonly failedId: string;
+    readonly nextId: string;
+    readonly records: JournalRecord[];
+  }[];
+  readonly steps: readonly PreviewedStep[];
+  /** The paths of the calls that forbid the retry. */
+  readonly obstacles: readonly string[];
+}
+
+/** A step of the retry. `inner` is set if its child is a durable run that continues. */
+type Prepared = { readonly step: Earlier; readonly inner?: Plan };
 
 class JournalCopy {
   constructor(
     private readonly ask: AskScheduler,
     private readonly retryId: string,
-    private readonly isDryRun = false,
+    private readonly repeat: readonly string[] = [],
   ) {}
 
   async forCompensation(run: RunRecord): Promise<void> {
@@ -109,76 +126,120 @@ class JournalCopy {
     await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
   }
 
-  async fromFailedStep(run: RunRecord, nextId: string): Promise<PreviewedStep[]> {
-    const { executionId, journalBytes = 0, undo, retryOf, continued } = run;
-    const old = await this.#read(run);
-    if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
-      throw lost(executionId);
-    if (undo === undefined && old.some((record) => 'step' in record && record.kind === 'undo'))
-      throw new NotPrepared(`${executionId} ended in the middle of its compensation, so its effects are unknown`);
-    const records = retriedJournal(old, scopeOf(run));
-    if (typeof records === 'string')
-      throw new NotPrepared(run.parent ? `in its child ${executionId}, ${records}` : records);
+  /** Decides everything before anything is written, so a refusal leaves nothing behind and a preview is exact. */
+  async plan(run: RunRecord): Promise<Plan> {
+    const plan = await this.#plan(run, this.retryId, []);
+    const paths = new Set(plan.steps.map(({ path }) => path.join(PATH_SEPARATOR)));
+    const unknown = this.repeat.filter((name) => !paths.has(name));
+    if (unknown.length > 0)
+      throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
+    if (plan.obstacles.length === 0) return plan;
+    throw new NotPrepared(
+      `${listOf(plan.obstacles)} came after the failure or after a compensated step, and may have had an effect that was not undone. ` +
+        'Check those effects. Then name in repeat the steps to run again with new keys, including any earlier step that they have reversed',
+    );
+  }
+
+  async write({ journals }: Plan): Promise<void> {
+    await mapInBatches(journals, async ({ failedId, nextId, records }) => {
+      await this.#write(nextId, records);
+      await this.#copySignals(failedId, nextId);
+    });
+  }
+
+  async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
+    const { old, failed } = await this.#readFailed(run);
+    const nameOf = ({ id }: Call): string => [...parents, id].join(PATH_SEPARATOR);
+    const repeat = new Set(this.repeat);
+    const cut = cutOf(failed, new Set(failed.calls.flatMap((call) => (repeat.has(nameOf(call)) ? call.id : []))));
+    const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record]] : [])));
+    const prepared = await mapInBatches(cut.steps, (step) =>
+      this.#withChild(step, before.get(step.id), nextId, parents),
+    );
+    const records = retriedJournal(old, scopeOf(run), failed, { ...cut, steps: prepared.map(({ step }) => step) });
     const { executor } = run.task;
-    if (nextId !== this.retryId && executor.kind === 'function' && old.length > 0) {
+    if (parents.length > 0 && executor.kind === 'function' && old.length > 0) {
       const input = storedValue(executor.input, executor.inputTypes);
       if (inputChanges(records, input).length === 0) records.push(inputRecord(input));
     }
-    const turns = new Set(records.map((record) => record.type === 'earlier' && record.turn));
-    let failedTurn = 1;
-    while (turns.has(failedTurn)) failedTurn++;
-    const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record]] : [])));
-    const steps = await mapInBatches(
-      records.filter((record) => record.type === 'earlier'),
-      (step) => this.#withChild(step, before.get(step.id), nextId, failedTurn),
-    );
-    if (!this.isDryRun) {
-      let index = 0;
-      await this.#write(
-        nextId,
-        records.map((record) => (record.type === 'earlier' ? steps[index++]!.step : record)),
-      );
-      await this.#copySignals(executionId, nextId);
-    }
-    const ran = new Set(old.flatMap((record) => ('step' in record ? record.step : [])));
-    return steps.flatMap(({ step, inner }) => [
-      {
-        path: [step.id],
-        kind: step.kind,
-        action: inner ? 'continue' : actionOf(step, ran.has(step.id) ? before.get(step.id)?.undone : undefined),
-      },
-      ...(inner ?? []).map((one) => ({ ...one, path: [step.id, ...one.path] })),
-    ]);
+    const remains = await mapInBatches(cut.obstacles, (call) => this.#hasEffectLeft(call));
+    const children = prepared.flatMap(({ inner }) => inner ?? []);
+    const byId = new Map(prepared.map((one) => [one.step.id, one]));
+    return {
+      journals: [{ failedId: run.executionId, nextId, records }, ...children.flatMap(({ journals }) => journals)],
+      steps: failed.calls.flatMap((call) => {
+        const { step, inner } = byId.get(call.id) ?? {};
+        // An earlier retry has cut this call off, and the function has not made it since.
+        if (step === undefined || (call.hadNoEffect && (call.startedMs ?? call.after ?? call.turn) === undefined))
+          return [];
+        const action = inner ? 'continue' : actionOf(call, step);
+        return [{ path: [...parents, call.id], kind: call.kind, action } as const, ...(inner?.steps ?? [])];
+      }),
+      obstacles: cut.obstacles
+        .filter((_call, index) => remains[index])
+        .map(nameOf)
+        .concat(children.flatMap(({ obstacles }) => obstacles)),
+    };
   }
 
-  /** A child that runs again keeps its idempotency key. A durable child also continues from its failed step. */
+  async #readFailed(run: RunRecord): Promise<{ old: JournalRecord[]; failed: FailedRun }> {
+    const { executionId, journalBytes = 0, undo, retryOf, continued, state, history } = run;
+    const old = await this.#read(run);
+    if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
+      throw lost(executionId);
+    const hasThrown = state === 'FAILED' && history.at(-1)?.outcome === 'failed';
+    const cause = old.find((record) => record.type === 'stopped')?.cause;
+    const owesUndo = old.some(
+      (one) => 'step' in one && (one.kind === 'undo' || (one.type === 'ended' && one.owesUndo)),
+    );
+    if ((cause === 'failed' && !hasThrown) || (cause !== undefined && cause !== 'finished' && owesUndo && !undo))
+      throw new NotPrepared(
+        `${executionId} was ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
+      );
+    return { old, failed: readFailedRun(old, hasThrown) };
+  }
+
+  /** A child that did not succeed has left no effect if it never began its work, or has undone all of it. */
+  async #hasEffectLeft({ child, outcome, hadNoEffect }: Call): Promise<boolean> {
+    if (child === undefined || (outcome !== undefined && outcome.error === undefined)) return true;
+    const first = await this.find(child.runId);
+    if (first === null || first.continued !== undefined) return true;
+    const run = await this.#afterCompensation(first);
+    if (run.task.durable !== true) return !hadNoEffect && (hasStarted(run) || run.retryOf !== undefined);
+    const { old, failed } = await this.#readFailed(run);
+    // Steps that are interrupted leave no record.
+    const isInterrupted = hasStarted(run) && run.history.at(-1)?.outcome !== 'failed';
+    if (isInterrupted && !old.some((record) => record.type === 'stopped' && record.cause !== 'finished')) return true;
+    for (const call of failed.calls)
+      if (call.isUndone !== true && mayHaveEffect(call) && (await this.#hasEffectLeft(call))) return true;
+    return false;
+  }
+
+  /** A child that runs again keeps its idempotency key. A durable child also continues from its own cut. */
   async #withChild(
     step: Earlier,
     before: Earlier | undefined,
     parentId: string,
-    failedTurn: number,
+    parents: readonly string[],
   ): Promise<Prepared> {
-    if (step.child === undefined || (step.outcome !== undefined && step.turn! < failedTurn)) return { step };
+    if (step.child === undefined || step.outcome !== undefined) return { step };
     const { runId, taskId } = step.child;
     const first = await this.find(runId);
-    const again = { ...step, child: { runId, taskId, retryOf: first?.retryOf ?? runId } };
-    // A plain child that ended after the failure may have to run again. See `Deliveries`.
-    if (step.outcome !== undefined)
-      return { step: first === null || first.task.durable === true ? { ...step, child: { runId, taskId } } : again };
     if (first === null) throw lost(runId);
+    const again = { ...step, child: { runId, taskId, retryOf: first.retryOf ?? runId } };
     const child = await this.#afterCompensation(first);
+    const path = [...parents, step.id];
     if (first.continued !== undefined)
-      throw new NotPrepared(`its child ${runId} has continued as new; use a plain retry`);
+      throw new NotPrepared(
+        `its child ${runId} has continued as new; to start that child again with new keys, name ${listOf([path.join(PATH_SEPARATOR)])} in repeat`,
+      );
     if (child.task.durable === true)
-      return {
-        step: again,
-        inner: await this.fromFailedStep(child, childRunId(stableScope(parentId), step.id, taskId)),
-      };
+      return { step: again, inner: await this.#plan(child, childRunId(stableScope(parentId), step.id, taskId), path) };
     // A run may be marked as durable only when it starts. If this one never did, its predecessor has the steps.
     const previous = before?.child;
     return previous === undefined || previous.runId === runId
       ? { step: again }
-      : this.#withChild({ ...step, child: previous }, undefined, parentId, failedTurn);
+      : this.#withChild({ ...step, child: previous }, undefined, parentId, parents);
   }
 
   /** Follows the retries of a child's failed compensation. */
@@ -222,7 +283,9 @@ class JournalCopy {
     const records = pages.flat();
     if (records.every((one) => typeof one === 'object' && one !== null && 'type' in one))
       return records as JournalRecord[];
-    throw new NotPrepared(`the journal of ${executionId} was not written by orrery/tasks; use a plain retry`);
+    throw new NotPrepared(
+      `the journal of ${executionId} was not written by orrery/tasks; pass fresh to start again with new keys`,
+    );
   }
 
   async #write(runId: string, records: readonly JournalRecord[]): Promise<void> {
@@ -246,6 +309,14 @@ class JournalCopy {
     if (reply.result.type === type) return reply.result as AnswerOf<Type>;
     throw new NotPrepared('reason' in reply.result ? reply.result.reason : `unexpected response: ${reply.result.type}`);
   }
+}
+
+function listOf(names: readonly string[]): string {
+  const named = names
+    .slice(0, NAMED_MAX)
+    .map((name) => JSON.stringify(name))
+    .join(', ');
+  return names.length > NAMED_MAX ? `${named} and ${names.length - NAMED_MAX} more` : named;
 }
 
 function lost(runId: string): NotPrepared {

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { FAILURE_CLASS, LIMITS, type RetryAdvice } from '../../scheduler/model/index.js';
+import { FAILURE_CLASS, LIMITS, PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
 
 /** The asctime format, such as `Sun Nov  6 08:49:37 1994`. It is the only HTTP date format in which GMT is implicit. */
 const ASCTIME = /^\w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}$/;
@@ -15,6 +15,18 @@ export function adviceOfError(thrown: unknown): RetryAdvice {
   } catch {
     // User code can throw any value, including one whose getters throw.
     return {};
+  }
+}
+
+/**
+ * Whether user code has said that it had no effect, by throwing `PermanentFailure`. No other error proves that. Even a
+ * refused connection may be the function's second request.
+ */
+export function deniesEffect(thrown: unknown): boolean {
+  try {
+    return (thrown as Error).name === PERMANENT_FAILURE || classesOf(thrown).includes(PERMANENT_FAILURE);
+  } catch {
+    return false;
   }
 }
 

@@ -20,8 +20,10 @@ type OfStep = { readonly step: string; readonly kind: StepKind; readonly atMs: n
 /** What is known about a failed attempt and the attempts before it. */
 export type Failure = {
   readonly error: RecordedError;
-  /** An attempt timed out, was aborted or lost its worker, so the step may have had its effect. */
+  /** The step may have had its effect, so it is compensated. */
   readonly mayHaveHappened?: true;
+  /** The step never started, or every attempt threw `PermanentFailure`. A stored failure may have neither mark. */
+  readonly hadNoEffect?: true;
   /** An aborted attempt did not return within the grace period. */
   readonly isStillRunning?: true;
 };
@@ -46,21 +48,20 @@ export type Retrying = OfStep &
     readonly untilMs: number;
   };
 
-/** Where the function made a call. Only a retry needs this, so it is recorded only once a step has failed. */
-export type Origin = {
-  /** The id of the step whose outcome the function had just got. Empty at the start of the function. */
-  readonly after: string;
-  /** The latest step on the way to the call that has the same code as a failed step, as the next item of a loop does. */
-  readonly follows?: string;
-};
-
 /** The outcome of a step or wait. The function receives outcomes in the order of these records. */
 export type Ended = OfStep &
   RecordedValue &
-  Partial<Failure & Origin> & {
+  Partial<Failure> & {
     readonly type: 'ended';
     readonly startedMs?: number;
     readonly attempts?: number;
+    /**
+     * The id of the step whose outcome the function had just got when it made this call. Empty at the start of the
+     * function. Only a retry needs this, so it is recorded only from the first outcome that can be a cut.
+     */
+    readonly after?: string;
+    /** The step must be compensated if the run does not succeed. */
+    readonly owesUndo?: true;
     /** The step has succeeded, but the store had no room for its result. */
     readonly isResultOmitted?: true;
   };
@@ -75,8 +76,6 @@ export type Stopped = {
   readonly handled?: readonly number[];
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
-  /** A retry's new input has skipped a recorded patch, so the retry has not started any step. */
-  readonly skipsPatch?: true;
 };
 
 /** The run retries another one from its failed step. `Earlier` records follow. */
@@ -87,10 +86,8 @@ export type Retried = {
   readonly scope: string;
   /** The number of outcomes that the earlier runs have recorded. */
   readonly turns: number;
-  /** A stored retry may lack this field. It may then be past a place at which `RetryGuard` would stop it. */
+  /** Only in stored journals. The `hadNoEffect` of its `Earlier` records may be outdated. */
   readonly isChecked?: true;
-  /** The turns in which the last two kept random values were drawn, latest first. */
-  readonly drawTurns?: readonly number[];
 };
 
 /** What a retry knows about a step of the earlier runs. */
@@ -98,20 +95,18 @@ export type Earlier = {
   readonly type: 'earlier';
   readonly id: string;
   readonly kind: StepKind;
-  /** The position of the step's outcome among all outcomes, from 1. The failed step has lost its position. */
+  /** The position of the step's outcome among all outcomes, from 1. */
   readonly turn?: number;
   /** Absent if the step has to run again. */
   readonly outcome?: Ended;
-  /** How often the step has been compensated. Each time, it gets a new idempotency key. */
+  /** How often the step has been given a new idempotency key. */
   readonly undone?: number;
-  /** The hash of the result of a step that may run again. Empty if the step has had different results. */
-  readonly resultHash?: string;
-  /** The same for the lists and field names in that result. */
-  readonly itemsHash?: string;
-  /** The step was called after a failure that is being repeated. That failure had the turn `since`. */
-  readonly late?: Pick<Origin, 'follows'> & { readonly since?: number };
-  /** The step whose outcome led to this call when it was marked as late. */
+  /** Nothing has happened under its current key. */
+  readonly hadNoEffect?: true;
+  /** As `Ended.after`, for a call from before the cut. */
   readonly after?: string;
+  /** Only in stored journals: the call kept its key although it came after the failure. */
+  readonly late?: Plain;
   /** The value of `shouldContinueAsNew` in this turn. */
   readonly isLong?: true;
   /** The step's latest child, and the run whose idempotency keys the next child uses. */
@@ -137,12 +132,9 @@ export function isFailure({ kind, error, value }: Ended): boolean {
   return error !== undefined || (kind === 'signal' && value === undefined);
 }
 
-/**
- * A step that the function reaches only through the failed step, as in a `finally` block, has acted on that failure. So
- * it runs again, if it can keep its idempotency key. A handled failure stays, because its fallback has run.
- */
-export function canRunAgain({ kind, outcome, child }: Earlier): boolean {
-  return outcome?.error === undefined && (kind === 'step' || child?.retryOf !== undefined);
+/** Whether a retry may have to go back to this outcome. */
+export function canBeCut(ended: Ended): boolean {
+  return ended.owesUndo === true || isFailure(ended);
 }
 
 /** One entry of a run's journal. */
@@ -168,15 +160,6 @@ export function hasTimestamp(record: Plain): boolean {
 export function stepIdOf(name: string, count: number): string {
   const escaped = name.replaceAll('#', '##');
   return count === 1 ? escaped : `${escaped}#${count}`;
-}
-
-export function nameOfStep(id: string): string {
-  return id.replace(/#(#|\d+$)/g, (match) => (match === '##' ? '#' : ''));
-}
-
-/** The names that more than one step has. */
-export function sharedNames(steps: Iterable<Earlier>): Set<string> {
-  return new Set([...steps].flatMap(({ id }) => (id === stepIdOf(nameOfStep(id), 1) ? [] : nameOfStep(id))));
 }
 
 const KIND_NAMES: Readonly<Record<StepKind, string>> = {

@@ -1,129 +1,92 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
-import { readFailedRun, type FailedRun } from './failed-run.js';
-import {
-  isFailure,
-  labelOf,
-  nameOfStep,
-  NEWER_FORMAT,
-  sharedNames,
-  type Earlier,
-  type Ended,
-  type JournalRecord,
-} from './records.js';
-import { itemsHash, valueHash } from './value-hash.js';
+import { firstTurnOf, type Call, type FailedRun } from './failed-run.js';
+import { NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
+
+/*
+ * Two calls are provably the same work only if the function had got the same outcomes before both. So a retry goes
+ * back to the cut: the first outcome that it changes. That is the failure that ended the run, or the first step that
+ * was undone. Calls from before the cut keep their keys. The others get new keys, and so must have left no effect.
+ */
 
 /** The key of a value from `run.uuid()` or `run.random()`. Its first number is 1 more than the turn that drew it. */
 const DRAWN_KEY = /^(uuid|random) (\d+)\.(\d+)$/;
 
-/**
- * Builds the journal of a retry from the journal of the run that failed, or returns why a retry is not safe. The retry
- * repeats the steps that were compensated, and the failures that the function has not dealt with.
- */
-export function retriedJournal(records: readonly JournalRecord[], scope: string): JournalRecord[] | string {
-  const first = records.find((record) => record.type === 'retried') ?? { runId: runIdOfScope(scope), scope };
-  const run = readFailedRun(records);
-  const deadline = missedDeadline(records);
-  const shared = sharedNames(run.steps);
-  const lateIds = new Set(run.steps.flatMap(({ id, late }) => (late ? id : [])));
-  const undone = new Set(records.flatMap((one) => (one.type === 'ended' && one.kind === 'undo' ? one.step : [])));
-  const earlier = run.steps
-    .filter(({ id }) => id !== deadline)
-    .map((step): Earlier => {
-      const next = stepOfRetry(step, run, undone.has(step.id));
-      const { late, ...unmarked } = next;
-      // A sleep or a compensated step has no key to lose. A sleep starts afresh if its id may go to other work.
-      if (step.kind !== 'sleep') return undone.has(step.id) && next.outcome === undefined ? unmarked : next;
-      const mayMove = late !== undefined && (shared.has(nameOfStep(step.id)) || lateIds.has(late.follows ?? ''));
-      return mayMove ? { type: 'earlier', id: step.id, kind: 'sleep', after: step.after ?? '' } : unmarked;
-    });
-  const { values, drawTurns, lateDraw } = valuesOf(records, run);
-  const reason = whyAmbiguous(earlier, shared, lateDraw);
-  if (reason !== undefined && run.failure !== undefined)
-    return `after ${labelOf({ kind: run.failure.kind, step: run.failure.id })} failed, the function ${reason}. Finish the remaining work in a new run`;
-  const retried = { ...first, type: 'retried', turns: run.turns, isChecked: true, drawTurns } as const;
-  return [NEWER_FORMAT, retried, ...earlier, ...values, ...patchesOf(records, earlier)];
+export interface Cut {
+  /** The first turn that the retry does not replay. Infinity if it replays them all. */
+  readonly turn: number;
+  /** What the retry knows about each call of the failed run, in the same order. */
+  readonly steps: readonly Earlier[];
+  /** The calls that forbid the retry. */
+  readonly obstacles: readonly Call[];
 }
 
-function stepOfRetry(step: Earlier, { failed }: FailedRun, isUndone: boolean): Earlier {
-  const { outcome, turn, child, ...rest } = step;
-  if (outcome === undefined || turn === undefined) return step;
-  const again = isUndone ? { ...rest, undone: (step.undone ?? 0) + 1 } : { ...rest, ...(child && { child }) };
-  if (failed.has(step.id)) return step.resultHash === undefined ? again : { ...again, turn };
-  if (!isUndone) return step.late && !isFailure(outcome) ? { ...step, ...hashesOf(step, outcome) } : step;
-  const { mayHaveHappened: _undone, isStillRunning: _ended, ...certain } = outcome;
-  if (isFailure(outcome)) return { ...again, turn, outcome: certain };
-  return { ...again, turn, ...hashesOf(step, outcome) };
-}
-
-function hashesOf(step: Earlier, outcome: Ended): Pick<Earlier, 'resultHash' | 'itemsHash'> {
-  const merged = (hash: string, before = hash): string => (before === hash ? hash : '');
-  return {
-    resultHash: merged(valueHash(outcome), step.resultHash),
-    itemsHash: merged(itemsHash(outcome), step.itemsHash),
+/** @param named The ids of the calls that the operator wants to repeat. They count as undone. */
+export function cutOf({ calls, failureTurn }: FailedRun, named: ReadonlySet<string>): Cut {
+  const isUndone = (call: Call): boolean => call.isUndone === true || named.has(call.id);
+  const turn = Math.min(failureTurn, firstTurnOf(calls.filter(isUndone)));
+  const turns = new Map(calls.map((call) => [call.id, call.turn])).set('', 0);
+  const cutMs = calls.find((call) => call.turn === turn)?.outcome?.atMs ?? -Infinity;
+  const lastKeptId = calls.find((call) => call.turn === turn - 1)?.id;
+  const originOf = (call: Call): string | undefined => call.outcome?.after ?? call.after;
+  const isBefore = (call: Call): boolean => {
+    if (call.late !== undefined) return false;
+    if (turn === Infinity || (call.turn ?? Infinity) <= turn) return true;
+    const origin = originOf(call);
+    // A stored journal may not have the origin. In doubt, a call counts as later.
+    return origin === undefined ? (call.startedMs ?? Infinity) < cutMs : (turns.get(origin) ?? Infinity) < turn;
   };
+  const isKept = (call: Call): boolean => {
+    const { kind, outcome, turn: ownTurn = Infinity } = call;
+    if (outcome === undefined || isUndone(call) || !isBefore(call)) return false;
+    return ownTurn < turn || ((kind === 'step' || kind === 'call') && outcome.error === undefined);
+  };
+  const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
+  const keptTurns = new Map(kept.map((call, index) => [call, index + 1]));
+  const steps = calls.map((call): Earlier => {
+    const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
+    const unused = { type: 'earlier', id, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
+    if (!isBefore(call)) return { ...unused, kind };
+    const after = originOf(call) ?? ((call.turn ?? Infinity) < turn ? undefined : turn === 1 ? '' : lastKeptId);
+    const origin = after !== undefined && { after };
+    if (isUndone(call)) return { ...unused, kind, ...origin };
+    const same = { type: 'earlier', id, kind, ...origin, ...(undone && { undone }), ...(child && { child }) } as const;
+    const keptTurn = keptTurns.get(call);
+    if (outcome === undefined || keptTurn === undefined) return { ...same, ...(hadNoEffect && { hadNoEffect }) };
+    return { ...same, turn: keptTurn, outcome, ...(isLong && { isLong }), ...(hadNoEffect && { hadNoEffect }) };
+  });
+  // A signal that came after the cut may be about work that was undone, whenever the function began to wait for it.
+  const isLost = (call: Call): boolean => (call.kind === 'signal' ? !isKept(call) : !isBefore(call));
+  return { turn, steps, obstacles: calls.filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call)) };
 }
 
-/** After the failure, a retry takes another path. Anything that is identified by its position could then shift. */
-function whyAmbiguous(
-  steps: readonly Earlier[],
-  shared: ReadonlySet<string>,
-  lateDraw: string | undefined,
-): string | undefined {
-  for (const { id, kind, outcome, late } of steps) {
-    if (late === undefined) continue;
-    const name = JSON.stringify(nameOfStep(id));
-    if (kind === 'signal' && outcome?.value !== undefined)
-      return `took the signal ${name}, which a retry could give to other work; wait for it in a child`;
-    if (shared.has(nameOfStep(id)))
-      return `used the name ${name} again, so a retry could give its key or outcome to other work; put the item's id in the name`;
-    if (lateDraw !== undefined)
-      return `called run.${lateDraw}() and started another step. A retry may make these calls in another order, so a step could get a different value than before; use the step's idempotencyKey, or call run.${lateDraw}() before the first step`;
-  }
-  return undefined;
+/** Taking a signal is an effect, because the signal is gone. A child may have undone its effects by itself. */
+export function mayHaveEffect({ kind, outcome, hadNoEffect, child }: Call): boolean {
+  if (kind === 'signal') return outcome?.value !== undefined;
+  return kind !== 'sleep' && (!hadNoEffect || child !== undefined);
 }
 
-/** The recorded values, without those that were drawn after the failure. `lateDraw` is the method of such a value. */
-function valuesOf(
+/** Builds the journal of the retry from the journal of the failed run, whose keys start with `scope`. */
+export function retriedJournal(
   records: readonly JournalRecord[],
-  run: FailedRun,
-): { values: JournalRecord[]; drawTurns: number[]; lateDraw: string | undefined } {
-  const turns: number[] = [];
-  let lateDraw: string | undefined;
-  const values = records.flatMap((record) => {
+  scope: string,
+  { renumbered }: FailedRun,
+  { turn: cutTurn, steps }: Pick<Cut, 'turn' | 'steps'>,
+): JournalRecord[] {
+  const first = records.find((record) => record.type === 'retried') ?? { runId: runIdOfScope(scope), scope };
+  const kept = new Set(steps.flatMap(({ id, outcome }) => (outcome === undefined ? [] : id)));
+  let isPastCut = false;
+  const decisions = records.flatMap((record): JournalRecord | [] => {
+    const ended = record.type === 'earlier' ? record.outcome : record;
+    isPastCut ||= ended?.type === 'ended' && !kept.has(ended.step);
+    // A patch is checked before any step runs, but the function gets past the cut only later.
+    if (record.type === 'patch' && record.name !== NEWER_FORMAT.name)
+      return isPastCut ? { ...record, isDeprecated: true } : record;
     if (record.type !== 'value') return [];
     const [, method, number, count] = DRAWN_KEY.exec(record.key) ?? [];
     if (method === undefined) return record;
-    const turn = run.renumbered.get(Number(number) - 1)!;
-    if (turn < (run.failure?.turn ?? Infinity)) {
-      turns.push(turn);
-      return { ...record, key: `${method} ${turn + 1}.${count}` };
-    }
-    lateDraw = method;
-    return [];
+    const turn = renumbered.get(Number(number) - 1) ?? Infinity;
+    return turn < cutTurn ? { ...record, key: `${method} ${turn + 1}.${count}` } : [];
   });
-  return { values, drawTurns: turns.sort((a, b) => b - a).slice(0, 2), lateDraw };
-}
-
-/** A patch is checked before any step runs, and the function cannot pass a step that runs again until later. */
-function patchesOf(records: readonly JournalRecord[], steps: readonly Earlier[]): JournalRecord[] {
-  const kept = new Set(steps.flatMap(({ id, outcome }) => (outcome === undefined ? [] : id)));
-  let isBehindRepeat = false;
-  return records.flatMap((record) => {
-    const ended = record.type === 'earlier' ? record.outcome : record;
-    isBehindRepeat ||= ended?.type === 'ended' && !kept.has(ended.step);
-    if (record.type !== 'patch' || record.name === NEWER_FORMAT.name) return [];
-    return isBehindRepeat ? { ...record, isDeprecated: true } : record;
-  });
-}
-
-/** The id of the sleep that made the function fail by winning a race, if there is one. It starts afresh. */
-function missedDeadline(records: readonly JournalRecord[]): string | undefined {
-  const stop = records.find((record) => record.type === 'stopped');
-  const last = records.slice(0, records.indexOf(stop!)).findLast((record) => record.type === 'ended');
-  if (stop?.cause !== 'failed' || last?.kind !== 'sleep') return undefined;
-  const before = records.slice(0, records.indexOf(last) + 1);
-  const ended = new Set(before.flatMap((record) => (record.type === 'ended' ? record.step : [])));
-  return records.some((record) => 'step' in record && record.kind !== 'undo' && !ended.has(record.step))
-    ? last.step
-    : undefined;
+  const retried = { type: 'retried', runId: first.runId, scope: first.scope, turns: kept.size } as const;
+  return [NEWER_FORMAT, retried, ...steps, ...decisions];
 }

@@ -19,7 +19,6 @@ import { CLOSING, DURABLE } from '../../service/executors/function/context-keys.
 import type { DurableAttempt, FunctionContext } from '../../service/executors/function/function-executor.js';
 import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
 import type { Ended, Retrying } from '../../service/journal/records.js';
-import { inputChanges } from '../../service/journal/value-hash.js';
 import { thrownText } from '../../service/process/user-code.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { TaskRejected } from '../errors.js';
@@ -119,7 +118,6 @@ async function outcomeOf(
   const options = {
     abortGraceMs: host.abortGraceMs,
     stalledMs: host.stalledMs,
-    hasNewInput: inputChanges(journal.records, inputOfWork(work)).includes(true),
     stepDefaults: handler.stepDefaults ?? {},
     aroundStep,
     randomness,
@@ -180,7 +178,8 @@ function eventOf(work: DurableAttempt['work'], record: Retrying | Ended): Omit<A
   const { value, types } = inputOfWork(work);
   assert(record.error !== undefined, 'a failed attempt has an error');
   const error = restoreError(record.error, step);
-  const aborted = record.mayHaveHappened && ABORTED_OUTCOMES.get(error.name);
+  // The step's own code can throw these errors too, but then they have a stack.
+  const aborted = record.error.stack === undefined ? ABORTED_OUTCOMES.get(error.name) : undefined;
   return {
     runId: work.executionId,
     input: decodeValue(value, types),

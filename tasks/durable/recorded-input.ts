@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { LIMITS, type StoredValue } from '../../scheduler/model/index.js';
 import { decodeLine, encodeLine } from '../../service/control/wire.js';
 import { NEWER_FORMAT, type JournalRecord } from '../../service/journal/records.js';
-import { inputChanges, inputRecord } from '../../service/journal/value-hash.js';
+import { inputChanges, inputRecord } from '../../service/journal/input-hash.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { encodeValue, pathOf } from '../../service/values/encode.js';
 import { PermanentFailure } from '../errors.js';

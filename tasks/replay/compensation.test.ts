@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Effect } from '../../testing/durable/options.js';
 import { DAY_MS, delay, fail, ONCE, trialOf } from '../../testing/durable/trial.fixture.js';
 import { runTrial } from '../../testing/durable/trial.js';
-import { retriedJournal } from '../../service/journal/retried-journal.js';
+import { PermanentFailure } from '../errors.js';
 import type { DurableContext, DurableStepOptions, StepContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
 
@@ -12,28 +12,34 @@ function sagaOf(run: DurableContext, effect: Effect) {
     run.step(name, work, { undo: (result) => effect(`undo ${name}: ${String(result)}`), ...options });
 }
 
-test('a failure compensates in reverse order, except for steps that threw or never started', async () => {
+test('a failure compensates in reverse order, except for steps that deny an effect or never started', async () => {
   const { outcome } = await trialOf(async (run, effect) => {
     const step = sagaOf(run, effect);
     await Promise.all([step('slow', () => delay(10).then(() => 'slow')), step('fast')]);
     await step('timed out', ({ signal }) => delay(50, signal), { ...ONCE, timeoutMs: 5 }).catch(() => undefined);
+    await step('denied', () => Promise.reject(new PermanentFailure('no'))).catch(() => undefined);
     await step('threw', () => fail('declined')).finally(() => void step('never started'));
   });
   expect(outcome).toMatchObject({ state: 'FAILED', reason: 'step "threw": declined', undo: 'UNDONE' });
-  expect(outcome.effects).toEqual(['undo timed out: undefined', 'undo slow: slow', 'undo fast: fast']);
+  expect(outcome.effects).toEqual([
+    'undo threw: undefined',
+    'undo timed out: undefined',
+    'undo slow: slow',
+    'undo fast: fast',
+  ]);
 });
 
 test.each([
-  ['its first attempt', 'before write 1', ['undo a: undefined']],
-  ['its backoff', 'after write 1', []],
-  ['its retry', 'before write 3', ['undo a: undefined']],
+  ['nothing', 0, [], []],
+  ['another error', 1, [], ['undo a: undefined']],
+  ['a crash', 0, ['before write 1'], ['undo a: undefined']],
 ] as const)(
-  'a failed step whose worker crashed in %s is compensated only if in doubt',
-  async (_when, crash, effects) => {
+  'a step that throws PermanentFailure after %s is compensated only if in doubt',
+  async (_what, errors, crashes, effects) => {
+    const work = ({ attempt }: StepContext) =>
+      attempt <= errors ? fail('refused', { code: 'ECONNREFUSED' }) : Promise.reject(new PermanentFailure('no'));
     const options = { retry: { maxAttempts: 2, initialMs: DAY_MS } };
-    const { outcome } = await trialOf((run, effect) => sagaOf(run, effect)('a', () => fail('no'), options), {
-      crashes: [crash],
-    });
+    const { outcome } = await trialOf((run, effect) => sagaOf(run, effect)('a', work, options), { crashes });
     expect(outcome.effects).toEqual(effects);
   },
 );
@@ -138,36 +144,4 @@ test('a child that has timed out is compensated', async () => {
     );
   }, {});
   expect(outcome).toMatchObject({ state: 'FAILED', effects: ['undo slow'] });
-});
-
-test.each([
-  ['failed', false],
-  ['paused', true],
-])('a retry whose new input skips a patch is %s (a step may have started: %s)', async (type, isResumed) => {
-  const first = new TestJournal();
-  await first.execute((run) => run.patched('p') && run.step('book', () => fail('down'), ONCE));
-  const records = retriedJournal(first.records, 'run') as typeof first.records;
-  const retry = new TestJournal().execute(
-    (run) => run.step('old', () => 1),
-    { records, isResumed },
-    { hasNewInput: true },
-  );
-  expect(await retry).toMatchObject({ type, reason: expect.stringContaining('patch "p"') });
-});
-
-test.each([
-  ['failed', 'skips the patch', (run: DurableContext) => run.step('old', () => 1)],
-  [
-    'paused',
-    'passes the patch, and throws while a step runs',
-    (run: DurableContext) => run.patched('p') && Promise.all([run.step('book', () => delay(5)), fail('invalid')]),
-  ],
-])('a retry that lacks a patch is %s if a lost execution %s', async (type, _, body) => {
-  const first = new TestJournal();
-  await first.execute((run) => run.patched('p') && run.step('book', () => fail('down'), ONCE));
-  const retry = new TestJournal();
-  retry.records.push(...(retriedJournal(first.records, 'run') as typeof first.records));
-  await retry.execute(body, {}, { hasNewInput: true });
-  retry.records.length = retry.records.findIndex((record) => record.type === 'stopped') + 1;
-  expect(await retry.execute((run) => run.step('old', () => 1), {}, { hasNewInput: true })).toMatchObject({ type });
 });

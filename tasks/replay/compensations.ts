@@ -51,7 +51,7 @@ export class Compensations {
   stepEnded(operation: Operation, ended: Ended): void {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
-    if (operation.request.undo === undefined || (error !== undefined && !operation.mayHaveHappened)) return;
+    if (operation.request.undo === undefined || (error !== undefined && !ended.mayHaveHappened)) return;
     this.#owed.push(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);

@@ -1,23 +1,16 @@
 import { assert } from '../../runtime/assert.js';
 import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import {
-  canRunAgain,
-  isFailure,
-  type Earlier,
-  type JournalRecord,
-  type Retried,
-} from '../../service/journal/records.js';
+import { isFailure, type Earlier, type JournalRecord, type Retried } from '../../service/journal/records.js';
 import type { Operation } from './operation.js';
-import { RetryGuard } from './retry/guard.js';
 
 /**
- * Decides the order in which the function gets its outcomes. That is the order of the journal, except in a retry from
- * a failed step. There the steps of the earlier runs come first and in their old order, even those that run again.
- * Otherwise concurrent chains could swap their step ids and random values, and a race could have another winner.
+ * Decides the order in which the function gets its outcomes. That is the order of the journal, except in a retry.
+ * There the outcomes of the earlier runs come first and in their old order, so that the function makes the same calls.
+ *
+ * A stored retry can also give an old turn to a step that runs again, and keep an outcome from after its failed step.
  */
 export class Deliveries {
   readonly retried: Retried | undefined;
-  readonly guard: RetryGuard | undefined;
   /** In a retry, the turns that have been delivered. */
   readonly delivered: number[] = [];
   /** The latest failure of an earlier run that has been delivered. */
@@ -36,7 +29,7 @@ export class Deliveries {
   /** Whether the function has had an outcome without an old turn, such as that of the failed step. */
   #hasDiverged = false;
 
-  constructor(records: readonly JournalRecord[], hasNewInput: boolean) {
+  constructor(records: readonly JournalRecord[]) {
     this.retried = records[1]?.type === 'retried' ? records[1] : undefined;
     if (this.retried === undefined) return;
     this.#turns = this.retried.turns;
@@ -46,7 +39,6 @@ export class Deliveries {
       if (record.turn !== undefined) this.#earlierByTurn.set(record.turn, record);
     }
     this.#expected = this.#earlierByTurn.get(1);
-    if (this.retried.isChecked) this.guard = new RetryGuard(this.#earlier, this.retried.drawTurns ?? [], hasNewInput);
   }
 
   /** The step that the earlier runs had next, if the function has not called it. */
@@ -63,10 +55,14 @@ export class Deliveries {
   /** Gives the operation what the earlier runs know about it. */
   requested(operation: Operation): void {
     const earlier = this.#earlier.get(operation.step);
-    if (earlier?.kind === operation.kind) operation.earlier = earlier;
-    this.guard?.requested(operation);
-    if (earlier?.kind !== operation.kind) return;
-    const runsAgain = this.#hasDiverged && canRunAgain(earlier);
+    if (earlier === undefined) return;
+    // After the cut, an id can go to another kind of call, which must not get an old key either.
+    const isUnused = earlier.hadNoEffect === true && (earlier.outcome ?? earlier.child) === undefined;
+    if (earlier.kind !== operation.kind && !isUnused) return;
+    operation.earlier = earlier;
+    operation.hadNoEffect = earlier.hadNoEffect === true;
+    const canRunAgain = earlier.outcome?.error === undefined && (earlier.kind === 'step' || earlier.child?.retryOf);
+    const runsAgain = this.#hasDiverged && canRunAgain;
     if (earlier.outcome !== undefined && !runsAgain) operation.apply(earlier.outcome);
     if (earlier.turn === undefined) return;
     operation.turn = earlier.turn;
@@ -84,8 +80,6 @@ export class Deliveries {
   take(): Operation | undefined {
     const operation = this.#next();
     if (operation === undefined || this.retried === undefined) return operation;
-    this.guard?.delivering(operation);
-    if (this.guard?.stopReason !== undefined) return undefined;
     this.delivered.push(operation.turn);
     if (operation.isKept && isFailure(operation.outcome)) this.recordedFailure = operation;
     return operation;
@@ -104,8 +98,8 @@ export class Deliveries {
     const { turn, earlier } = operation;
     takeDue(this.#order, turn);
     this.#ordered.delete(turn);
-    // The old order is enforced only while the retry follows it. Without a guard, it ends at a compensated step too.
-    const isAsBefore = earlier === this.#expected && (this.guard !== undefined || earlier?.undone === undefined);
+    // The old order is enforced only while the retry follows it.
+    const isAsBefore = earlier === this.#expected && (operation.isKept || earlier?.undone === undefined);
     this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
     return operation;
   }

@@ -5,7 +5,7 @@ import type { JournalWriter } from './journal-writer.js';
 import type { Operation, Request, Work } from './operation.js';
 import type { Attachment } from './port.js';
 import { outcomeOf, recordError } from '../../service/journal/recorded-values.js';
-import { isFailure, labelOf, type Ended, type Started } from '../../service/journal/records.js';
+import { canBeCut, labelOf, type Ended, type Started } from '../../service/journal/records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
 import type { ReadyWait } from './waits.js';
 
@@ -24,7 +24,7 @@ const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it start
 export class Launcher {
   /** Once this is set, failed steps are not retried, and children are not created. */
   isStopping = false;
-  /** Whether outcomes include their `Origin`. Set once a step has failed, in this run or in the run that it retries. */
+  /** Whether outcomes include `after`. Set in a retry, and once a step has failed or owes a compensation. */
   recordsOrigins = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
   /** The running steps whose start has been recorded because the worker is closing. */
@@ -96,9 +96,7 @@ export class Launcher {
 
   /** Records that a step which is not running will not run again. */
   endUnfinished(operation: Operation, message: string): void {
-    const { attempts, mayHaveHappened } = operation;
-    const error = { name: 'AbortError', message };
-    this.writer.add(this.#ended(operation, { error, attempts, ...(mayHaveHappened && { mayHaveHappened }) }));
+    this.writer.add(this.#ended(operation, { error: { name: 'AbortError', message }, attempts: operation.attempts }));
   }
 
   abortAll(message: string): void {
@@ -115,10 +113,17 @@ export class Launcher {
     return Math.ceil(this.attachment.port.nowMs());
   }
 
-  #ended({ step, kind, origin }: Operation, fields: Partial<Ended>): Ended {
-    const ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
-    this.recordsOrigins ||= isFailure(ended);
-    return this.recordsOrigins ? { ...ended, ...origin } : ended;
+  /** Marks a failure with what is known about all attempts of its step. */
+  #ended(operation: Operation, fields: Partial<Ended>): Ended {
+    const { step, kind, origin, request } = operation;
+    let ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
+    if (ended.error !== undefined) {
+      const isInDoubt = ended.mayHaveHappened === true || operation.mayHaveHappened || !operation.hadNoEffect;
+      ended = isInDoubt ? { ...ended, mayHaveHappened: true } : { ...ended, hadNoEffect: true };
+    }
+    if (request.undo !== undefined && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true };
+    this.recordsOrigins ||= this.isStopping || canBeCut(ended);
+    return this.recordsOrigins && origin !== undefined ? { ...ended, after: origin } : ended;
   }
 
   async #createChild(
@@ -173,7 +178,7 @@ export class Launcher {
     const attempts = operation.attempts + 1;
     this.#countAttempt(operation, end, retry, key);
     if ('result' in end) return this.writer.add(this.#ended(operation, { startedMs, attempts, ...end.result }));
-    const failure = { ...end.failure, ...(operation.mayHaveHappened && { mayHaveHappened: true as const }) };
+    const { failure } = end;
     const ended = this.#ended(operation, { startedMs, attempts, ...failure });
     const delayMs = untilRetryMs(retry, attempts, end.advice, jitterOf(`${key} ${attempts}`));
     if (delayMs === undefined || (this.isStopping && operation.kind !== 'undo')) return this.writer.add(ended);

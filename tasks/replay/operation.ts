@@ -4,7 +4,7 @@ import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
 import { restoreError, restoreValue } from '../../service/journal/recorded-values.js';
-import type { Earlier, Ended, Origin, Retrying, Started, StepKind } from '../../service/journal/records.js';
+import type { Earlier, Ended, Retrying, Started, StepKind } from '../../service/journal/records.js';
 import { StepFailed } from '../../service/journal/step-failed.js';
 
 /** The code of a step or a compensation. */
@@ -34,16 +34,16 @@ export class Operation {
   ended: Ended | undefined;
   /** In a retry from a failed step, what the earlier runs recorded about this call. */
   earlier: Earlier | undefined;
-  /** Where the function made the call. A compensation has no origin. */
-  origin: Origin | undefined;
-  /** How many failures the function had got when it made this call. */
-  failuresBefore = 0;
+  /** See `Ended.after`. A compensation has no origin. */
+  origin: string | undefined;
   /** The error that the function was given. */
   error: StepFailed | undefined;
   /** The number of failed attempts. */
   attempts = 0;
   /** Whether an attempt may have had its effect although it did not succeed. */
   mayHaveHappened = false;
+  /** Whether the failed attempts so far, also those of earlier runs, have certainly had no effect. */
+  hadNoEffect = true;
   /** Whether an aborted attempt did not return within the grace period. */
   isStillRunning = false;
   /** When the latest failed attempt is retried. */
@@ -94,13 +94,6 @@ export class Operation {
     return this.ended !== undefined && this.ended === this.earlier?.outcome;
   }
 
-  /** Equal for the calls that one line of a loop makes. It is compared only within one execution. */
-  get code(): string {
-    const { request } = this;
-    if (request.kind === 'call') return request.target.name;
-    return 'call' in request ? Function.prototype.toString.call(request.call) : request.kind;
-  }
-
   apply(record: Started | Retrying | Ended): void {
     if (record.type === 'started') {
       this.started = record;
@@ -110,6 +103,7 @@ export class Operation {
     else this.retryAtMs = record.untilMs;
     this.attempts = record.attempts ?? 0;
     this.mayHaveHappened ||= record.mayHaveHappened === true;
+    this.hadNoEffect = record.hadNoEffect === true;
     this.isStillRunning ||= record.isStillRunning === true;
   }
 

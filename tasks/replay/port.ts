@@ -92,8 +92,6 @@ export interface ExecutionOptions {
   /** How long to wait for an aborted step to return. */
   readonly abortGraceMs: number;
   readonly stalledMs?: StallTotal | undefined;
-  /** The run is a retried child, and its parent has passed another input than before. */
-  readonly hasNewInput?: boolean;
   readonly stepDefaults?: AttemptOptions;
   /** Replaces the source of `run.random` and `run.uuid`. */
   readonly randomness?: Randomness | undefined;

@@ -70,7 +70,6 @@ class Execution {
   /** The number of outcomes that had been delivered when the latest step started. */
   outcomesAtStep = -1;
   readonly #counts = new Map<string, number>();
-  #hasSeenFailure = false;
 
   constructor(
     private readonly run: DurableContext,
@@ -109,7 +108,6 @@ class Execution {
       case 'throw':
         return fail('thrown');
       case 'random':
-        this.world.isRetryAmbiguous ||= this.#hasSeenFailure;
         return run.random();
       case 'microtasks':
         for (let left = 7 * program.count; left > 0; left--) await null;
@@ -157,17 +155,11 @@ class Execution {
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
     const id = stepIdOf(name, this.#counts.get(name)!);
     this.trace.push([this.outcomes.length, `called ${id}`]);
-    this.world.isRetryAmbiguous ||= this.#hasSeenFailure && this.#counts.get(name)! > 1;
     const promise = call(id);
     promise.then(
       (value) => this.outcomes.push([id, value]),
       (error: StepFailed) => this.outcomes.push([id, error.message]),
     );
-    promise.then(
-      (value) => value ?? this.world.noteFailure(),
-      () => this.world.noteFailure(),
-    );
-    promise.catch(() => (this.#hasSeenFailure = true));
     return promise;
   }
 }
@@ -180,9 +172,6 @@ class World {
   /** The idempotency keys of each step and its compensation, without repeats in a row. */
   readonly keys = new Map<string, string[]>();
   #count = 0;
-  firstFailure = Infinity;
-  /** After a step failed, an execution used a name again or drew a random value. A retry may then be refused. */
-  isRetryAmbiguous = false;
 
   readonly define: DefineDurable<Program, unknown> = (scheduler) =>
     scheduler.durable('main', (program: Program, run: DurableContext) => {
@@ -199,11 +188,6 @@ class World {
   /** A step that fails in both of its attempts succeeds when a retry of the run calls it. */
   isRepaired(key: string): boolean {
     return this.calls.get(key)!.length > 2;
-  }
-
-  /** The steps after a failure or a timeout may depend on it, and a retry then repeats them. */
-  noteFailure(): void {
-    this.firstFailure = Math.min(this.firstFailure, this.#count);
   }
 
   called(key: string): number {
@@ -297,13 +281,14 @@ async function runWithRetries(input: Program, crash: CrashPoint, retries: number
   try {
     return { world, trial: await runTrial(world.define, { input }, { retries, crashes: [crash] }) };
   } catch (error) {
-    if (retries === 0 || !(error instanceof TaskRejected && world.isRetryAmbiguous)) throw error;
+    if (retries === 0 || !(error instanceof TaskRejected && error.message.includes('came after the failure')))
+      throw error;
     return runWithRetries(input, crash, retries - 1);
   }
 }
 
 test(
-  'retries from a failed step repeat no step before the failure, unless it was compensated',
+  'retries from a failed step repeat no finished step, unless it was compensated',
   { timeout: 3_600_000 },
   async () => {
     const failing: Program = { type: 'step', name: '', ms: 1, failures: 2, hasUndo: false };
@@ -323,7 +308,7 @@ test(
         const undos = world.calls.get(key.replace(' step ', ' undo ')) ?? [];
         calls.slice(1).forEach((next, index) => {
           const call = calls[index]!;
-          if (results.has(call) && call <= world.firstFailure)
+          if (results.has(call))
             expect(
               undos.some((undo) => call < undo && undo < next),
               key,

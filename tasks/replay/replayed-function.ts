@@ -10,7 +10,6 @@ import {
   NEWER_FORMAT,
   stepIdOf,
   type JournalRecord,
-  type Origin,
   type Patch,
 } from '../../service/journal/records.js';
 import type { ContextHost } from './run-context.js';
@@ -51,13 +50,9 @@ export class ReplayedFunction implements ContextHost {
   #owner: FunctionOwner | undefined;
   /** The failures and timeouts that have been delivered, in order. */
   readonly #failures: Operation[] = [];
-  /** Element `n` counts the calls that the function made when it had got `n` failures. */
-  readonly #callCounts: number[] = [0];
   #failuresBeforeLastCall = 0;
-  /** The `Operation.code` of each failure. A later call with the same code is taken for the next item of a loop. */
-  readonly #failedCode = new Set<string>();
-  /** The origin of the calls in this turn. */
-  #origin: Origin = { after: '' };
+  /** The step whose outcome has started this turn. */
+  #origin = '';
   /** How often this turn has called `now`, `random` and `uuid`. */
   readonly #valuesInTurn = new Map<string, number>();
   /** The time of the latest outcome. */
@@ -120,22 +115,8 @@ export class ReplayedFunction implements ContextHost {
   get handledTurns(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
-    const failuresBeforeLastStart = this.#callCounts.findLastIndex((count) => count > 0);
-    // An earlier run has already started work after a kept failure, so any later call counts, started or not.
-    const passed = this.#failures.filter(
-      ({ isKept }, index) => index < (isKept ? this.#failuresBeforeLastCall : failuresBeforeLastStart),
-    );
+    const passed = this.#failures.slice(0, this.#failuresBeforeLastCall);
     return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ turn }) => turn);
-  }
-
-  /** A call that never starts leaves no trace for a retry, so it has not dealt with a new failure. */
-  dropUnstarted(runnable: Iterable<Operation>): void {
-    for (const { attempts, started, mayHaveHappened, failuresBefore } of runnable)
-      if (attempts === 0 && started === undefined && !mayHaveHappened) this.#countCalls(failuresBefore, -1);
-  }
-
-  #countCalls(failuresBefore: number, change: number): void {
-    this.#callCounts[failuresBefore] = (this.#callCounts[failuresBefore] ?? 0) + change;
   }
 
   /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
@@ -164,13 +145,8 @@ export class ReplayedFunction implements ContextHost {
       ? earlier.isLong === true
       : isLongJournal(this.#recordCount, this.#journalLength);
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
-    const isNextItem = this.#failedCode.size > 0 && this.#failedCode.has(operation.code);
-    this.#origin = { ...operation.origin, after: operation.step, ...(isNextItem && { follows: operation.step }) };
-    if (isFailure(ended)) {
-      this.#failures.push(operation);
-      this.#callCounts.push(0);
-      this.#failedCode.add(operation.code);
-    }
+    this.#origin = operation.step;
+    if (isFailure(ended)) this.#failures.push(operation);
     return this.#turn(turn + 1, () => operation.deliver(ended));
   }
 
@@ -180,9 +156,7 @@ export class ReplayedFunction implements ContextHost {
     const operation = new Operation(stepIdOf(name, count), request);
     operation.origin = this.#origin;
     if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
-    operation.failuresBefore = this.#failures.length;
     this.#failuresBeforeLastCall = this.#failures.length;
-    this.#countCalls(operation.failuresBefore, 1);
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());
     if (this.end === undefined) this.listener.requested(operation, isLate);

@@ -21,7 +21,7 @@ import {
   waitReason,
 } from './reasons.js';
 import {
-  isFailure,
+  canBeCut,
   labelOf,
   type Ended,
   type JournalRecord,
@@ -86,8 +86,6 @@ class Execution {
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
-  /** See `Stopped.skipsPatch`. */
-  #skipsPatch = false;
   #isWoundDown = false;
   #isReadingInbox = false;
   #outcome: Outcome | undefined;
@@ -95,7 +93,7 @@ class Execution {
   #lateCall: Operation | undefined;
 
   constructor(private readonly attachment: Attachment) {
-    this.#deliveries = new Deliveries(attachment.port.records, attachment.options.hasNewInput === true);
+    this.#deliveries = new Deliveries(attachment.port.records);
     const keyPrefix = this.#deliveries.retried?.scope ?? attachment.port.idempotencyKey;
     this.#writer = new JournalWriter(attachment, this.#changes.notify, (error) =>
       this.#end({ type: 'interrupted', error }),
@@ -192,7 +190,6 @@ class Execution {
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
     this.#deliveries.requested(operation);
-    if (this.#deliveries.guard?.stopReason !== undefined) return;
     if (operation.ended === undefined) this.#add(operation);
     else this.#compensations.stepEnded(operation, operation.ended);
   }
@@ -205,7 +202,7 @@ class Execution {
 
   /** Whether the function may get another outcome. */
   #isResumable(): boolean {
-    return !this.#isOver() && (this.#function.end ?? this.#stopped ?? this.#deliveries.guard?.stopReason) === undefined;
+    return !this.#isOver() && (this.#function.end ?? this.#stopped) === undefined;
   }
 
   /** Whether the function awaits something that the engine knows nothing about. */
@@ -226,12 +223,10 @@ class Execution {
 
   /** A retry cannot go on if the function awaits other steps than the one that the earlier runs had next. */
   #checkForSkippedStep(): void {
-    const { missing, guard } = this.#deliveries;
+    const { missing } = this.#deliveries;
     if (missing === undefined) return;
     const awaited = new Set([...this.#deliveries.awaited, ...this.#open.values()]);
-    if (awaited.size === 0) return;
-    guard?.skipped(missing);
-    if (this.#isResumable()) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), awaited);
+    if (awaited.size > 0) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), awaited);
   }
 
   async #waitForForeignPromise(): Promise<void> {
@@ -262,18 +257,9 @@ class Execution {
     } else if (record.type === 'stopped') this.#applyStop(record);
     else if (record.type === 'child-cancelled') this.#cancelled.add(record.child);
     else if (record.type === 'undo-resumed') this.#compensations.resume();
-    else if (this.#lacksPatch(record)) this.#skippedPatch(record);
+    else if (this.#lacksPatch(record)) this.#pause(missingPatchReason(record.name));
     else this.#decisions.delete(record);
     return undefined;
-  }
-
-  /** The function has not called a patch that the journal has. That pauses the run, unless a new input explains it. */
-  #skippedPatch({ name }: Patch): void {
-    // If an earlier execution with this input may have run steps, only its code can compensate them.
-    const first = this.#port.records.find((one) => 'step' in one || one.type === 'stopped');
-    const mayHaveRunSteps = first === undefined ? this.#port.isResumed : !('skipsPatch' in first);
-    this.#skipsPatch = !mayHaveRunSteps && this.#deliveries.guard?.stopAtSkippedPatch(name) === true;
-    if (!this.#skipsPatch) this.#pause(missingPatchReason(name));
   }
 
   #lacksPatch(record: JournalRecord): record is Patch {
@@ -306,7 +292,7 @@ class Execution {
     else {
       this.#open.delete(operation.step);
       this.#ending.delete(operation);
-      this.#launcher.recordsOrigins ||= isFailure(record);
+      this.#launcher.recordsOrigins ||= canBeCut(record);
       this.#compensations.stepEnded(operation, record);
       this.#deliveries.ended(operation);
       return this.#deliver();
@@ -373,13 +359,8 @@ class Execution {
     if (cause === 'finished' && latestWork !== undefined && this.#runnable.has(latestWork))
       this.#port.warn(notAwaitedReason(latestWork));
     this.#launcher.isStopping = true;
-    this.#function.dropUnstarted(this.#runnable);
-    const handled =
-      cause === 'finished' ? [] : (this.#deliveries.guard?.handledAtStop ?? this.#function.handledTurns ?? []);
-    const ofRetry = this.#deliveries.retried && {
-      order: [...this.#deliveries.delivered],
-      ...(this.#skipsPatch && { skipsPatch: true as const }),
-    };
+    const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
+    const ofRetry = this.#deliveries.retried && { order: [...this.#deliveries.delivered] };
     this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...ofRetry });
   }
 
@@ -414,9 +395,7 @@ class Execution {
         this.#ending.add(operation);
         this.#launcher.endWait(ready);
       } else if (this.#launcher.gated.has(operation) && this.#launcher.isIdle) gated.push(operation);
-      else if (operation.request.undo === undefined || operation.mayHaveHappened) this.#runnable.add(operation);
-      // Without this record, a crash during the retry would look like a crash during the backoff.
-      else this.#launcher.recordStart(operation);
+      else this.#runnable.add(operation);
     }
     for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
   }

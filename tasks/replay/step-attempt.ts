@@ -2,7 +2,7 @@ import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-t
 import { PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
 import { withSignal } from '../../service/executors/function/lazy-signal.js';
 import { resultOfSnooze } from '../../service/executors/function/snooze.js';
-import { adviceOfError } from '../../service/executors/retry-advice.js';
+import { adviceOfError, deniesEffect } from '../../service/executors/retry-advice.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../service/process/user-code.js';
 import type { RunningStepContext } from './context.js';
 import type { DurablePort, ExecutionOptions } from './port.js';
@@ -19,6 +19,7 @@ type AbortReason = RecordedError & { readonly name: 'TimeoutError' | 'AbortError
 const SNOOZED: AttemptEnd = {
   failure: {
     error: { name: 'TypeError', message: 'a step cannot snooze; throw RetryLater, or call run.sleep() between steps' },
+    mayHaveHappened: true,
   },
   advice: { classes: [PERMANENT_FAILURE] },
 };
@@ -125,7 +126,10 @@ export class StepAttempt implements CodeOwner {
     const reason = this.#abortReason;
     if (reason !== undefined) this.#end({ failure: { error: reason, mayHaveHappened: true }, advice: {} });
     else if (resultOfSnooze(thrown) !== undefined) this.#end(SNOOZED);
-    else this.#end({ failure: { error: recordError(thrown) }, advice: adviceOfError(thrown) });
+    else {
+      const failure = { error: recordError(thrown), ...(!deniesEffect(thrown) && { mayHaveHappened: true as const }) };
+      this.#end({ failure, advice: adviceOfError(thrown) });
+    }
   }
 
   #end(end: AttemptEnd): void {

@@ -27,8 +27,7 @@ interface RunStatus {
  */
 export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status: RunStatus): Stop | undefined {
   const { end, exceededLimit } = durable;
-  const { guard, retried, recordedFailure } = deliveries;
-  if (guard?.stopReason !== undefined) return { cause: 'failed', reason: guard.stopReason };
+  const { retried, recordedFailure } = deliveries;
   if (end === undefined) {
     if (status.cancelReason !== undefined) return { cause: 'cancelled', reason: status.cancelReason };
     return exceededLimit === undefined ? undefined : { cause: 'failed', reason: limitReason(exceededLimit) };

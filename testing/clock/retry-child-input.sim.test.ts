@@ -4,46 +4,33 @@ import { DAY_MS, fail } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { open } from './retry-from-step.fixture.js';
 
-test.each([
-  [() => 1, /^reserve 2$/],
-  [Math.random, /the schema now adds another value for input.id/],
-])('a retried child gets its new input, unless a default would change (%#)', async (id, end) => {
+test('a child that came after a compensated step starts again with its new input', async () => {
   const { scheduler, down, step, undoable, retry } = await open();
-  const schema = z.object({ held: z.string(), id: z.number().default(id) });
-  const ship = scheduler.durable(
-    'ship',
-    ({ held }, run) =>
-      step(run, 'book')
-        .then(() => run.sleep('s', { ms: DAY_MS }))
-        .then(() => held),
-    { schema },
-  );
+  const schema = z.object({ held: z.string(), id: z.number().default(Math.random) });
+  const ship = scheduler.durable('ship', ({ held }, run) => step(run, 'book').then(() => held), { schema });
   const order = scheduler.durable('order', async (_input: null, run) =>
     run.call('ship', ship, { held: await undoable(run, 'reserve') }),
   );
   down.add('book');
-  expect(await (await retry(await order.submit(null))).result().catch(String)).toMatch(end);
+  expect(await (await retry(await order.submit(null))).result()).toBe('reserve 2');
 });
 
 test.each([
-  ['step "label reserve 1"', (held: string) => `label ${held}`],
-  ['patch "p"', () => 'label'],
-])('a patched child stops before %s if its new input takes another path', async (place, nameOf) => {
-  const { scheduler, calls, down, step, undoable, retry } = await open();
-  const ship = scheduler.durable('ship', async (held: string, run) => {
-    await step(run, nameOf(held));
-    if (held === 'reserve 1') run.patched('p');
-    await step(run, 'book');
-  });
-  const order = scheduler.durable('order', async (_input: null, run) =>
-    run.call('ship', ship, await undoable(run, 'reserve')),
-  );
-  down.add('book');
-  const second = await retry(await order.submit(null));
-  await scheduler.advance(60_000);
-  expect(calls).toEqual(['reserve 2', 'undo reserve 2']);
-  await expect(second.result()).rejects.toThrow(`stopped before ${place}: the input has changed`);
-});
+  [() => 1, /^corrected$/],
+  [Math.random, /the schema now adds another value for input.id/],
+])(
+  'a retried child gets the input that a deploy has corrected, unless a default would change (%#)',
+  async (id, end) => {
+    const { scheduler, down, step, retry } = await open();
+    const schema = z.object({ held: z.string(), id: z.number().default(id) });
+    const ship = scheduler.durable('ship', ({ held }, run) => step(run, 'book').then(() => held), { schema });
+    const order = scheduler.durable('order', (_input: null, run) =>
+      run.call('ship', ship, { held: down.size > 0 ? 'wrong' : 'corrected' }),
+    );
+    down.add('book');
+    expect(await (await retry(await order.submit(null))).result().catch(String)).toMatch(end);
+  },
+);
 
 test('a retried child that has passed its patch pauses during a rollback', async () => {
   const { scheduler, calls, down, undoable, retry } = await open();

@@ -12,10 +12,10 @@ test('a retry keeps results, values and keys, and repeats compensated steps unde
   const order = scheduler.durable(
     'order',
     async ({ id }, run) => {
-      const results = [await step(run, 'quote'), await undoable(run, 'reserve'), await step(run, 'charge')];
+      const results = [await step(run, 'quote'), await step(run, 'charge')];
       await run.sleep('pack', { ms: DAY_MS });
       seen.add([id, run.id, run.uuid(), run.patched('p')].join());
-      return [...results, await step(run, 'ship')];
+      return [...results, await undoable(run, 'reserve'), await step(run, 'ship')];
     },
     { schema: z.object({ id: z.number().default(Math.random) }) },
   );
@@ -23,19 +23,18 @@ test('a retry keeps results, values and keys, and repeats compensated steps unde
   const first = await order.submit({});
   const second = await retry(first, 'ship');
   await scheduler.advance(0);
-  expect(calls).toEqual(['reserve 2', 'ship 1', 'undo reserve 2']);
-  expect(await (await retry(second)).result()).toEqual(['quote 1', 'reserve 3', 'charge 1', 'ship 1']);
-  expect([calls, seen.size, elapsedMs(scheduler.now)]).toEqual([['reserve 3', 'ship 1'], 1, DAY_MS]);
+  expect(calls).toEqual(['reserve 2', 'ship 2', 'undo reserve 2']);
+  expect(await (await retry(second)).result()).toEqual(['quote 1', 'charge 1', 'reserve 3', 'ship 3']);
+  expect([calls, seen.size, elapsedMs(scheduler.now)]).toEqual([['reserve 3', 'ship 3'], 1, DAY_MS]);
   expect((await first.retry(FROM_STEP)).id).toBe(second.id);
-  expect(await (await first.retry()).result()).toEqual(['quote 2', 'reserve 4', 'charge 2', 'ship 2']);
 });
 
 test('a failure that the function has dealt with stays, and one that it throws later is repeated', async () => {
-  const { scheduler, calls, down, step, retry } = await open();
+  const { scheduler, calls, down, step, undoable, retry } = await open();
   const order = scheduler.durable('order', async (_input: null, run) => {
     await step(run, 'card').catch(() => step(run, 'invoice'));
     await step(run, 'ship').catch(async (cause: unknown) => {
-      await step(run, 'alert');
+      await undoable(run, 'alert');
       throw new Error('not shipped', { cause });
     });
   });
@@ -44,24 +43,71 @@ test('a failure that the function has dealt with stays, and one that it throws l
   expect(calls).toEqual(['ship 1']);
 });
 
-test('the steps and children that followed the failure run again, with their old keys', async () => {
-  const { scheduler, calls, down, call, step, retry } = await open();
-  const work = scheduler.handle('work', call);
+test('a refund in a catch block refuses the retry, and creates no run', async () => {
+  const { scheduler, calls, down, step, retry } = await open();
   const order = scheduler.durable('order', async (_input: null, run) => {
-    try {
-      await Promise.all([run.sleep('late', { ms: 5 }).then(() => step(run, 'ship')), step(run, 'mail')]);
-      return await run.step('status', () => 'shipped');
-    } catch (error) {
-      await run.step('status', () => 'failed');
-      throw error;
-    } finally {
-      await step(run, 'clean up');
-      await run.call('report', work, 'report');
-    }
+    await step(run, 'charge');
+    await step(run, 'ship').catch((error: unknown) => step(run, 'refund').then(() => Promise.reject(error)));
   });
   down.add('ship');
-  expect(await (await retry(await retry(await order.submit(null), 'ship'))).result()).toBe('shipped');
-  expect(calls).toEqual(['ship 1', 'clean up 1', 'report 1']);
+  await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after the failure');
+  await scheduler.advance('1h');
+  expect(calls).toEqual([]);
+});
+
+test.each([
+  ['threw an ordinary error', () => fail('socket hang up')],
+  ['timed out', () => delay(60_000)],
+])('a step that followed a compensated one and %s refuses the retry', async (_how, pay) => {
+  const { scheduler, undoable, retry } = await open();
+  const payout = scheduler.durable('payout', (_input: null, run) =>
+    undoable(run, 'claim').then(() => run.step('pay', pay, { ...ONCE, timeoutMs: 59_000 })),
+  );
+  await expect(retry(await payout.submit(null))).rejects.toThrow(': "pay" came after');
+});
+
+test('steps that start together are before the cut, whichever ends first', async () => {
+  const { scheduler, calls, down, step, undoable, retry } = await open();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const ends = await Promise.allSettled([undoable(run, 'a'), step(run, 'b'), step(run, 'c')]);
+    throwRejections(ends);
+  });
+  down.add('b');
+  await (await retry(await order.submit(null))).result();
+  expect(calls).toEqual(['a 2', 'b 1']);
+});
+
+function throwRejections(ends: readonly PromiseSettledResult<unknown>[]): void {
+  const errors = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []));
+  if (errors.length > 0) throw new AggregateError(errors);
+}
+
+test('a signal that was taken after a compensated step refuses the retry, even if the wait began earlier', async () => {
+  const { scheduler, down, step, undoable, retry } = await open();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await Promise.all([run.waitFor('paid'), undoable(run, 'invoice')]);
+    await step(run, 'ship');
+  });
+  down.add('ship');
+  const first = await order.submit(null);
+  await scheduler.advance('1h');
+  await first.signal('paid', true);
+  await expect(retry(first)).rejects.toThrow(': "paid" came after');
+});
+
+test('a child that gets the id of an earlier step or child gets a new key for its compensation too', async () => {
+  const { scheduler, calls, down, call, step, undoable, retry } = await open();
+  const work = scheduler.handle('work', call);
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const isStep = (await undoable(run, 'choose')) === 'choose 2';
+    const undo = (_result: unknown, context: StepContext) => call('undo book', context);
+    await (isStep ? undoable(run, 'book') : run.call('book', work, 'book', { undo }));
+    await step(run, 'ship');
+  });
+  down.add('ship');
+  await retry(await retry(await order.submit(null), 'ship'), 'ship');
+  await scheduler.advance('1h');
+  expect(calls).toEqual(['choose 3', 'book 3', 'ship 3', 'undo book 3', 'undo choose 3']);
 });
 
 test('a deadline that has won a race starts afresh', async () => {
@@ -72,21 +118,6 @@ test('a deadline that has won a race starts afresh', async () => {
   );
   down.add('slow');
   expect(await (await retry(await order.submit(null))).result()).toBeNull();
-});
-
-test('concurrent chains keep their own steps, although the repeated steps end in another order', async () => {
-  const { scheduler, down, step, retry } = await open();
-  const order = scheduler.durable('order', async (_input: null, run) => {
-    const charged = await Promise.all(
-      [1, 2, 3].map(async (item) => {
-        await run.step('reserve', () => delay(down.size > 0 ? item : 9 - item), { undo: () => undefined });
-        return run.step('charge', () => item);
-      }),
-    );
-    return step(run, 'ship').then(() => charged);
-  });
-  down.add('ship');
-  expect(await (await retry(await order.submit(null))).result()).toEqual([1, 2, 3]);
 });
 
 test.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 2 * DAY_MS }])(
@@ -121,14 +152,30 @@ test('a failed child keeps its key, and a durable child continues from its own f
   ]);
   const outer = scheduler.durable('outer', async (_input: null, run) => {
     await run.call('mail', work, 'mail');
-    await run.call('book', work, 'book', { undo: () => undefined });
-    return run.call('inner', inner, null);
+    const book = run.call('book', work, 'book', { undo: () => undefined });
+    return (await Promise.all([book, run.call('inner', inner, null)]))[1];
   });
   down.add('ship');
-  // The second run fails before it reaches the child.
-  const last = await retry(await retry(await retry(await outer.submit(null), 'book'), 'ship'));
-  expect(await last.result()).toEqual(['charge 1', 'reserve 3', 'ship 1']);
-  expect(calls).toEqual(['book 3', 'reserve 3', 'ship 1']);
+  const last = await retry(await retry(await outer.submit(null), 'ship'));
+  expect(await last.result()).toEqual(['charge 1', 'reserve 3', 'ship 3']);
+  expect(calls.sort()).toEqual(['book 3', 'reserve 3', 'ship 3']);
+});
+
+test.each([
+  ['is retried if it has undone its steps', true],
+  ['refuses the retry if a step remains', false],
+])('a failed child that followed a compensated step %s', async (_what, hasUndo) => {
+  const { scheduler, calls, down, step, undoable, retry } = await open();
+  const inner = scheduler.durable('inner', (_input: null, run) =>
+    (hasUndo ? undoable : step)(run, 'charge').then(() => step(run, 'ship')),
+  );
+  const outer = scheduler.durable('outer', (_input: null, run) =>
+    undoable(run, 'reserve').then(() => run.call('inner', inner, null)),
+  );
+  down.add('ship');
+  const end = await retry(await outer.submit(null)).then((next) => next.result(), String);
+  expect(end).toContain(hasUndo ? 'ship 2' : ': "inner" came after');
+  expect(calls).toEqual(hasUndo ? ['reserve 2', 'charge 2', 'ship 2'] : []);
 });
 
 test('a retry that continues as new gets new keys', async () => {
@@ -168,110 +215,22 @@ test('a failed compensation must be finished first, and other runs are refused w
   await expect(compensated.retry({ ...FROM_STEP, input: 1 })).rejects.toThrow('cannot change');
   const last = await retry(compensated);
   await last.result();
-  expect(calls).toEqual(['reserve 2', 'ship 1']);
+  expect(calls).toEqual(['reserve 2', 'ship 2']);
   await expect(last.retry(FROM_STEP)).rejects.toThrow('it is SUCCEEDED');
   await expect(retry(await scheduler.handle('plain', () => fail('no'), ONCE).submit(null))).rejects.toThrow(
     'has steps',
   );
 });
 
-async function collectingErrors(items: string, work: (item: string) => Promise<unknown>): Promise<void> {
-  const errors: unknown[] = [];
-  for (const item of items) await work(item).catch((error: unknown) => errors.push(error));
-  if (errors.length > 0) throw new AggregateError(errors, 'some have failed');
-}
-
-test.each<[string, string, (run: DurableContext, pay: (context: StepContext) => unknown) => unknown]>([
-  ['called run.uuid()', 'ab', (run) => run.uuid()],
-  ['took the signal "review"', 'ab', (run) => run.waitFor('review')],
-  ['used the name "pay" again', 'abc', (run, pay) => run.step('pay', pay)],
-  ['the retry stopped before step "pay"', 'ab', (run, pay) => run.step('pay', pay)],
-])('a loop that collects errors gives nothing to another item: %s', async (reason, items, rest) => {
-  const { scheduler, calls, down, call, step, retry } = await open();
-  const payout = scheduler.durable('payout', (_input: null, run) =>
-    collectingErrors(items, (item) => step(run, item).then(() => rest(run, (context) => call('pay', context)))),
-  );
-  down.add('a');
-  const first = await payout.submitWithSignal(null, { name: 'review', payload: 1 }, { key: 'k' });
-  await expect(retry(first).then((next) => next.result())).rejects.toThrow(reason);
-  expect(calls).toEqual(reason.includes('stopped') ? ['a 1'] : []);
-});
-
-test.each([
-  ['the recorded outcome may belong to other work', () => 'pay'],
-  ['the function no longer makes that call', (item: string) => `pay-${item}`],
-])('a retry stops if a compensated step returns other items: %s', async (reason, nameOf) => {
-  const { scheduler, calls, down, call, step, retry } = await open();
+test('a loop that collects errors is refused with the names of its later calls', async () => {
+  const { scheduler, down, step, retry } = await open();
   const payout = scheduler.durable('payout', async (_input: null, run) => {
-    for (const item of await run.step('claim', () => (down.size > 0 ? 'ab' : 'cab'), { undo: () => undefined }))
-      await run.step(nameOf(item), (context) => call(item, context));
-    await step(run, 'report');
+    const ends: PromiseSettledResult<unknown>[] = [];
+    for (const item of 'abc') ends.push(...(await Promise.allSettled([step(run, item).then(() => step(run, 'pay'))])));
+    throwRejections(ends);
   });
-  down.add('report');
-  await expect((await retry(await payout.submit(null))).result()).rejects.toThrow(reason);
-  expect(calls).toEqual([]);
-});
-
-test.each([
-  ['has ended', 0],
-  ['is still running', 500],
-])('a retry stops at a call that is no longer made when a concurrent step %s', async (_state, shipMs) => {
-  const { scheduler, calls, down, call, step, retry } = await open();
-  const order = scheduler.durable('order', (_input: null, run) => {
-    const reserve = () => delay(100).then(() => ({ isShort: down.size > 0 }));
-    return Promise.all([
-      run
-        .step('reserve', reserve, { undo: (_result, context) => call('undo reserve', context) })
-        .then(({ isShort }) => isShort && step(run, 'restock')),
-      run.step('ship', (context) => delay(down.size > 0 ? 500 : shipMs).then(() => call('ship', context))),
-    ]);
-  });
-  down.add('ship');
-  const second = await retry(await order.submit(null));
-  await scheduler.advance(60_000);
-  expect(calls).toContain('undo reserve 2');
-  await expect(second.result()).rejects.toThrow('stopped before step "restock": step "reserve" has a new result');
-});
-
-test('a retry stops before the alert of another item, and the next retry continues', async () => {
-  const { scheduler, calls, down, step, retry } = await open();
-  const payout = scheduler.durable('payout', async (_input: null, run) => {
-    for (const item of 'ab')
-      await step(run, item).catch((error: unknown) => step(run, 'alert').then(() => Promise.reject(error)));
-  });
-  down.add('a');
-  const second = await retry(await payout.submit(null), 'b');
-  await expect(second.result()).rejects.toThrow('stopped before step "alert": step "b" has failed (b is down)');
-  expect(calls).toEqual(['a 1', 'b 1']);
-  await (await retry(second)).result();
-  expect(calls).toEqual(['b 1']);
-});
-
-test('a loop that calls one task from two places gives no key to another item', async () => {
-  const { scheduler, calls, down, call, step, retry } = await open();
-  const check = scheduler.handle('check', call);
-  const payout = scheduler.durable('payout', (_input: null, run) =>
-    collectingErrors('ab', async (item) => {
-      if (item === 'a') await run.call(item, check, item, { priority: 9 });
-      else await run.call(item, check, item);
-      await step(run, 'pay');
-    }),
-  );
-  down.add('a');
-  await expect((await retry(await payout.submit(null))).result()).rejects.toThrow('stopped before step "pay"');
-  expect(calls).toEqual(['a 1']);
-});
-
-test("a catch block that repeats the work for another item keeps that item's key", async () => {
-  const { scheduler, calls, down, call, step, retry } = await open();
-  const quote = scheduler.handle('quote', call);
-  const order = scheduler.durable('order', async (_input: null, run) => {
-    const buy = (item: string) => run.call(item, quote, item).then(() => step(run, 'pay'));
-    await buy('a').catch((error: unknown) => buy('b').then(() => Promise.reject(error)));
-  });
-  down.add('a');
-  await expect((await retry(await order.submit(null))).result()).rejects.toThrow('stopped before step "pay"');
-  expect(calls).toEqual(['a 1']);
+  down.add('b');
+  await expect(retry(await payout.submit(null))).rejects.toThrow(': "c", "pay#2" came after');
 });
 
 test('a loop of compensated steps continues with their new ids', async () => {
@@ -282,21 +241,22 @@ test('a loop of compensated steps continues with their new ids', async () => {
   });
   down.add('b');
   await (await retry(await trip.submit(null))).result();
-  expect(calls).toEqual(['a 2', 'b 1']);
+  expect(calls).toEqual(['a 2', 'b 2']);
 });
 
 test('a retry that fails early loses no value, result or caught failure', async () => {
-  const { scheduler, calls, down, step, undoable, retry } = await open();
+  const { scheduler, calls, down, step, retry } = await open();
   const ids = new Set<string>();
   const order = scheduler.durable('order', async (_input: null, run) => {
-    await undoable(run, 'reserve');
+    if (down.has('bug')) fail('a bad deploy');
+    await step(run, 'quote');
     ids.add(run.uuid());
     await step(run, 'card').catch(() => step(run, 'invoice'));
     await step(run, 'ship');
   });
   down.add('card').add('ship');
-  await (await retry(await retry(await order.submit(null), 'reserve'))).result();
-  expect([calls, ids.size]).toEqual([['reserve 2', 'ship 1'], 1]);
+  await (await retry(await retry(await order.submit(null), 'bug'))).result();
+  expect([calls, ids.size]).toEqual([['ship 1'], 1]);
 });
 
 test('a caught failure stays caught if a retry fails before the next step can start again', async () => {
@@ -323,7 +283,7 @@ test('a step with an undo that never started does not prevent a retry', async ()
   });
   down.add('pay');
   await (await retry(await order.submit(null))).result();
-  expect(calls).toEqual(['book 2', 'pay 1', 'book 3']);
+  expect(calls).toEqual(['book 2', 'pay 2', 'book 3']);
 });
 
 test('a child keeps its steps through a retry in which it never started', async () => {
@@ -345,21 +305,18 @@ test('a child keeps its steps through a retry in which it never started', async 
   expect(calls.sort()).toEqual(['mail 1', 'ship 1']);
 });
 
-test('a retry says that a failure is only the recorded one, and repeats it once the function throws it', async () => {
+test('a retry says that a failure is only the recorded one', async () => {
   const { scheduler, calls, down, step, retry } = await open();
-  let hasCause = false;
   const article = scheduler.durable('article', (_input: null, run) =>
-    step(run, 'publish').catch(async (cause: unknown) => {
+    step(run, 'publish').catch(async () => {
       await step(run, 'tell');
-      throw new Error('not published', hasCause ? { cause } : {});
+      throw new Error('not published');
     }),
   );
   down.add('publish');
   const second = await retry(await article.submit(null));
   await expect(second.result()).rejects.toThrow('not published (step "publish" did not run again');
-  hasCause = true;
-  await (await retry(await retry(second))).result();
-  expect(calls).toEqual(['publish 1']);
+  expect(calls).toEqual([]);
 });
 
 test('an open retry holds the key of the first run, and is cancelled through its id', async () => {
