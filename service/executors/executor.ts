@@ -1,5 +1,6 @@
 import { setImmediate } from '../../runtime/node/real-time.js';
 import { PERMANENT_FAILURE, type AttemptResult, type WorkInput } from '../../scheduler/model/index.js';
+import { withoutSecrets } from '../process/error-secrets.js';
 import type { Beat } from './progress.js';
 import type { AttemptOutput } from './run-logger.js';
 
@@ -56,14 +57,14 @@ const CUT = '[earlier output truncated]\n';
 
 /**
  * Formats the detail of a failed attempt: the reason on the first line, then the tail of the output. The output is
- * omitted if the reason already ends with it.
+ * omitted if the reason already ends with it. The detail is logged and stored, so credentials are removed.
  */
 export function formatFailure(reason: string, output: string): string {
-  const line = reason
+  const line = withoutSecrets(reason)
     .trim()
     .replace(/\s*\n\s*/g, ' ')
     .slice(0, REASON_LENGTH);
-  const written = output.trimEnd();
+  const written = withoutSecrets(output).trimEnd();
   if (line.endsWith(written)) return line.toWellFormed();
   const end = written.length <= OUTPUT_LENGTH ? written : `${CUT}${written.slice(-OUTPUT_LENGTH)}`;
   return `${line}\n${end}`.toWellFormed();

@@ -1,6 +1,7 @@
 import { isInstance } from '../../runtime/schema/lost-contents.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { RecordedValue } from './records.js';
+import { withoutUrlSecrets } from '../process/error-secrets.js';
 import { isError } from '../process/user-code.js';
 import { encodeValue } from '../values/encode.js';
 import { kindOf } from '../values/kinds.js';
@@ -25,19 +26,9 @@ const RESPONSE_FIELDS = ['status', 'statusCode', 'statusText', 'statusMessage', 
 const BODY_NAME = /^_?(data|body)$/;
 /** A field with such a name may hold a relative URL. */
 const URL_NAME = /(ur[li]|href|path|location|endpoint)$/i;
-/** What follows the scheme of a URL. The `file:` URLs of a stack trace end in a line number, which must stay. */
-const AFTER_SCHEME = /(?<!file):\/\/[^\s"<>]+/g;
 
 type Fields = Record<string, unknown>;
 type Search = { visitsLeft: number; readonly ancestors: object[]; isInBody?: boolean };
-
-/** Removes the user and password of each URL in a string, and by default its query and fragment. */
-export function withoutUrlSecrets(text: string, keepsQuery = false): string {
-  return text.replace(AFTER_SCHEME, (url) => {
-    const anonymous = url.replace(/^:\/\/[^/?]*@/, '://');
-    return keepsQuery ? anonymous : anonymous.split(/[?#]/, 1)[0]!;
-  });
-}
 
 /** A link in a response's body keeps its query, because the function may have to follow it. */
 function withSafeUrls(value: unknown, { isInBody = false }: Search, name = ''): unknown {

@@ -4,7 +4,8 @@ import { isError, thrownText } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
 import { encodeValue } from '../values/encode.js';
 import type { RecordedError, RecordedValue, Ended } from './records.js';
-import { fieldsOf, withoutUrlSecrets } from './error-fields.js';
+import { fieldsOf } from './error-fields.js';
+import { withoutSecrets } from '../process/error-secrets.js';
 import { StepFailed } from './step-failed.js';
 
 /** Lengths in characters of JSON. */
@@ -22,10 +23,10 @@ export function restoreValue({ value, types }: RecordedValue): unknown {
 
 /** Encodes any thrown value. */
 export function recordError(thrown: unknown): RecordedError {
-  const message = clipped(withoutUrlSecrets(thrownText(thrown)), MESSAGE_LENGTH);
+  const message = clipped(thrownText(thrown), MESSAGE_LENGTH);
   try {
     if (!isError(thrown)) return { name: 'Error', message, ...fieldsOf(thrown) };
-    const stack = typeof thrown.stack === 'string' && { stack: clipped(withoutUrlSecrets(thrown.stack), STACK_LENGTH) };
+    const stack = typeof thrown.stack === 'string' && { stack: clipped(withoutSecrets(thrown.stack), STACK_LENGTH) };
     // A subclass that does not set `name` inherits `Error`, which would leave no way to recognise it.
     const name = thrown.name === 'Error' ? thrown.constructor.name || 'Error' : String(thrown.name);
     return { name: clipped(name, MESSAGE_LENGTH), message, ...stack, ...fieldsOf(thrown) };

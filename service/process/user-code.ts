@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { inspect, types } from 'node:util';
+import { withoutSecretFields, withoutSecrets } from './error-secrets.js';
 
 /** The owner of running user code: an attempt, or the loading of a module. Uncaught errors are attributed to it. */
 export interface CodeOwner {
@@ -35,7 +36,7 @@ export function isError(thrown: unknown): thrown is Error {
   return types.isNativeError(thrown) || thrown instanceof Error;
 }
 
-/** The message of a thrown value, followed by the messages of its causes. Never throws, whatever the value is. */
+/** The message of a thrown value and those of its causes, without credentials. Never throws, whatever the value is. */
 export function thrownText(thrown: unknown): string {
   return causesOf(thrown)
     .map(ownText)
@@ -73,8 +74,9 @@ function causesOf(thrown: unknown): readonly unknown[] {
 
 function ownText(thrown: unknown): string {
   try {
-    if (!isError(thrown)) return typeof thrown === 'string' ? thrown : inspect(thrown);
-    return String(thrown.message) || String(thrown.name);
+    if (!isError(thrown))
+      return withoutSecrets(typeof thrown === 'string' ? thrown : withoutSecretFields(inspect(thrown)));
+    return withoutSecrets(String(thrown.message) || String(thrown.name));
   } catch {
     return 'a value that cannot be displayed';
   }
@@ -82,7 +84,7 @@ function ownText(thrown: unknown): string {
 
 function ownStack(thrown: unknown): string {
   try {
-    if (isError(thrown) && typeof thrown.stack === 'string') return thrown.stack;
+    if (isError(thrown) && typeof thrown.stack === 'string') return withoutSecrets(thrown.stack);
   } catch {
     // An error whose stack cannot be read may still have a message.
   }

@@ -15,6 +15,7 @@ import { refusalOfOldWorker } from '../../control/old-releases.js';
 import { decodeOpaqueLine, responseEncoderOf, WORKER_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
+import { withoutSecrets } from '../../process/error-secrets.js';
 import { audit } from '../access/audit.js';
 import { RECHECK_MS } from '../access/revocations.js';
 import type { Tokens } from '../access/tokens.js';
@@ -101,6 +102,7 @@ export class WorkerPart implements NodePart {
     const { name: owner, namespace } = caller;
     if (request.type === 'call')
       request = { ...request, calls: request.calls.map((call) => withAllowedNotifications(call, caller, this.log)) };
+    if (request.type === 'report') request = { ...request, results: request.results.map(withSafeReason) };
     const questionId = this.#send({ type: 'worker-request', owner, ...(namespace && { namespace }), request });
     return new Promise((resolve) => {
       const timeoutMs = responseTimeoutMs(request);
@@ -146,6 +148,11 @@ function parseWorkerRequest(body: string): WorkerRequest | string {
     return (error as Error).message;
   }
   return workerRequests.check(value) ?? (value as WorkerRequest);
+}
+
+/** A worker in another language sends its errors as they are. */
+function withSafeReason<Result extends { readonly error?: string }>(result: Result): Result {
+  return result.error === undefined ? result : { ...result, error: withoutSecrets(result.error) };
 }
 
 function responseIn(message: Message): WorkerResponse {
