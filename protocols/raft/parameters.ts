@@ -138,6 +138,14 @@ export function sleepsWhenIdle(parameters: RaftParameters): boolean {
   return parameters['sleepsWhenIdle'] === true;
 }
 
+/**
+ * The optional parameter `witnesses`: the other nodes that a group's only initial member knows of. On an empty disk,
+ * that member leads only after each witness has confirmed that it has no data of an earlier group. Default: none.
+ */
+export function witnessesOf(parameters: RaftParameters): readonly NodeId[] {
+  return (parameters['witnesses'] ?? []) as readonly NodeId[];
+}
+
 export const MEMBERS_MAX = 15;
 
 /** Fills in the defaults. Throws a RangeError that names an invalid parameter and its allowed values. */

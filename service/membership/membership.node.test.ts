@@ -98,6 +98,24 @@ it('a founder without the backup of the others does not start an empty cluster, 
   expect(shown).toMatchObject({ execution: { executionId: 'quick=before' } });
 }, 200_000);
 
+it('an only founder with an empty disk waits for its peers, and does not found a second cluster', async () => {
+  await nodes.configure('shop', ['n1', 'n2'], { members: ['n1'] });
+  const status = async (): Promise<string> => (await runHere(nodes.folder, 'status', '--config', 'n1.json')).stderr;
+  nodes.start('n1');
+  await expect.poll(status, WAIT).toContain('waits until all its peers');
+  nodes.start('n2');
+  await nodes.ask('n1', { verb: 'submit', submissionId: 'before', task: quick });
+  await expect
+    .poll(async () => (await runHere(nodes.folder, 'member', 'add', 'n2', '--config', 'n1.json')).code, WAIT)
+    .toBe(0);
+  await Promise.all([nodes.end('n1'), nodes.end('n2')]);
+  rmSync(join(nodes.folder, 'n1'), { recursive: true });
+  nodes.start('n1');
+  await expect.poll(status, WAIT).toContain('waits until all its peers');
+  nodes.start('n2');
+  await expect.poll(status, WAIT).toContain('n1 has lost its disk');
+}, 200_000);
+
 it('a node does not start if its configured founders have changed', async () => {
   await nodes.configure('shop', ['n1']);
   nodes.start('n1');

@@ -47,7 +47,12 @@ export function coordinationOf(config: NodeConfig): Parameters<Coordinator['memb
   const maxStateBytes = Math.floor(getHeapStatistics().heap_size_limit / HEAP_PER_STATE);
   if (config.coordinator === 'raft') {
     const sleep = sleepsWhenIdle(config) && { sleepsWhenIdle: true };
-    return [config.node, cluster, { maxStateBytes, ...RAFT_LIMITS, ...sleep, ...(options as object | null) }];
+    const witnesses = cluster.members.length === 1 && { witnesses: Object.keys(config.peers) };
+    return [
+      config.node,
+      cluster,
+      { maxStateBytes, ...RAFT_LIMITS, ...sleep, ...witnesses, ...(options as object | null) },
+    ];
   }
   if (config.coordinator === 'lease') {
     const given = options as { readonly store?: PlainObject | null } | null;

@@ -12,13 +12,18 @@ const machine = { init: () => ({ n: 0 }), apply: () => ({ result: null }), query
 class BlankMember {
   readonly driven: HandDrivenNode;
 
-  constructor(members: readonly string[], cells?: Readonly<Record<string, Plain>>) {
+  constructor(members: readonly string[], cells?: Readonly<Record<string, Plain>>, witnesses: readonly string[] = []) {
     const found: Durable = {
       cells: new Map(Object.entries(cells ?? {})),
       log: { firstIndex: 1, entries: [] },
       snapshot: undefined,
     };
-    const spec = raftMember(machine, { members, electionTimeoutMs: { min: 100, max: 200 }, heartbeatMs: 20 });
+    const spec = raftMember(machine, {
+      members,
+      witnesses,
+      electionTimeoutMs: { min: 100, max: 200 },
+      heartbeatMs: 20,
+    });
     this.driven = new HandDrivenNode(
       [spec],
       cells === undefined ? {} : { found: new Map([['raft', found]]), incarnations: 1 },
@@ -264,5 +269,34 @@ describe('an empty founder that meets a bootstrapped one', () => {
     member.from('n2', restored);
     expect(member.sentTo('n2', 'introduced')).toEqual([{ type: 'introduced', disk: '' }]);
     expect(member.state.identity).toMatchObject({ isKnown: true, isDisowned: false });
+  });
+});
+
+describe('the only founder, on an empty disk', () => {
+  /** Returns the reply of a node that was configured to join the founder `n9`. */
+  const replyOf = (witness: BlankMember, founder: BlankMember): RaftMessage => {
+    witness.from('n9', { type: 'introduce', disk: founder.state.identity.disk });
+    return witness.sentTo('n9', 'introduced').at(-1)!;
+  };
+
+  it('needs every witness to confirm that the group is new', () => {
+    const founder = new BlankMember(['n1'], undefined, ['n2', 'n3', 'n4']);
+    const reply = replyOf(new BlankMember(['n9']), founder);
+    for (const witness of ['n2', 'n3']) founder.from(witness, reply);
+    recognise(founder, 'n4');
+    expect(founder.state.identity).toMatchObject({ isKnown: false, isDisowned: false });
+    founder.from('n4', reply);
+    expect(founder.state.identity.isKnown).toBe(true);
+  });
+
+  it('is excluded by a witness that has followed a leader', () => {
+    const [founder, witness] = [new BlankMember(['n1'], undefined, ['n2']), new BlankMember(['n9'])];
+    witness.from('n9', append);
+    founder.from('n2', replyOf(witness, founder));
+    expect(founder.state.identity).toMatchObject({ isKnown: false, isDisowned: true });
+  });
+
+  it('stops waiting when it restarts without witnesses', () => {
+    expect(new BlankMember(['n1'], { disk: { disk: '17-4', isKnown: false } }).state.identity.isKnown).toBe(true);
   });
 });

@@ -4,6 +4,7 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { recordPendingWrite } from '../log/durability.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
+import { witnessesOf } from '../parameters.js';
 import { originOf, type Identity } from './identity-state.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
 
@@ -18,6 +19,13 @@ const ACQUAINTANCES_MAX = 1000;
 const DISK_NAME_LENGTH_MAX = 64;
 /** The upper bound of the random part of a disk id. */
 const DRAWN_MAX = 0x7fff_ffff;
+/**
+ * A witness puts this before the id in its reply if it has never followed a leader. A node that repeats the plain id
+ * has not checked that, so its reply confirms nothing.
+ */
+const NO_HISTORY = 'new:';
+/** A witness that has followed a leader replies with this id. */
+const EARLIER_DISK = 'earlier';
 
 /**
  * Loads the disk ids from storage. `hasRaftState` is true if the disk has Raft state. A disk that has Raft state but no
@@ -40,13 +48,16 @@ export function recoverIdentity(identity: Identity, cells: ReadonlyMap<string, P
 export function introduce(turn: RaftTurn): void {
   const { context, state } = turn;
   const { identity } = state;
-  if (identity.disk === '') {
+  const isNew = identity.disk === '';
+  // The witnesses may have been removed from the parameters since the last start.
+  const needsNobody = !identity.isKnown && introducesTo(state).length === 0 && (isNew || state.term === 0);
+  if (isNew) {
     const drawn = context.random('disk').between(0, DRAWN_MAX);
     // Include the time, because random numbers can repeat in simulation.
     identity.disk = `${Math.floor(context.wallMs())}-${drawn}`;
-    if (!identity.isKnown && introducesTo(state).length === 0) identity.isKnown = true;
-    saveIdentity(turn);
   }
+  if (needsNobody) identity.isKnown = true;
+  if (isNew || needsNobody) saveIdentity(turn);
   // Report the recorded disk ids again, in case the member crashed after writing one but before emitting its
   // observation.
   for (const [member, disk] of identity.acquaintances) observeRaft(context, { type: 'raft-disk-noted', member, disk });
@@ -55,12 +66,18 @@ export function introduce(turn: RaftTurn): void {
 
 /**
  * The peers that must record this disk's id. For an initial member, they are the other initial members. For a member
- * that was added later, they are the other voters.
+ * that was added later, they are the other voters. The only initial member asks its witnesses instead.
  */
-function introducesTo({ parameters, configuration, self }: RaftState): readonly NodeId[] {
+function introducesTo(state: RaftState): readonly NodeId[] {
+  const { parameters, configuration, self } = state;
+  if (isSoleFounder(state, self)) return witnessesOf(parameters);
   const { members } = parameters;
   const voters = members.includes(self) ? members : [...new Set([...configuration.voters, ...configuration.outgoing])];
   return voters.filter((node) => node !== self);
+}
+
+function isSoleFounder({ parameters: { members } }: RaftState, node: NodeId): boolean {
+  return members.length === 1 && members[0] === node;
 }
 
 /** Announces the disk id to the peers that have not responded, and retries every heartbeat interval. */
@@ -89,6 +106,11 @@ export function onIntroduce(turn: RaftTurn, { disk }: RaftMessageOf<'introduce'>
   const { context, state } = turn;
   const node = sendingMember(context, state);
   if (node === '' || disk.length > DISK_NAME_LENGTH_MAX) return;
+  if (isSoleFounder(state, node)) {
+    // The only founder starts the first term, so any term proves that it has had another disk.
+    const known = state.term === 0 ? `${NO_HISTORY}${disk}` : EARLIER_DISK;
+    return context.send(memberAddress(state, node), { type: 'introduced', disk: known });
+  }
   const { acquaintances } = state.identity;
   if (startedEmptyUnlike(state, node, disk)) return meetOrigin(turn, node);
   if (!acquaintances.has(node)) {
@@ -152,12 +174,16 @@ export function onIntroduced(turn: RaftTurn, { disk }: RaftMessageOf<'introduced
   const { identity } = state;
   const node = sendingMember(context, state);
   if (node === '' || identity.isKnown || identity.isDisowned) return;
-  if (disk !== identity.disk) return disown(turn, disk, node);
+  const confirmation = isSoleFounder(state, state.self) ? `${NO_HISTORY}${identity.disk}` : identity.disk;
+  if (disk !== confirmation) return disk === identity.disk ? undefined : disown(turn, disk, node);
   identity.knownBy.add(node);
   noteMajority(turn);
 }
 
-/** Lets this member vote if a majority of its peers has recorded its disk id. */
+/**
+ * Lets this member vote if a majority of its peers has recorded its disk id. The only founder needs all its witnesses,
+ * because it cannot know which of them were members.
+ */
 function noteMajority(turn: RaftTurn): void {
   const { context, state } = turn;
   const { identity } = state;
@@ -165,6 +191,7 @@ function noteMajority(turn: RaftTurn): void {
   const others = introducesTo(state);
   const known = others.filter((other) => identity.knownBy.has(other)).length;
   if (2 * known <= others.length) return;
+  if (isSoleFounder(state, state.self) && known < others.length) return;
   identity.isKnown = true;
   context.cancelTimer(INTRODUCTIONS_TIMER);
   saveIdentity(turn);
