@@ -49,10 +49,18 @@ describe('the configuration of a node', () => {
       listen: { host: '127.0.0.1', port: 7101 },
       peers: { n3: { host: '::1', port: 7103 } },
       dataDirectory: join(directory, 'data/n1'),
-      executors: { shell: { enabled: true, directory: join(directory, 'data/n1'), killGraceMs: 1000 } },
+      executors: { shell: { enabled: true, directory: join(directory, 'data/n1/work'), killGraceMs: 1000 } },
       allowPlaintext: false,
     });
     expect(membersOf(config)).toEqual(['n1', 'n2', 'n3']);
+  });
+
+  it.each(['data/n1', './data/n1/', 'data/n1/log', 'data/n1/archive/a'])('refuses to start commands in %s', (path) => {
+    expect(errorsOf(`${VALID}    directory: ${path}`)).toMatch(/executors.shell.directory: .* holds the node's data/);
+  });
+
+  it.each(['http://a:99999', 'http://[::1', 'https://*.example.org'])('refuses to allow %s', (entry) => {
+    expect(errorsOf(`${VALID}  http: { allow: ['${entry}'] }`)).toMatch(/allow\[0\]: .* is not an origin/);
   });
 
   it.each([

@@ -1,5 +1,5 @@
 import { statSync, type Stats } from 'node:fs';
-import { dirname, isAbsolute, resolve } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { z } from 'zod';
 import { findNotPlain } from '../../runtime/schema/data.js';
 import { isNodeId } from '../../runtime/actor/address.js';
@@ -10,6 +10,7 @@ import { keyFile, mayHoldSecret, quoted } from '../parsing/secrets.js';
 import { interpretFile, positionOf, valueOf, type Path } from '../parsing/source-text.js';
 import { FileFaultsError } from '../parsing/yaml-text.js';
 import { archiveSchema } from './archive-config.js';
+import { findDataIn } from './data-folders.js';
 import { healingSchema } from './healing-config.js';
 import { recordingSchema } from './recording-config.js';
 import { scalingSchema } from './scaling-config.js';
@@ -91,13 +92,15 @@ const etcdSchema = z.strictObject({
 function originIn(text: string): string {
   const address = /^\w+:\/\//.test(text) ? text : `http://${text}`;
   const { protocol = '', origin = '' } = URL.canParse(address) ? new URL(address) : {};
-  return /^https?:$/.test(protocol) ? origin : 'https://api.example.org';
+  return /^https?:$/.test(protocol) && !origin.includes('*') ? origin : 'https://api.example.org';
 }
 
 /** An origin that HTTP tasks may call, such as `https://api.example.org`, or `*` for any. */
-const origin = z.string().refine((text) => text === '*' || /^https?:\/\/[^\s/?#@]+$/.test(text), {
-  error: ({ input }) => `${quoted(input)} is not an origin; write it as ${originIn(String(input))}, or "*" for all`,
-});
+const origin = z
+  .string()
+  .refine((text) => text === '*' || (/^https?:\/\/[^\s/?#@*]+$/.test(text) && URL.canParse(text)), {
+    error: ({ input }) => `${quoted(input)} is not an origin; write it as ${originIn(String(input))}, or "*" for all`,
+  });
 
 const httpSchema = z.strictObject({
   /** The origins that tasks may call. Default: none, so submitters cannot reach arbitrary hosts via the node. */
@@ -230,7 +233,7 @@ function validateConfig(values: unknown, base: string, errorAt: ErrorAt): NodeCo
     throw new FileFaultsError(parsed.error.issues.flatMap((issue) => errorsOf(errorAt, issue)));
   }
   const config = withAbsolutePaths(parsed.data, base);
-  const checks = [findContradictions, findExposure, findNoDirectory, validateWorkerConfig];
+  const checks = [findContradictions, findExposure, findNoDirectory, findCommandsInData, validateWorkerConfig];
   const found = checks.flatMap((check) => check(config));
   if (found.length > 0) throw new FileFaultsError(found.map(({ path, message }) => errorAt(path, message)));
   return config.recording === undefined ? config : { journal: 'written', ...config };
@@ -295,6 +298,13 @@ function findNoDirectory({ dataDirectory }: NodeConfig): ConfigError[] {
       { path: ['dataDirectory'], message: `${dataDirectory} ${what}; choose another path, or move that file away` },
     ];
   }
+}
+
+function findCommandsInData(config: NodeConfig): ConfigError[] {
+  const { shell, interpreters } = config.executors;
+  if (shell.directory === undefined || (!shell.enabled && interpreters === undefined)) return [];
+  const message = findDataIn(shell.directory, config);
+  return message === undefined ? [] : [{ path: ['executors', 'shell', 'directory'], message }];
 }
 
 function statOrNothing(path: string): Stats | undefined {
@@ -378,7 +388,7 @@ export function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig 
     executors: {
       ...withFiles(executors, 'functions'),
       ...withAbsoluteExecutors(executors, absolute),
-      shell: { ...executors.shell, directory: absolute(executors.shell.directory ?? dataDirectory) },
+      shell: { ...executors.shell, directory: absolute(executors.shell.directory ?? join(dataDirectory, 'work')) },
     },
   };
 }

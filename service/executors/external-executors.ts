@@ -1,7 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { assert } from '../../runtime/assert.js';
 import type { WorkHost } from '../../runtime/node/index.js';
 import type { NodeConfig } from '../config/config.js';
+import { findDataIn } from '../config/data-folders.js';
 import type { Executor } from './executor.js';
 import { GrpcExecutor } from './grpc/grpc-executor.js';
 import { HttpExecutor } from './http/http-executor.js';
@@ -12,7 +14,7 @@ import { ShellExecutor } from './shell/shell-executor.js';
 
 /** Creates the configured executors whose work runs outside this process, by kind. */
 export function externalExecutors(
-  config: Pick<NodeConfig, 'executors' | 'dataDirectory' | 'sink'>,
+  config: Pick<NodeConfig, 'executors' | 'dataDirectory' | 'archive' | 'sink'>,
   host: Pick<WorkHost, 'lamport'>,
   findInstances: InstanceFinder,
 ): ReadonlyMap<string, Executor> {
@@ -24,7 +26,8 @@ export function externalExecutors(
   }
   const { grpc, interpreters } = config.executors;
   if (grpc !== undefined) executors.set('grpc', new GrpcExecutor(grpc));
-  const { enabled, directory = config.dataDirectory, ...shell } = config.executors.shell;
+  const { enabled, directory, ...shell } = config.executors.shell;
+  assert(directory !== undefined, 'reading a configuration fills in the directory');
   if (enabled || interpreters !== undefined) mkdirSync(directory, { recursive: true });
   const inherited = shell.inherit.flatMap((name) => {
     const value = process.env[name];
@@ -32,6 +35,7 @@ export function externalExecutors(
   });
   const executor = new ShellExecutor({
     directory,
+    validateDirectory: (cwd) => findDataIn(cwd, config),
     environment: { ...Object.fromEntries(inherited), ...shell.environment },
     maxOutputBytes: shell.maxOutputBytes,
     killGraceMs: shell.killGraceMs,

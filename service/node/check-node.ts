@@ -20,7 +20,6 @@ import { FileFaultsError } from '../parsing/yaml-text.js';
 import { HealingPart } from '../self-healing/healing-part.js';
 import { Recoveries } from '../status/recoveries.js';
 import { loadCoordinator, memberPart } from './coordination-parts.js';
-import { warnOfShellDirectory } from './scheduler-part.js';
 
 /**
  * Validates a configuration and the files that it names, and returns the errors. Warnings go to `log`. Writes no file,
@@ -31,7 +30,6 @@ export async function checkNode(configFile: string, log: Log): Promise<readonly 
   const config = readConfig(configFile);
   const { dataDirectory, tls, http, etcd, executors } = config;
   const coordinator = await loadCoordinator(config);
-  warnOfShellDirectory(config, log);
   warnOfIgnoredHttpSettings(executors, log);
   // Each component validates its settings when it is created, and has no effect until it is started.
   const checks = [

@@ -70,7 +70,6 @@ export async function schedulerPart(
     started(node) {
       sole.started(node);
       link.started(node);
-      warnOfShellDirectory(config, log);
       external.started(node);
       offer.started(node);
     },
@@ -115,13 +114,4 @@ async function withThreads(
   if (config === undefined) return { functions, close: () => undefined };
   const { withThreadFunctions } = await import('../executors/threads/thread-functions.js');
   return withThreadFunctions(functions, config);
-}
-
-/** Warns if commands would run in the data directory. */
-export function warnOfShellDirectory(
-  { executors: { shell, interpreters }, dataDirectory }: NodeConfig,
-  log: Log,
-): void {
-  if ((!shell.enabled && interpreters === undefined) || shell.directory !== dataDirectory) return;
-  log('warn', 'commands-start-in-data-directory', { remedy: 'set executors.shell.directory to another folder' });
 }

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { isAbsolute, resolve } from 'node:path';
+import { isAbsolute, join, resolve } from 'node:path';
 import { DEFAULT_QUEUE } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../../service/config/config.js';
 import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/defaults.js';
@@ -41,7 +41,7 @@ export function defaultConfigOf(settings: SchedulerSettings): NodeConfig | undef
         inherit,
         maxOutputBytes: 4096,
         killGraceMs: 1000,
-        directory: dataDirectory,
+        directory: join(dataDirectory, 'work'),
       },
       http: { allow: [], maxOutputBytes: 4096 },
     },

@@ -21,12 +21,6 @@ function warningsOf(http: Partial<Executors['http']>, others: Partial<Executors>
   return warnings;
 }
 
-it('warns about each allow list entry that can never match', () => {
-  const unusable = ['http://a:99999', 'http://[::1', 'https://*.example.org'];
-  const expected = unusable.map((entry) => ({ message: 'allow-entry-ignored', entry }));
-  expect(warningsOf({ allow: ['*', ...unusable, 'https://example.org'] })).toMatchObject(expected);
-});
-
 it.each(['HTTP_PROXY', 'https_proxy'])('warns that %s is ignored, without its value', (name) => {
   expect(warningsOf({ allow: ['*'] })).toEqual([]);
   vi.stubEnv(name, 'http://me:secret@proxy');

@@ -1,7 +1,7 @@
 import { StringDecoder } from 'node:string_decoder';
 import type { AttemptResult, CommandOptions, WorkInput } from '../../../scheduler/model/index.js';
 import { traceVariables } from '../../tracing/variables.js';
-import { formatFailure, rejectWorkPermanently, type Executor, type RunningWork } from '../executor.js';
+import { formatFailure, rejectWork, rejectWorkPermanently, type Executor, type RunningWork } from '../executor.js';
 import { failure } from '../function/function-result.js';
 import type { AttemptOutput } from '../run-logger.js';
 import { lineOf, ProgressLines } from './progress-lines.js';
@@ -13,6 +13,8 @@ import { resolve as resolvePath, sep } from 'node:path';
 
 export interface ShellOptions {
   readonly directory: string;
+  /** Says why a task's `cwd` may not be used. */
+  validateDirectory?(directory: string): string | undefined;
   /** Environment variables for every command, in addition to the ORRERY_* variables. */
   readonly environment: Readonly<Record<string, string>>;
   readonly maxOutputBytes: number;
@@ -54,6 +56,9 @@ export class ShellExecutor implements Executor {
       this.options.directory,
       cwd.replace(sep, '/').replace(/^~(?=\/|$)/, () => environment.HOME ?? homedir()),
     );
+    const error = cwd === '.' ? undefined : this.options.validateDirectory?.(directory);
+    if (error !== undefined)
+      return { ...rejectWork(`cannot start: cwd: ${error}`, done), stopped: async () => undefined };
     let refusal: string | undefined;
     const lines = new ProgressLines(beat, (reason) => {
       refusal = `ended by its worker: ${reason}`;
