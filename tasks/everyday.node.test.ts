@@ -94,32 +94,36 @@ test('concurrency sets the slots, and a limit without a key belongs to its task'
   expect(limited.counts.most).toBe(1);
 });
 
-test('history is honoured, and unknown or unusable settings are warned about', async () => {
-  const history = { hours: 72, count: 1, days: 3 };
-  const settings = { folder: temporaryFolder(), history, concurrency: '4', connection: { password: 'secret' } };
-  const { config } = configOf(settings as never);
-  expect(config).toMatchObject({ slots: 32, history: { hours: 72 } });
-  expect(config.history.count).toBeUndefined();
-  const { scheduler, warnings } = testScheduler(settings);
-  await scheduler.start();
-  expect(warnings.map(({ event, setting }) => `${event} ${String(setting)}`)).toEqual(
-    ['connection', 'concurrency', 'history.count', 'history.days'].map((name) => `setting-ignored ${name}`),
-  );
-  expect(JSON.stringify(warnings)).not.toContain('secret');
+test('history is honoured', () => {
+  expect(configOf({ folder: temporaryFolder(), history: { hours: 72 } }).history).toMatchObject({ hours: 72 });
 });
 
-test('a colon in a name is warned about once, if it splits a limit', async () => {
-  const { scheduler, warnings } = testScheduler();
+test.each([
+  [{ concurrency: '1' }, /^concurrency: /],
+  [{ concurrency: 1, slots: 2 }, /^concurrency: is another name/],
+  [{ concurency: 1 }, /^concurency: .*did you mean "concurrency"/],
+  [{ token: 'secret' }, /^token: there is no such option with a folder/],
+  [{ history: { count: 1 } }, /^history.count: /],
+  [{ history: { days: 3 } }, /^history: .*days/],
+  [{ history: 72 }, /^history: /],
+  [{ folder: undefined, url: 'http://127.0.0.1:1', prefetch: 8 }, /^prefetch: there is no such option with a url/],
+])('start rejects the settings %j', async (settings, message) => {
+  const { scheduler } = testScheduler({ folder: temporaryFolder(), ...settings } as never);
+  await expect(scheduler.start()).rejects.toThrow(message);
+});
+
+test('a colon in a name is rejected if it splits a limit', async () => {
+  const { scheduler } = testScheduler();
   const limit = { key: 'smtp', atOnce: 1 };
   const split = scheduler.handle('mail:welcome', () => 1, { limit });
   const bySubmission = scheduler.handle('news:weekly', () => 1);
   const flow = scheduler.workflow('shop:order', { limit }).step('a', [], () => 1);
   const intended = scheduler.handle('acme:mail', () => 1, { limit: { key: 'acme:smtp', atOnce: 1 } });
   await scheduler.start();
-  for (const task of [split, split, bySubmission, flow, intended]) await task.submit(null);
-  await bySubmission.submit(null, { limit });
-  const warned = warnings.filter(({ event }) => event === 'limit-split-by-namespace');
-  expect(warned.map(({ task }) => task)).toEqual(['mail:welcome', 'shop:order', 'news:weekly']);
+  for (const task of [bySubmission, intended]) await task.submit(null);
+  for (const task of [split, flow]) await expect(task.submit(null)).rejects.toThrow(/^limit.key: the colon/);
+  await expect(bySubmission.submit(null, { limit })).rejects.toThrow('rename the task to "news.weekly"');
+  await expect(split.schedule('daily', { cron: '@daily' }, null)).rejects.toThrow(/^limit.key: the colon/);
 });
 
 const refused = new Error('connect ECONNREFUSED 127.0.0.1:8080');

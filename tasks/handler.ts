@@ -12,7 +12,7 @@ import { definitionOf, type TaskOptions } from './task-options.js';
 export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpoint> {
   /**
    * Aborted when the attempt times out, is cancelled, or loses its lease. The handler should then stop. A handler that
-   * ignores the signal keeps running, possibly at the same time as the retry.
+   * ignores the signal keeps its slot and its limit until it returns, for at most `abortGraceMs`.
    */
   readonly signal: AbortSignal;
   /** The same for every attempt of a run. Pass it to services that accept an idempotency key. */

@@ -1,5 +1,5 @@
 import { EventEmitter, setMaxListeners } from 'node:events';
-import { FIELDS, namespaceOf, quotaType, type Quota } from '../scheduler/model/index.js';
+import { FIELDS, quotaType, type Quota } from '../scheduler/model/index.js';
 import type { AnySignals } from './replay/signal-types.js';
 import { CLOSING } from '../service/executors/function/context-keys.js';
 import { inCleanContext, inCleanContextOn } from '../service/process/async-context.js';
@@ -71,8 +71,6 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #runs: Runs;
   readonly #events = new AttemptEvents(this);
   readonly #submitter: Submitter;
-  /** The tasks for which `#warnOfSplitLimit` has already logged a warning. */
-  readonly #splitLimits = new Set<string>();
   readonly #closeStarted = new AbortController();
   readonly #relays: OutboxRelay[] = [];
   readonly #settings: SchedulerSettings;
@@ -102,7 +100,6 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       runs: this.#runs,
       clock: nodeClock(time),
       ...(time !== undefined && { realClock: nodeClock() }),
-      inspect: (name, options) => this.#warnOfSplitLimit(name, options),
     };
   }
 
@@ -386,19 +383,6 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     if (isClosed) throw new SchedulerUnavailable(CLOSED, false);
     if (this.#backend !== undefined) return this.#backend;
     throw new SchedulerUnavailable('the scheduler has not been started; call start() and await it', false);
-  }
-
-  /** In a task name like `mail:welcome`, `mail` is a namespace with separate limits. Warns if that looks unintended. */
-  #warnOfSplitLimit(name: string, { limit }: TaskOptions): void {
-    const namespace = namespaceOf(name);
-    if (namespace === '' || typeof limit?.key !== 'string' || namespaceOf(limit.key) === namespace) return;
-    if (this.#splitLimits.has(name)) return;
-    this.#splitLimits.add(name);
-    const reason =
-      `the colon in "${name}" puts the task in the namespace "${namespace}", so it shares its limit only with tasks ` +
-      'of that namespace';
-    const remedy = `rename the task to "${name.replace(':', '.')}", or start the limit's key with "${namespace}:" if the namespace is intended`;
-    this.#backend?.log('warn', 'limit-split-by-namespace', { task: name, reason, remedy });
   }
 }
 

@@ -1,3 +1,4 @@
+import { validateOptionNames } from '../runtime/parsing/did-you-mean.js';
 import type { ScalingSettings } from '../service/config/scaling-config.js';
 import type { Log } from '../service/log/log.js';
 import type { ConnectionSettings } from './remote/settings.js';
@@ -69,7 +70,8 @@ export type SchedulerSettings = {
   readonly prefetch?: number;
   /**
    * How long to wait for a handler to stop after a timeout or cancellation. Meanwhile the attempt occupies a slot,
-   * counts against its `limit`, and is neither retried nor compensated. 0 to 3,600,000 ms. Default 30,000.
+   * counts against its `limit`, and is neither retried nor compensated. If it does not stop, its run fails without a
+   * retry. 0 to 3,600,000 ms. Default: an hour.
    */
   readonly abortGraceMs?: number;
   /** Up to 64 labels that a task's `route` can require, each `name` or `name=value`. Default none. */
@@ -114,7 +116,6 @@ export const REMOTE_SETTINGS: readonly string[] = [
   'requestTimeoutMs',
 ];
 
-/** A folder or a config takes precedence over a `url`. */
 export function isRemote(settings: object): settings is RemoteSettings {
   const { folder, config, url } = settings as Readonly<Record<string, unknown>>;
   return url !== undefined && folder === undefined && config === undefined;
@@ -125,6 +126,18 @@ export function withoutRemoteSettings<Settings extends object>(
   settings: Settings,
 ): Omit<Settings, keyof RemoteSettings> {
   return Object.fromEntries(Object.entries(settings).filter(([name]) => !REMOTE_SETTINGS.includes(name))) as Settings;
+}
+
+/** Throws TypeError for a setting that would have no effect. `kind` says what the scheduler was given. */
+export function requireKnownSettings(settings: object, known: readonly string[], kind: string): void {
+  const unknown = validateOptionNames(settings, known);
+  if (unknown !== undefined) throw new TypeError(unknown.replace('such option;', `such option with ${kind};`));
+}
+
+/** The value of `slots` or of its alias. Throws TypeError if they differ. */
+export function slotsOf({ slots, concurrency = slots }: SchedulerSettings): number | undefined {
+  if (slots === undefined || Object.is(slots, concurrency)) return concurrency;
+  throw new TypeError(`concurrency: is another name for slots, which is set to ${slots}; remove one of the two`);
 }
 
 /** Checks at run time what TypeScript checks at compile time, for applications written in JavaScript. */

@@ -1,7 +1,6 @@
 import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
 import type { Runs } from './runs.js';
-import type { TaskOptions } from './task-options.js';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { sendRequest } from './requests.js';
 
@@ -13,8 +12,6 @@ export interface Submitter {
   readonly clock: Clock;
   /** Set if `clock` is virtual. */
   readonly realClock?: Clock;
-  /** Logs a warning about options that are valid, but probably not what the application means. */
-  inspect(name: string, options: TaskOptions): void;
 }
 
 /** The members that `Task` and `Workflow` have in common. */

@@ -17,6 +17,7 @@ import {
   storedKey,
   validateClasses,
   validateFields,
+  validateSharedKey,
   validateUserKey,
   type FieldSpec,
   type Notification,
@@ -325,7 +326,10 @@ function limitOf(name: string, limit: LimitOptions): StartLimit {
   // Pass a value of the wrong type through unchanged, so that the scheduler's validation reports it.
   if (typeof limit !== 'object' || (limit as unknown) === null) return limit as StartLimit;
   if (limit.key === '') throw new TaskRejected('limit.key: is empty; give a key, or omit it to use the task name');
-  return { ...withConcurrency(limit, FIELDS.limit.atOnce, 'limit.'), key: keyOf('limit.key', limit.key ?? name) };
+  const key = keyOf('limit.key', limit.key ?? name);
+  const error = validateSharedKey(name, limit.key ?? name);
+  if (error !== undefined) throw new TaskRejected(`limit.key: ${error}`);
+  return { ...withConcurrency(limit, FIELDS.limit.atOnce, 'limit.'), key };
 }
 
 /** Like `keyOf`, for a fairness key or an order key, which cannot be empty. */

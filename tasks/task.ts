@@ -82,7 +82,6 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     const ownOptions = optionsOfSubmission(this.options, options);
     const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
     const define = (stored: StoredValue): TaskDefinition => {
-      this.submitter.inspect(this.name, ownOptions);
       const task = definitionOf(this.name, this.name, stored, schedule, ownOptions, options.key);
       return this.#withKind(routedAs(task, options));
     };

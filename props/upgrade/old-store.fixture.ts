@@ -18,7 +18,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import { actor, type ActorSpec, type AnyActorDefinition } from '../../runtime/actor/actor.js';
 import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
-import { combineMessages, messages, type MessageOf } from '../../runtime/schema/schema.js';
+import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
 import { claimed } from '../../scheduler/model/run/run.js';
 import type { RunRecord } from '../../scheduler/model/run/records.js';
@@ -96,7 +96,7 @@ function findUnmigrated(entries: ReadonlyMap<string, KeyValue>): string | undefi
 
 const witnessMessages = combineMessages(
   'witness',
-  messages('witness', { 'store-ready': {}, 'end-claims': {} }),
+  messages('witness', { 'store-ready': { version: t.int }, 'end-claims': {} }),
   storeTimers,
   coordinatorAnswers,
 );

@@ -4,6 +4,7 @@ import { newStoreClient, type Completed, type Settled } from '../../protocols/re
 import { flushLane } from '../../protocols/recipes/client/lanes.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { askForTime } from '../clock/cluster-time-user.js';
+import { NEWEST_VERSION } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
 import { ROLLOUT_CONTROLLER_ACTOR } from '../requests/rollouts.js';
 import { REGISTRY_ACTOR } from '../requests/services.js';
@@ -57,6 +58,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
   init: (options: SchedulerOptions & Plain): ApiState => ({
     options,
     store: newStoreClient(options.store),
+    clusterVersion: NEWEST_VERSION,
     epochMs: null,
     slotLines: new Map(),
     intake: { waiting: [], inFlight: { bytes: 0 }, isMakingRoom: false, hasWritten: false },

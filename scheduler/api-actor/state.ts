@@ -82,6 +82,8 @@ export interface SignalLine {
 export interface ApiState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient<ApiContinuation>;
+  /** Decides which formats a submission may use. `afterUpgrade` updates it. */
+  readonly clusterVersion: number;
   /** The submissions that are waiting for the dispatcher to reserve a worker slot, by priority. */
   readonly slotLines: Map<number, SlotLine<CreateContinuation>>;
   readonly intake: Intake;

@@ -81,6 +81,7 @@ export {
   NAMESPACE_FORM,
   namespaceOf,
   qualified,
+  validateSharedKey,
   validateTaskNamespaces,
 } from './namespaces/names.js';
 export { QUOTA_RANGES, quotaType, type Quota } from './namespaces/quota.js';

@@ -11,6 +11,7 @@ import { rollBackRuleType, shareFields } from './rollout.js';
 import { routeType } from './routing/route.js';
 import { startLimitType } from './start-limit.js';
 import { dedupedRunId, submittedRunId } from './run/ids.js';
+import { hashedKey } from './user-key.js';
 
 /** The policies for local times that a daylight saving change skips or repeats. */
 export const SKIPPED_TIMES = ['skip', 'before', 'after'] as const;
@@ -199,6 +200,13 @@ export const NOTIFICATION_RETRY: Retry = Object.freeze({
 /** Whether successive runs can reuse the task's dedupe key. If not, the key is part of the run id. */
 export function hasReusableKey({ dedupeForMs, dedupeWhileOpen, debounceMs }: TaskDefinition): boolean {
   return dedupeForMs !== undefined || debounceMs !== undefined || dedupeWhileOpen === true;
+}
+
+/** Starts the order key that the debounced runs of one task and key share. */
+export const DEBOUNCE_ORDER = 'debounce:';
+
+export function debounceOrderKey({ id, dedupeKey }: TaskDefinition): string {
+  return DEBOUNCE_ORDER + hashedKey(dedupedRunId(id, dedupeKey));
 }
 
 /** Returns `{ heartbeatMs }`, or `{}` if it is undefined, because stored data cannot contain undefined fields. */

@@ -1,5 +1,6 @@
 import { CLUSTER_VERSION_KEY } from '../../protocols/coordinator/index.js';
 import { REMOTE_PREFIX } from '../model/worker-messages.js';
+import { DEBOUNCE_ORDER } from '../model/task.js';
 
 /**
  * The scheduler's keys and key prefixes in the store. Keys are built only in this file. `README.md` explains the
@@ -231,6 +232,11 @@ export function orderQueuePrefix(namespace: string, orderKey: string): string {
 }
 
 /** Whether a queue prefix or a run's key belongs to an order key. */
+/** Whether the times in a queue's keys are only positions. A position can be in the future, although its run is due. */
+export function hasPositions(queue: string): boolean {
+  return isOrderQueue(queue) && !queue.includes(`^${DEBOUNCE_ORDER}`);
+}
+
 export function isOrderQueue(queue: string): boolean {
   return queue.startsWith(ORDER_QUEUES);
 }

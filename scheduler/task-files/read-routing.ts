@@ -1,3 +1,4 @@
+import { validateSharedKey } from '../model/namespaces/names.js';
 import { fileNames } from '../model/field-spec.js';
 import { FIELDS } from '../model/fields.js';
 import { ROUTE_FIELDS, ROUTE_LIMITS, type Route } from '../model/routing/route.js';
@@ -32,6 +33,8 @@ export function readLimit(reader: FieldReader, field: Field, taskId: string): St
   if (keyField !== undefined && key === '' && taskId !== '') {
     reader.report(keyField, 'is empty; give a key, or omit it to use the task id');
   }
+  const splitError = validateSharedKey(taskId, key);
+  if (keyField !== undefined && splitError !== undefined) reader.report(keyField, splitError);
   const isComplete =
     (starts === undefined) === (per === undefined) && (concurrency ?? starts ?? breaker ?? retryBudget) !== undefined;
   if (!isComplete && field.node.kind === 'map') reader.report(field, `is incomplete; write ${LIMIT_FORM}`);

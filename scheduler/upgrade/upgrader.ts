@@ -130,8 +130,8 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
   },
   on: {
     ...storeHandlers<UpgraderState, UpgraderContext>(onStore, (context) => reviewLater(context)),
-    'await-store'(context, { phase }) {
-      if (phase === 'ready') context.send(context.sender as Address<StoreReady>, { type: 'store-ready' });
+    'await-store'(context, { phase, reached: version }) {
+      if (phase === 'ready') context.send(context.sender as Address<StoreReady>, { type: 'store-ready', version });
     },
     'migrate-now': migrate,
     'tell-version': (context, { params }) => context.reply({ type: 'newest-version', version: params.newest }),
@@ -251,10 +251,11 @@ function adopt(context: UpgraderContext, state: UpgraderState, version: number):
   if (state.phase === 'migrating') {
     if (!isMigrated(state)) return;
     state.phase = 'ready';
-    for (const name of actors) context.send(addressOf<StoreReady>(context.node, name), { type: 'store-ready' });
   }
   if (version <= state.reached) return;
   state.reached = version;
+  for (const name of state.phase === 'ready' ? actors : [])
+    context.send(addressOf<StoreReady>(context.node, name), { type: 'store-ready', version });
   observe(context, { type: 'version-reached', version });
 }
 

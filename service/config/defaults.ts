@@ -1,6 +1,6 @@
 // These are separate from the configuration's schemas, so that a node and its executors can be loaded without zod.
 
-export const DEFAULT_ABORT_GRACE_MS = 30_000;
+export const DEFAULT_ABORT_GRACE_MS = 3_600_000;
 
 export const HEAP_MEGABYTES = Object.freeze({ min: 16, max: 65_536, usual: 512 });
 

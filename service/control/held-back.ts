@@ -29,7 +29,7 @@ export async function readHeldBack(
   const due = runs.filter((run) => {
     const { state, notBeforeMs } = run;
     // A workflow is in the RUNNING state even while it is paused and its steps cannot start.
-    const isDue = notBeforeMs <= nowMs || awaitsOrderKey(run);
+    const isDue = notBeforeMs <= nowMs || (awaitsOrderKey(run) && run.task.debounceMs === undefined);
     return (state === 'PENDING' && isDue) || (state === 'RUNNING' && !isForWorker(run));
   });
   const held = new Map<string, string>();

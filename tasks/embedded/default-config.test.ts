@@ -5,7 +5,7 @@ import { configOf } from './node-config.js';
 it.each([{ folder: 'data' }, { folder: '/data/../n1/', slots: 1 }, { folder: '.', slots: 1024, log: () => undefined }])(
   'gives the same configuration as the schema for %o',
   (settings) => {
-    expect({ config: defaultConfigOf(settings), ignored: [] }).toEqual(configOf(settings));
+    expect(defaultConfigOf(settings)).toEqual(configOf(settings));
   },
 );
 

@@ -48,9 +48,8 @@ export class EmbeddedBackend implements Backend {
   }
 
   static async start(host: SchedulerHost, owner: BackendOwner, readConfig: ReadConfig): Promise<Backend> {
-    const { config, ignored } = readConfig(owner.settings);
+    const config = readConfig(owner.settings);
     const log = owner.logAs(host.node ?? config.node);
-    for (const setting of ignored) log('warn', 'setting-ignored', { ...setting });
     const backend = new EmbeddedBackend(host, owner, readConfig, config, log);
     await backend.#started;
     return backend;
@@ -95,7 +94,7 @@ export class EmbeddedBackend implements Backend {
   }
 
   reload(): ConfigChanges {
-    return this.#node.reload(this.readConfig(this.owner.settings).config);
+    return this.#node.reload(this.readConfig(this.owner.settings));
   }
 
   async close(graceMs: number): Promise<void> {

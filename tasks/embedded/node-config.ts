@@ -1,5 +1,7 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { ZodType } from 'zod';
+import { withoutUndefined } from '../../service/client/without-undefined.js';
 import { assert } from '../../runtime/assert.js';
 import { archiveSchema } from '../../service/config/archive-config.js';
 import {
@@ -12,13 +14,7 @@ import {
 } from '../../service/config/config.js';
 import { prefetchOf, routingSchema, validateWorkerConfig } from '../../service/config/worker-config.js';
 import { scalingOf } from '../../service/config/scaling-config.js';
-import { DEFAULT_SLOTS, REMOTE_SETTINGS, type SchedulerSettings } from '../settings.js';
-
-/** A setting that has no effect, and why. */
-export interface IgnoredSetting {
-  readonly setting: string;
-  readonly reason: string;
-}
+import { DEFAULT_SLOTS, requireKnownSettings, slotsOf, type SchedulerSettings } from '../settings.js';
 
 export type ReadConfig = typeof configOf;
 
@@ -27,87 +23,48 @@ const SETTINGS: readonly string[] = [
   ...['labels', 'queues', 'scaling', 'history', 'archive', 'http', 'log'],
 ];
 
-/**
- * Builds the node's configuration. Unknown settings, and invalid values of `concurrency` and `history`, are reported
- * as ignored instead of being rejected.
- */
-export function configOf(settings: SchedulerSettings): { config: NodeConfig; ignored: readonly IgnoredSetting[] } {
-  const ignored = Object.keys(settings)
-    .filter((setting) => !SETTINGS.includes(setting))
-    .map((setting) => ({
-      setting,
-      reason: REMOTE_SETTINGS.includes(setting)
-        ? 'it applies only to a scheduler with a url, and without a folder or a config'
-        : `unknown setting; the settings are ${SETTINGS.join(', ')}`,
-    }));
-  const slots = slotsOf(settings, ignored);
+/** Builds the node's configuration. Throws TypeError if a setting is unknown or invalid. */
+export function configOf(settings: SchedulerSettings): NodeConfig {
+  requireKnownSettings(settings, SETTINGS, 'a folder or a config');
+  const slots = slotsOf(settings);
+  if (settings.concurrency !== undefined) parsed('concurrency', configSchema.shape.slots, settings.concurrency);
   const base =
     'config' in settings ? readConfig(settings.config) : singleNodeConfig(folderOf(settings), slots ?? DEFAULT_SLOTS);
-  const config = {
+  return {
     ...base,
     ...routingOf(settings, base),
     slots: slots ?? base.slots,
     prefetch: prefetchOf(base, settings.prefetch),
-    abortGraceMs: abortGraceMsOf(settings, base),
+    abortGraceMs: parsed('abortGraceMs', configSchema.shape.abortGraceMs, settings.abortGraceMs ?? base.abortGraceMs),
     ...scalingOf(settings.scaling),
-    history: historyOf(settings, base, ignored),
+    history: historyOf(settings, base),
     ...archiveOf(settings, base),
     ...httpOf(settings, base),
   };
-  return { config, ignored };
 }
 
-function slotsOf({ slots, concurrency }: SchedulerSettings, ignored: IgnoredSetting[]): number | undefined {
-  if (concurrency === undefined || concurrency === slots) return slots;
-  const reason =
-    slots === undefined
-      ? configSchema.shape.slots.safeParse(concurrency).error?.issues[0]?.message
-      : `it is an alias of slots, which is set to ${slots}; remove one of the two`;
-  if (reason === undefined) return concurrency;
-  ignored.push({ setting: 'concurrency', reason });
-  return slots;
+function parsed<Value>(setting: string, schema: ZodType<Value>, value: unknown): Value {
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  const [issue] = result.error.issues;
+  throw new TypeError(`${[setting, ...(issue?.path ?? [])].join('.')}: ${issue?.message ?? ''}`);
 }
 
-function abortGraceMsOf(settings: SchedulerSettings, config: NodeConfig): number {
-  const { data, error } = configSchema.shape.abortGraceMs.safeParse(settings.abortGraceMs ?? config.abortGraceMs);
-  if (data === undefined) throw new TypeError(`abortGraceMs: ${error?.issues[0]?.message ?? ''}`);
-  return data;
-}
-
-function historyOf(
-  { history = {} }: SchedulerSettings,
-  config: NodeConfig,
-  ignored: IgnoredSetting[],
-): NodeConfig['history'] {
-  let limits = config.history;
-  const known = Object.keys(configSchema.shape.history.unwrap().shape);
-  const names = known.join(', ');
-  if (typeof history !== 'object' || (history as unknown) === null) {
-    ignored.push({ setting: 'history', reason: `must be an object with any of ${names}` });
-    return limits;
-  }
-  for (const [name, value] of Object.entries(history)) {
-    const { data, error } = configSchema.shape.history.safeParse({ ...limits, [name]: value });
-    const reason = known.includes(name) ? error?.issues[0]?.message : `the limits are ${names}`;
-    if (reason !== undefined) ignored.push({ setting: `history.${name}`, reason });
-    limits = data ?? limits;
-  }
-  return limits;
+function historyOf({ history = {} }: SchedulerSettings, config: NodeConfig): NodeConfig['history'] {
+  const isObject = typeof history === 'object' && (history as unknown) !== null;
+  const given = isObject ? { ...config.history, ...withoutUndefined(history) } : history;
+  return parsed('history', configSchema.shape.history, given);
 }
 
 function archiveOf({ archive }: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'archive'> {
   if (archive === undefined) return {};
-  const { data, error } = archiveSchema.safeParse(archive);
-  const [issue] = error?.issues ?? [];
-  if (issue !== undefined) throw new TypeError(`${['archive', ...issue.path].join('.')}: ${issue.message}`);
-  return { archive: { ...config.archive, ...data, ...(data?.directory && { directory: resolve(data.directory) }) } };
+  const data = parsed('archive', archiveSchema, archive);
+  return { archive: { ...config.archive, ...data, ...(data.directory && { directory: resolve(data.directory) }) } };
 }
 
 function httpOf({ http }: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'http'> {
   if (http === undefined) return {};
-  const { data, error } = configSchema.shape.http.safeParse(typeof http === 'object' ? http : String(http));
-  const [issue] = error?.issues ?? [];
-  if (issue !== undefined) throw new TypeError(`${['http', ...issue.path].join('.')}: ${issue.message}`);
+  const data = parsed('http', configSchema.shape.http, typeof http === 'object' ? http : String(http));
   assert(data !== undefined, 'a valid http setting has a value');
   const served = withAbsolutePaths({ ...config, http: data }, process.cwd());
   if (findExposure(served).length === 0) return { http: served.http };

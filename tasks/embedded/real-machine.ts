@@ -18,6 +18,6 @@ const REAL_MACHINE: SchedulerHost = Object.freeze<SchedulerHost>({
 export async function startOnRealMachine(owner: BackendOwner): Promise<Backend> {
   // The usual settings need no validation library, which is slow to load.
   const config = defaultConfigOf(owner.settings);
-  const readConfig = config ? () => ({ config, ignored: [] }) : (await import('./node-config.js')).configOf;
+  const readConfig = config ? () => config : (await import('./node-config.js')).configOf;
   return EmbeddedBackend.start(REAL_MACHINE, owner, readConfig);
 }

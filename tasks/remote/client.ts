@@ -55,7 +55,7 @@ export class Client {
     const connection = new RemoteConnection(this.#queue);
     const client = (): Connection => connection;
     const runs = new Runs(client, WEB_CLOCK);
-    this.#submitter = { client, runs, clock: WEB_CLOCK, inspect: () => undefined };
+    this.#submitter = { client, runs, clock: WEB_CLOCK };
     this.schedules = new Schedules(client, runs, () =>
       Promise.reject(new TypeError('diff: a Client cannot read files; use a Scheduler from orrery/tasks')),
     );

@@ -11,7 +11,14 @@ import { decodeValue } from '../../service/values/decode.js';
 import type { Backend, BackendOwner } from '../backend/backend.js';
 import type { AttemptDetails } from '../events.js';
 import { nodeClock } from '../backend/node-clock.js';
-import { COMMON_SETTINGS, REMOTE_SETTINGS, type RemoteSettings, type SchedulerSettings } from '../settings.js';
+import {
+  COMMON_SETTINGS,
+  REMOTE_SETTINGS,
+  requireKnownSettings,
+  slotsOf,
+  type RemoteSettings,
+  type SchedulerSettings,
+} from '../settings.js';
 import { CachingJournalLink } from './journal-cache.js';
 import { NodeTransport, WORKER_IDLE_MS } from './node-transport.js';
 import { RemoteConnection } from './remote-connection.js';
@@ -49,10 +56,10 @@ export class RemoteBackend extends RemoteConnection implements Backend {
   static async start(owner: BackendOwner): Promise<Backend> {
     ignoreFakeTimers();
     const given = owner.settings as SchedulerSettings & RemoteSettings;
+    requireKnownSettings(given, [...REMOTE_SETTINGS, ...COMMON_SETTINGS], 'a url');
     const cluster = clusterOf(given);
-    const settings = workerSettingsOf({ ...given, slots: given.slots ?? given.concurrency });
+    const settings = workerSettingsOf({ ...given, slots: slotsOf(given) });
     const log = owner.logAs(settings.name);
-    warnOfIgnoredSettings(given, log);
     const ca = authorityOf(given);
     const transports = { calls: new NodeTransport(ca), worker: new NodeTransport(ca, { idleMs: WORKER_IDLE_MS }) };
     const backend = new RemoteBackend(owner, cluster, settings, transports, log);
@@ -141,14 +148,6 @@ function authorityOf({ ca }: RemoteSettings): string | undefined {
   const text = ca instanceof Uint8Array ? new TextDecoder().decode(ca) : ca;
   if (text === undefined || (typeof text === 'string' && text.includes('BEGIN CERTIFICATE'))) return text;
   throw new TypeError('ca: does not contain a certificate; pass the contents of a PEM file, not its path');
-}
-
-function warnOfIgnoredSettings(settings: SchedulerSettings, log: Log): void {
-  const known = [...REMOTE_SETTINGS, ...COMMON_SETTINGS];
-  const reason = `a scheduler with a url has only the settings ${known.join(', ')}`;
-  for (const setting of Object.keys(settings)) {
-    if (!known.includes(setting)) log('warn', 'setting-ignored', { setting, reason });
-  }
 }
 
 function failoverWarning(log: Log): (reason: string) => void {

@@ -30,7 +30,7 @@ import {
 import { OLD_CLUSTER } from '../../service/control/old-releases.js';
 import { encodeOpaqueLine, OPAQUE_VALUES, WORKER_PATH } from '../../service/control/wire.js';
 import type { Executor } from '../../service/executors/executor.js';
-import type { ClusterLink } from '../../service/executors/supervised-attempt.js';
+import { handedOver, type ClusterLink } from '../../service/executors/supervised-attempt.js';
 import { traced } from '../../service/executors/traced-executor.js';
 import { WorkRouter } from '../../service/executors/work-router.js';
 import type { FailureLog } from '../../service/log/failure-log.js';
@@ -229,7 +229,9 @@ export class WorkerSession implements RemoteWorkerPort {
     this.#attempts.set(workId, { work });
     this.#workIds.set(work, workId);
     if (work.durable !== undefined) this.#workIds.set(work.durable, workId);
-    this.#router.start(workId, work.executor.kind, work);
+    // The command was sent before the member knew that this worker is stopping.
+    if (this.#isStopping) setImmediate(() => this.#finish(workId, handedOver(false)));
+    else this.#router.start(workId, work.executor.kind, work);
   }
 
   abortWork(workId: number): void {

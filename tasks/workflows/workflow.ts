@@ -288,7 +288,6 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
     const stored = await validInput(this.name, this.schema, input);
     const task = this.#definition(this.name, stored, schedule, options);
-    this.submitter.inspect(this.name, optionsOfSubmission(this.options, options));
     const routed = routedAs(task, options);
     if (options.transaction !== undefined)
       return submitOneInTransaction<never>(this.submitter, options.transaction, routed);

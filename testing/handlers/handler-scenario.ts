@@ -4,7 +4,6 @@ import type { Program } from '../../runtime/actor/actor.js';
 import type { Random } from '../../runtime/ports.js';
 import { LIMITS, NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { changeRelayActor } from '../../service/backup/change-relay.js';
-import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/defaults.js';
 import { WorkerOffer } from '../../service/node/worker-offer.js';
 import { thrownText } from '../../service/process/user-code.js';
 import { encodeValue } from '../../service/values/encode.js';
@@ -110,9 +109,12 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
   };
 }
 
+/** A simulation ends long before the default of an hour. */
+const ABORT_GRACE_MS = 30_000;
+
 /** The worker takes no work until the application has announced its slots and handlers. */
 function memberParams(members: readonly string[]): NodePlan['params'] {
-  const scheduler = { offer: WorkerOffer.NOTHING, abortGraceMs: DEFAULT_ABORT_GRACE_MS };
+  const scheduler = { offer: WorkerOffer.NOTHING, abortGraceMs: ABORT_GRACE_MS };
   return { members, options: { scheduler, coordinator: null }, newestVersion: NEWEST_VERSION };
 }
 

@@ -90,12 +90,16 @@ test('a worker that closes hands its attempt over', async () => {
 });
 
 test('the default log names the worker', async () => {
-  const scenario = scenarioOf(application('', '', "{ folder: 'data', slot: 1 }"), { workers: 2, maxFaults: 0 });
-  const { result } = await simulate(scenario, { seed: 1, cutAtMs: 100 });
+  const scenario = scenarioOf(application(`scheduler.handle('work', () => Promise.reject(new Error('no')));`), {
+    workers: 2,
+    maxFaults: 0,
+    submit: [{ task: 'work', options: { route: { node: 'n2' } } }],
+  });
+  const { result } = await simulate(scenario, { seed: 1 });
   const output = result.narration!.find(
     ({ node, observation }) => node === 'n2' && observation.type === 'process-output',
   );
-  expect(output?.observation['text']).toContain('"node":"n2","message":"setting-ignored"');
+  expect(output?.observation['text']).toContain('"node":"n2","message":"attempt-failed"');
 });
 
 const UNCAUGHT = application(`scheduler.handle('work', async (_input, { attempt }) => {

@@ -1,7 +1,7 @@
 import { isUndoId, rootRunIdOf, taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties } from '../../../sim/properties/property.js';
 import { watching } from '../../watching.js';
-import { QUERY_TASK, SAGA_TASK, STUBBORN_MS } from '../workloads/tasks/stubborn-tasks.js';
+import { QUERY_TASK, SAGA_TASK, STUBBORN_MS, STUCK_TASK } from '../workloads/tasks/stubborn-tasks.js';
 import { withExemptions } from '../../exemptions.js';
 
 interface Start {
@@ -49,10 +49,26 @@ function stoppingWorkIsAwaited(): Monitor {
   }));
 }
 
+/**
+ * A run whose attempt never stops fails without a retry. Such runs share a limit of one, so they all end, as every
+ * run must, only if each frees that limit.
+ */
+function stuckWorkIsNotRetried(): Monitor {
+  return watching(['attempt-reported'], ({ executionId, outcome, state }) =>
+    taskIdOf(executionId) === STUCK_TASK && outcome === 'timed-out' && state !== 'FAILED'
+      ? `${executionId} is retried although its attempt is still running`
+      : undefined,
+  );
+}
+
 export function withStoppingProperties(properties: Properties): Properties {
   return {
     ...properties,
-    always: { ...properties.always, 'stopping-work-is-awaited': stoppingWorkIsAwaited },
+    always: {
+      ...properties.always,
+      'stopping-work-is-awaited': stoppingWorkIsAwaited,
+      'stuck-work-is-not-retried': stuckWorkIsNotRetried,
+    },
     sometimes: {
       'hold-released': () => watching(['hold-released'], () => true),
       'attempt-snoozed': () => watching(['attempt-snoozed'], () => true),

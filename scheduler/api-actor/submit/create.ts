@@ -123,7 +123,8 @@ export function createQueued(
   const { options, store } = state;
   const { inOrder } = submission;
   const queue = orderQueueOf(submission.execution.task);
-  if (queue !== undefined && inOrder === undefined)
+  // A debounced submission has come through the line of its key, and its position is its due time.
+  if (queue !== undefined && inOrder === undefined && submission.isDebounced !== true)
     return createInOrder(context, state, joinLine(context, state, submission, schedule));
   const continuation = withStopped(submission, schedule.then);
   const { execution: run, signal } = submission;

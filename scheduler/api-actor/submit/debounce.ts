@@ -2,12 +2,15 @@ import type { KeyValue, Operation } from '../../../protocols/coordinator/index.j
 import { batchLimit, readStore, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
+import { debounceOrderKey } from '../../model/task.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { askToRetry, fail } from '../../requests/responses.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { doneKey, openKey, scheduleKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
+import { awaitsOrderKey } from '../../store/order-keys.js';
 import { decodePlaced, rewriteWaiting, type StoredPlaced } from '../../store/places.js';
 import type { CreateContinuation, DebounceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
@@ -17,7 +20,8 @@ import { keysOf } from './reusable-keys.js';
 /*
  * A debounced submission replaces the definition of the waiting run that holds its key, and postpones that run. If
  * there is no such run, it creates one. As for other reusable keys, a record per submission makes a resent request
- * harmless: it cannot bring back an older input.
+ * harmless: it cannot bring back an older input. The runs of one key share an order key, so that the retry of an older
+ * run cannot bring it back either.
  *
  * The submissions with one key wait in a line and are handled a group at a time. This keeps their order, and a group
  * writes only its last input.
@@ -29,12 +33,19 @@ const READS_EACH = 3;
 
 type Group = readonly CreateContinuation[];
 
-export function debounce(context: ApiContext, state: ApiState, submission: CreateContinuation): void {
+export function debounce(context: ApiContext, state: ApiState, given: CreateContinuation): void {
+  // An older member would start such a run before it is due, or replace it and never free its order key.
+  const submission = state.clusterVersion > OLDEST_VERSION ? withOrderKey(given) : given;
   const [key] = keysOf(submission.execution);
   const line = state.debounceLines.get(key);
   if (line !== undefined) return void line.push(submission);
   state.debounceLines.set(key, [submission]);
   nextGroup(context, state, key);
+}
+
+function withOrderKey(submission: CreateContinuation): CreateContinuation {
+  const { execution: run } = submission;
+  return { ...submission, execution: { ...run, task: { ...run.task, orderKey: debounceOrderKey(run.task) } } };
 }
 
 /** Starts on the next submissions in a line. Those in `conflicted` go first, unless they have conflicted too often. */
@@ -102,7 +113,15 @@ function groupRead(context: ApiContext, state: ApiState, settled: Completed<Debo
   const after = holder && postponed(holder, fresh.at(-1)!.execution, clusterMs(context, state));
   if (holder && after) return replace(context, state, { ...request, group: fresh }, record!, holder, after);
   state.debounceLines.get(key)!.unshift(...others);
-  create(context, state, first, record, schedule);
+  create(context, state, holder ? behind(holder, first) : first, record, schedule);
+}
+
+/** An order queue is sorted by due time, and an earlier run may have had a longer debounce period. */
+function behind({ value }: StoredPlaced, submission: CreateContinuation): CreateContinuation {
+  const { execution: run } = submission;
+  if (!awaitsOrderKey(value.execution)) return submission;
+  const notBeforeMs = Math.max(run.notBeforeMs, value.execution.notBeforeMs + 1);
+  return { ...submission, execution: { ...run, notBeforeMs } };
 }
 
 /** The waiting run with the definition of `latest`. Undefined if the run has started or reached its maximum wait. */
@@ -110,7 +129,8 @@ function postponed({ value }: StoredPlaced, { task, trace }: RunRecord, nowMs: n
   const { trace: _replaced, ...run } = value.execution;
   // Replacing stops at the maximum wait. Otherwise a stream of submissions could fail every assignment of the run.
   const latestMs = run.createdMs + (task.debounceMaxWaitMs ?? Infinity);
-  if (value.writes > 1 || run.task.debounceMs === undefined || nowMs >= latestMs) return undefined;
+  const hasStarted = value.writes > 1 || run.holdsOrderKey === true;
+  if (hasStarted || run.task.debounceMs === undefined || nowMs >= latestMs) return undefined;
   return { ...run, task, notBeforeMs: Math.min(nowMs + task.debounceMs!, latestMs), ...(trace && { trace }) };
 }
 

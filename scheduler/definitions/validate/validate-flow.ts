@@ -1,5 +1,5 @@
 import { isSubmissionKey, KEY_FORM } from '../../model/limits.js';
-import type { TaskDefinition } from '../../model/task.js';
+import { debounceOrderKey, type TaskDefinition } from '../../model/task.js';
 
 /** A validation error. `field` is the stored name of the field. */
 export interface FlowError {
@@ -29,10 +29,11 @@ export function validateFlow(task: TaskDefinition): FlowError | undefined {
   };
 }
 
-function validateDebounce({ schedule, orderKey, dedupeForMs, dedupeWhileOpen }: TaskDefinition): string | undefined {
+function validateDebounce(task: TaskDefinition): string | undefined {
+  const { schedule, orderKey, dedupeForMs, dedupeWhileOpen } = task;
   if (schedule.kind !== 'now') return ONLY_NOW;
-  if (orderKey !== undefined)
-    return 'cannot be combined with "orderKey"; to keep debounced runs from overlapping, use a limit with concurrency 1';
+  if (orderKey !== undefined && orderKey !== debounceOrderKey(task))
+    return 'cannot be combined with "orderKey"; the debounced runs of a key already run one at a time, in order';
   if (dedupeForMs === undefined && dedupeWhileOpen !== true) return undefined;
   return 'holds the key until the run starts, so no other option may say how long the key is held; remove one of them';
 }

@@ -7,7 +7,7 @@ import { clusterMs, isSurelyAfter } from '../../clock/cluster-time-user.js';
 import type { Leadership } from '../../election/leadership.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { isSnoozing } from '../../model/run/snooze.js';
-import { dueMsOf, endOfQueue, inKey, isOrderQueue, KEYS, queueOf } from '../../store/keys.js';
+import { dueMsOf, endOfQueue, inKey, hasPositions, KEYS, queueOf } from '../../store/keys.js';
 import { startScan, nextPage, consumePage, type Reading } from '../../store/pages.js';
 import { decodePlaced, refile } from '../../store/places.js';
 import { isReady, MIRRORS, type BaseState, type LeaderWith } from '../base-state.js';
@@ -159,7 +159,7 @@ function storedMsOf(run: RunRecord): number {
 
 function isAhead({ key }: KeyValue, nowMs: number): boolean {
   // The runs in an order queue are due whatever their times say, and moving them could reorder them.
-  return isSurelyAfter(dueMsOf(key), nowMs) && !isOrderQueue(key);
+  return isSurelyAfter(dueMsOf(key), nowMs) && !hasPositions(key);
 }
 
 function continueIn(context: DispatcherContext, delayMs: number): void {

@@ -4,7 +4,15 @@ import { assert } from '../../../runtime/assert.js';
 import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { LIMITS } from '../../model/limits.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
-import { fairnessOfQueue, inKey, isOrderQueue, isQueueOfClass, lastPartOf, TIME_DIGITS } from '../../store/keys.js';
+import {
+  fairnessOfQueue,
+  inKey,
+  hasPositions,
+  isOrderQueue,
+  isQueueOfClass,
+  lastPartOf,
+  TIME_DIGITS,
+} from '../../store/keys.js';
 import { mayHavePriorityOrFairness } from '../../store/packed-run.js';
 import { decodePlaced, type StoredPlaced } from '../../store/places.js';
 import {
@@ -144,8 +152,7 @@ function reposition(queues: Queues, prefix: string, queue: Queue, gate: string):
     setFlow(queues, queue, flow, gate || gateBefore);
     // A malformed time counts as due, so that it cannot block the queue.
     const keyMs = Number(queue.firstKey.slice(prefix.length, prefix.length + TIME_DIGITS)) || 0;
-    // In an order queue, the time is only a position. It can be in the future, although the run has no delay.
-    const dueMs = isOrderQueue(prefix) ? Math.min(keyMs, queues.timeMs) : keyMs;
+    const dueMs = hasPositions(prefix) ? Math.min(keyMs, queues.timeMs) : keyMs;
     queue.head = `${flow.path[0]}/${inKey(dueMs)}/${prefix}`;
     if (gate !== '') offer(queues.held.get(gate)!, flow, queue.head);
     else {
@@ -235,7 +242,7 @@ export function setTime(queues: Queues, clusterMs: number): void {
   ).map((head) => head.slice(PREFIX_START));
   for (const prefix of changed) (timeMs > beforeMs ? offerDue : withdrawDue)(queues, byPrefix.get(prefix)!);
   if (timeMs > beforeMs) return;
-  for (const prefix of changed.filter(isOrderQueue)) reposition(queues, prefix, byPrefix.get(prefix)!, '');
+  for (const prefix of changed.filter(hasPositions)) reposition(queues, prefix, byPrefix.get(prefix)!, '');
 }
 
 /** Lets the runs that are in no queue take turns with the queues. `dueMs` is undefined if no such run is due. */

@@ -55,7 +55,7 @@ export function stillRunning<Failure extends { readonly error: string }>(
   failure: Failure,
   when: string,
 ): Failure & { readonly isStillRunning: true } {
-  const note = `; it ignored the abort signal and was still running ${when}`;
+  const note = `; it ignored the abort signal and was still running ${when}, so it may still be running and is not retried`;
   return { ...failure, error: failure.error.replace(/$/m, note), isStillRunning: true };
 }
 

@@ -45,6 +45,16 @@ function limitKeyIn(namespace: string, key: string): string {
   return own.length <= LIMITS.dedupeKeyLength ? own : qualified(namespace, hashedKey(key));
 }
 
+/** A name like `mail:welcome` has a namespace, which would keep its limit from being shared. Returns an error if so. */
+export function validateSharedKey(name: string, limitKey: string): string | undefined {
+  const namespace = namespaceOf(name);
+  if (namespace === '' || namespaceOf(limitKey) === namespace) return undefined;
+  return (
+    `the colon in "${name}" puts the task in the namespace "${namespace}", so other tasks could not share its limit; ` +
+    `rename the task to "${name.replace(':', '.')}", or start the key with "${namespace}:" if the namespace is intended`
+  );
+}
+
 /** Returns an error if a task's id already has a namespace other than the requested one. */
 export function validateTaskNamespaces(
   tasks: readonly TaskDefinition[],

@@ -151,12 +151,13 @@ export function checkpointRead(
 
 /**
  * Starts the attempt, or queues it until a slot is free. Even a worker that does not prefetch can be assigned too many
- * attempts, if a run is written after its slot reservation has expired. A draining worker has no slots, but still runs
- * the assignments that were in flight.
+ * attempts, if a run is written after its slot reservation has expired. A draining worker gives back the assignments
+ * that were in flight, because it may stop before they end.
  */
 function admit(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { depthMax, queue } = state.prefetch;
-  const hasRoom = state.isDraining || state.running + queue.length < state.slots;
+  if (state.isDraining) return giveBack(context, state, attempt);
+  const hasRoom = state.running + queue.length < state.slots;
   if (depthMax === 0 && hasRoom) return startAssigned(context, state, attempt);
   setPhase(state, attempt, 'prefetched');
   attempt.startedMs = context.nowMs();

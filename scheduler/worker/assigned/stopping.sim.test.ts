@@ -69,13 +69,13 @@ it('a cancelled run ends immediately, and is not listed as running', () => {
   expect(member.node.types()).not.toContain('record-damaged');
 });
 
-it('a retry waits for the previous attempt, which is marked as still running if it outlasts the grace period', () => {
+it('a run fails without a retry if its attempt outlasts the grace period', () => {
   const member = new Stubborn();
   member.send('a', { timeoutMs: 100 });
   member.passMs(GRACE_MS, 20);
   expect(member.running).toHaveLength(1);
   member.passMs(3_000, 20);
-  expect(member.running).toHaveLength(2);
+  expect([member.running.length, member.show('a').state]).toEqual([1, 'FAILED']);
   const detail = expect.stringContaining('still running after `abortGraceMs` (5000)') as string;
   expect(member.show('a').history).toMatchObject([{ outcome: 'timed-out', isStillRunning: true, detail }]);
 });

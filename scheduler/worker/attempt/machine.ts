@@ -132,7 +132,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     this.finish(context, state, attempt, withHints(execution, after, end));
   }
 
-  /** Reports a failed attempt. The retry policy decides whether the run is retried. */
+  /** Reports a failed attempt. The retry policy decides whether the run is retried, unless the work has not stopped. */
   fail(context: MachineContext<M>, state: S, attempt: A, failure: AttemptFailure): void {
     const { outcome = 'failed', error, mayHaveHappened, isStillRunning } = failure;
     const atMs = attemptTimeMs(context, state, attempt);
@@ -140,10 +140,11 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     if (outcome === 'handed-over' && attempt.execution.task.durable === true)
       return this.finish(context, state, attempt, snoozed(withoutLastStep(attempt.execution), atMs, 0));
     const random = context.random('retry-jitter');
+    const advice = isStillRunning ? { classes: [PERMANENT_FAILURE] } : failure;
     const after =
       outcome === 'handed-over' && !mayHaveHappened
         ? givenBack(attempt.execution, atMs, random)
-        : attemptFailed(attempt.execution, outcome, atMs, error, random, failure);
+        : attemptFailed(attempt.execution, outcome, atMs, error, random, advice);
     const marked = isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;
     this.finish(context, state, attempt, withEffect(marked, mayHaveHappened));
   }

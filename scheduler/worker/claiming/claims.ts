@@ -67,8 +67,11 @@ function startClaimed(context: WorkerContext, state: WorkerState, attempt: Claim
   const { execution: run, ttlMs, leaseId } = attempt;
   attempt.token = token;
   context.observe(attemptClaimed(run, token));
-  if (isLeaseAlive(context, state, ttlMs, leaseId)) machine.start(context, state, attempt);
-  else preempt(context, state, attempt, 'the lease ended while the claim was in flight');
+  if (!isLeaseAlive(context, state, ttlMs, leaseId))
+    preempt(context, state, attempt, 'the lease ended while the claim was in flight');
+  else if (state.isDraining)
+    machine.fail(context, state, attempt, { ok: false, error: '', mayHaveHappened: false, outcome: 'handed-over' });
+  else machine.start(context, state, attempt);
 }
 
 export function claimSettled(context: WorkerContext, state: WorkerState, executionId: string, outcome: Outcome): void {

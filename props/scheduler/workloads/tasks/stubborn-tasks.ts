@@ -17,6 +17,7 @@ export const STUBBORN_MS = 2_500;
 export const STUBBORN_GRACE_MS = 4_000;
 export const QUERY_TASK = 'stubborn-query';
 export const SAGA_TASK = 'stubborn-saga';
+export const STUCK_TASK = 'stuck';
 export const SNOOZING_TASK = 'snoozing';
 
 const ONCE = Object.freeze({ ...DEFAULT_RETRY, maxAttempts: 1 });
@@ -32,6 +33,15 @@ const STUBBORN = Object.freeze({
   simulate: Object.freeze({ ...DEFAULT_SIMULATE, minDurationMs: STUBBORN_MS, maxDurationMs: STUBBORN_MS }),
 });
 
+/** Its attempts outlast every simulation. */
+const STUCK = Object.freeze({
+  ...BRIEF,
+  retry: DEFAULT_RETRY,
+  timeoutMs: 200,
+  limit: Object.freeze({ key: STUCK_TASK, atOnce: 1 }),
+  simulate: Object.freeze({ ...DEFAULT_SIMULATE, minDurationMs: 86_400_000, maxDurationMs: 86_400_000 }),
+});
+
 function taskOf(id: string, fields: Partial<TaskDefinition>): TaskDefinition {
   return { id, description: '', schedule: { kind: 'now' }, dedupeKey: '', ...BRIEF, ...fields };
 }
@@ -40,7 +50,7 @@ export const SNOOZING: TaskDefinition = Object.freeze(taskOf(SNOOZING_TASK, { re
 
 /**
  * Generates runs whose attempts keep running after a timeout, a deadline or a cancellation. Some of the runs share a
- * concurrency limit, and the others are sagas.
+ * concurrency limit, others are sagas, and some never stop.
  */
 export function drawStubbornWork(random: Random, client: string, faultMs: number): readonly WorkItem[] {
   const to = `${client}/client`;
@@ -65,6 +75,7 @@ export function drawStubbornWork(random: Random, client: string, faultMs: number
       ...submit(query, `first-${n}`, atMs, n > 0),
       ...submit(query, `second-${n}`, atMs + 50, false),
       ...submit(saga, 'only', atMs, n === 2),
+      ...submit(taskOf(STUCK_TASK, STUCK), `only-${n}`, atMs, n === 2),
     ];
   });
 }

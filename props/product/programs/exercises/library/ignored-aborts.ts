@@ -1,5 +1,4 @@
 // Work that ignores its abort signal for longer than `abortGraceMs`.
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
 import { expect, expectGaps, fail, Gate, ONCE } from '../expect.js';
@@ -18,28 +17,21 @@ const ROUNDS: Round[] = [
 
 const forever = (): Promise<void> => new Gate().opened;
 
-/** The retry starts after the grace period, and the stale attempt can change neither the result nor the progress. */
+/** The run fails after the grace period, without a retry, and the next run under its limit starts. */
 async function stuckHandler(scheduler: Scheduler): Promise<void> {
   const startsMs: number[] = [];
-  const retried = new Gate();
   const task = scheduler.handle(
     'stuck-handler',
-    async (_input: null, { attempt, progress }) => {
+    async (isStuck: boolean) => {
       startsMs.push(performance.now());
-      if (attempt === 1) await retried.opened;
-      progress(attempt);
-      retried.open();
-      return sleep(attempt === 1 ? 0 : 100, attempt);
+      if (isStuck) await forever();
     },
-    TWICE,
+    { ...TWICE, limit: { concurrency: 1 } },
   );
-  const run = await task.submit(null);
-  expect(
-    'the result and progress despite a stale attempt',
-    [await run.result(), (await run.progress())?.value],
-    [2, 2],
-  );
-  expectGaps('attempts of a stuck handler', startsMs, [TIMEOUT_MS + GRACE_MS]);
+  const [stuck, next] = [await task.submit(true), await task.submit(false)];
+  await next.result();
+  expect('the state of a stuck run, and the starts', [await stuck.state(), startsMs.length], ['FAILED', 2]);
+  expectGaps('starts after a stuck handler', startsMs, [TIMEOUT_MS + GRACE_MS]);
 }
 
 async function stuckStep(scheduler: Scheduler): Promise<void> {

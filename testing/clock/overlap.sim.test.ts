@@ -1,0 +1,52 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { delay, fail } from '../durable/trial.fixture.js';
+import { startedScheduler } from './test-scheduler.fixture.js';
+
+/* With default settings, an older attempt or run never overlaps or overtakes a newer one. */
+
+const HOUR_MS = 3_600_000;
+
+test('handlers that are slow or never settle do not overlap within the hour, and every run ends', async () => {
+  const durations = fc.array(fc.constantFrom(10, 300_000, Infinity), { minLength: 1, maxLength: 4 });
+  const bounds = fc.constantFrom({ slots: 1 }, { limit: { concurrency: 1 } }, { orderKey: 'one' });
+  const property = fc.asyncProperty(durations, bounds, async (durationsMs, { slots = 8, ...options }) => {
+    const { scheduler } = await startedScheduler({ slots, stuckAfterMs: 1 });
+    const calls: { index: number; startMs: number; durationMs: number }[] = [];
+    const work = (index: number): Promise<unknown> => {
+      const durationMs = durationsMs[index]!;
+      calls.push({ index, startMs: Date.now(), durationMs });
+      return durationMs === Infinity ? new Promise(() => undefined) : delay(durationMs);
+    };
+    const runs = await scheduler.handle('work', work, options).submitMany(durationsMs.keys());
+    await scheduler.advance(durationsMs.length * (HOUR_MS + 70_000));
+
+    for (const [at, { startMs, durationMs }] of calls.slice(0, -1).entries())
+      expect(calls[at + 1]!.startMs - startMs).toBeGreaterThanOrEqual(Math.min(durationMs, HOUR_MS));
+    for (const [index, run] of runs.entries()) {
+      expect(await run.state()).toBe(durationsMs[index] === 10 ? 'SUCCEEDED' : 'FAILED');
+      if (durationsMs[index] !== Infinity) continue;
+      expect(calls.filter((call) => call.index === index)).toHaveLength(1);
+      await expect(run.result()).rejects.toThrow('may still be running');
+    }
+  });
+  await fc.assert(property, { numRuns: 12 });
+});
+
+test.each(['fails once', 'is slow'])('the last debounced input is written last if the first run %s', async (how) => {
+  const { scheduler } = await startedScheduler();
+  const writes: number[] = [];
+  let calls = 0;
+  const write = async (revision: number): Promise<void> => {
+    if (++calls === 1) await (how === 'is slow' ? delay(5_000) : fail('the index is busy'));
+    writes.push(revision);
+  };
+  const reindex = scheduler.handle('reindex', write, { debounceMs: 100 });
+  await reindex.submit(1, { key: 'a' });
+  await scheduler.advance(150);
+  await reindex.submit(2, { key: 'a' });
+  await reindex.submit(3, { key: 'a' });
+  await reindex.submit(0, { key: 'another' });
+  await scheduler.advance('1m');
+  expect(writes).toEqual([0, 1, 3]);
+});
