@@ -32,6 +32,12 @@ import { withAncestry } from '../capacity/runs.js';
 
 type Append = JournalCallOf<'append'>;
 
+/**
+ * The HTTP layer knows a worker's token, and gives this dedupe key to a child whose `onFailure` the token may not set.
+ * No child may have a dedupe key, so the member that holds the worker's session refuses the append.
+ */
+export const FORBIDDEN_NOTIFICATION = 'forbidden-on-failure';
+
 const MESSAGE_ID = /^[\w.:-]{1,200}$/;
 const RUN_ID_LENGTH = 500;
 /** A record wraps a value in a few levels of its own. */
@@ -171,6 +177,8 @@ export function validateChild(
   if (task.executor.kind === 'workflow')
     return 'a child cannot be sharded or broadcast; submit the task from a step instead';
   if (works.some(({ executor }) => executor.kind !== 'function')) return 'a child must call a function';
+  if (task.dedupeKey === FORBIDDEN_NOTIFICATION)
+    return "onFailure: this worker's token may not run a command or call a webhook; name a task, or give the token the role worker+producer";
   if (task.schedule.kind === 'cron' || task.dedupeKey !== '') return 'a child cannot have a schedule or a dedupe key';
   if (task.debounceMs !== undefined)
     return 'debounceMs: a child cannot be debounced; submit the task from a step instead';

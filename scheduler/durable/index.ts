@@ -13,4 +13,4 @@ export type {
 } from '../model/durable/protocol.js';
 export { untilRetryMs } from '../model/retry/backoff.js';
 export { journalReplies, type JournalReplies } from '../model/worker-messages.js';
-export { validateChild } from './append.js';
+export { FORBIDDEN_NOTIFICATION, validateChild } from './append.js';

@@ -1,6 +1,8 @@
 import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { Append, Attachment, PreparedChild } from './port.js';
+import { thrownText } from '../../service/process/user-code.js';
+import { recordError } from '../../service/journal/recorded-values.js';
 import type { Ended, JournalRecord } from '../../service/journal/records.js';
 
 /** The change that is made in the same transaction as a record. */
@@ -46,6 +48,15 @@ interface Entry {
   readonly change: Change | undefined;
 }
 
+function createsChild({ change }: Entry): boolean {
+  return change !== undefined && 'child' in change;
+}
+
+/** Whether the scheduler has refused an append without any effect, and would refuse it again. */
+function isInvalid(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'invalid';
+}
+
 /**
  * Appends records to a run's journal, in order. Records that are added while an append is in flight share the next one.
  *
@@ -61,6 +72,8 @@ export class JournalWriter {
   /** Messages to remove whenever an append has room for them. */
   readonly #obsolete: string[] = [];
   #isAppending = false;
+  /** Set once an append with several children was refused. Sending them one by one shows which are invalid. */
+  #isolatesChildren = false;
 
   constructor(
     private readonly attachment: Attachment,
@@ -96,7 +109,7 @@ export class JournalWriter {
     if (this.#isAppending) return;
     if (this.unwrittenChildren > 0) this.#withholdChildren(hasOpenChild);
     if (this.#queued.length === 0) return;
-    const append = this.#nextAppend();
+    const [append, entries] = this.#nextAppend();
     this.unwrittenChildren -= append.children.length;
     this.#isAppending = true;
     this.attachment.port.append(append).then(() => {
@@ -105,7 +118,23 @@ export class JournalWriter {
       for (const record of append.records)
         if ('error' in record && 'startedMs' in record) this.attachment.port.stepFailed?.(record);
       this.appended();
-    }, this.failed);
+    }, (error: unknown) => (isInvalid(error) && append.children.length > 0 ? this.#refused(entries, error) : this.failed(error)));
+  }
+
+  /** An invalid child fails only its own call, so that the function can handle the error or compensate. */
+  #refused(entries: readonly Entry[], error: unknown): void {
+    const children = entries.filter(createsChild);
+    this.#isolatesChildren ||= children.length > 1;
+    if (children.length > 1) this.unwrittenChildren += children.length;
+    const again = entries.map((entry): Entry => {
+      if (children.length > 1 || entry !== children[0] || entry.record.type !== 'started') return entry;
+      const { step, kind, atMs } = entry.record;
+      const failure = { ...recordError(thrownText(error)), name: 'TaskRejected' };
+      return { record: { type: 'ended', step, kind, atMs, error: failure }, change: undefined };
+    });
+    this.#queued = again.concat(this.#queued);
+    this.#isAppending = false;
+    this.appended();
   }
 
   /** A run may always have one child, so that it makes progress in a store without room. */
@@ -129,7 +158,7 @@ export class JournalWriter {
   }
 
   /** Takes as many queued records as fit in one append. */
-  #nextAppend(): Append {
+  #nextAppend(): readonly [Append, readonly Entry[]] {
     const { appendLength, appendChanges } = DURABLE_LIMITS;
     const left = { length: appendLength - 1, changes: appendChanges as number, childrenLength: CHILDREN_LENGTH };
     let count = 0;
@@ -140,6 +169,7 @@ export class JournalWriter {
       if (change !== undefined && 'child' in change) left.childrenLength -= change.child.length + 1;
       if (count > 0 && Math.min(left.length, left.changes, left.childrenLength) < 0) break;
       count++;
+      if (this.#isolatesChildren && change !== undefined && 'child' in change) break;
     }
     const entries = this.#queued.splice(0, count);
     const consume = this.#obsolete.splice(0, Math.max(0, left.changes));
@@ -153,6 +183,6 @@ export class JournalWriter {
     }
     const omitsResults = this.attachment.port.shortage?.omitsResults === true;
     const records = entries.map(({ record }) => (omitsResults ? withoutLargeResult(record) : record));
-    return { records, consume, children, cancel };
+    return [{ records, consume, children, cancel }, entries];
   }
 }

@@ -98,20 +98,18 @@ test('signalling needs a producer, and a token with a namespace reaches only its
   expect(await request(OPERATOR, 'order~k')).not.toMatchObject([200, { state: 'SUCCEEDED' }]);
 });
 
-test("a worker's token cannot give a child a command to run, and the child still runs", async () => {
-  const ship = worker.handle('ship', (_input: null, { idempotencyKey }) => idempotencyKey, {
-    onFailure: { shell: 'true' },
-  });
-  worker.durable('parent', (_input: null, run) => run.call('ship', ship, null));
+test("a worker's token cannot give a child a command to run, and only that call fails", async () => {
+  const ship = worker.handle('ship', () => 'shipped', { onFailure: { shell: 'true' } });
+  const pack = worker.handle('pack', () => 'packed');
+  worker.durable('parent', (_input: null, run) =>
+    Promise.all([pack, ship, pack].map((task) => run.call(task.name, task, null).catch(String))),
+  );
   const producer = new Scheduler({ url: node.url(), token: OPERATOR });
   await producer.start();
-  const childId = await (
-    await producer.task<null, string>('parent').submit(null)
-  )
-    .result()
-    .finally(() => producer.close());
-  const [status, child] = await request(OPERATOR, childId);
-  expect([status, JSON.stringify(child)]).toEqual([200, expect.stringContaining('"timeoutMs"')]);
-  expect(JSON.stringify(child)).not.toContain('onFailure');
-  expect(node.logged).toContainEqual(expect.objectContaining({ message: 'options-ignored', task: 'ship' }));
+  const parent = await producer.task('parent').submit(null);
+  expect(await parent.result().finally(() => producer.close())).toEqual([
+    'packed',
+    expect.stringMatching(/^TaskRejected.*worker\+producer/),
+    'packed',
+  ]);
 });

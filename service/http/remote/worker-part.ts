@@ -101,7 +101,7 @@ export class WorkerPart implements NodePart {
     this.#timer ??= setInterval(() => this.#check(), RECHECK_MS).unref();
     const { name: owner, namespace } = caller;
     if (request.type === 'call')
-      request = { ...request, calls: request.calls.map((call) => withAllowedNotifications(call, caller, this.log)) };
+      request = { ...request, calls: request.calls.map((call) => withAllowedNotifications(call, caller)) };
     if (request.type === 'report') request = { ...request, results: request.results.map(withSafeReason) };
     const questionId = this.#send({ type: 'worker-request', owner, ...(namespace && { namespace }), request });
     return new Promise((resolve) => {
