@@ -13,7 +13,6 @@ import {
 import type { DurableEnd } from '../model/durable/protocol.js';
 import { withEffect } from '../model/run/attempt-effect.js';
 import { attemptFailed, cancelled, isTerminal } from '../model/run/run.js';
-import { rootRunIdOf, tickGenerationOf } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { snoozed } from '../model/run/snooze.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
@@ -28,6 +27,9 @@ import { workTypeOf } from '../model/routing/offer.js';
 
 export const NEEDS_DISPATCHER =
   'a durable function needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd';
+
+const UNREAD_SIGNAL =
+  'the function returned without reading a signal from submitWithSignal, and no step was compensated; set dedupeWhileOpen so that a new run gets such a signal, or give a repeated signal a key';
 
 /** The run's next state after an attempt in which its durable function did not return. */
 export function afterDurableEnd(
@@ -68,13 +70,15 @@ export function withHints(before: RunRecord, given: RunRecord, end: DurableEnd):
   const after = 'lastStep' in end ? { ...given, lastStep: end.lastStep } : given;
   if (after.state !== 'PENDING') return after;
   if (end.kind === 'continued') return unstarted({ ...after, task: withOpaqueInput(after.task) });
-  if (before.task.durable !== true) return unstarted(isChildOrScheduled(after) ? withStableKeys(after) : after);
+  if (before.task.durable !== true) return unstarted(withStableKeys(after));
   return end.kind === 'suspended' && end.isUrgent === true ? urgent(after) : after;
 }
 
-/** Whether a restored cluster creates this run again with the same id: a child, a tick, or a step of a tick. */
-function isChildOrScheduled({ executionId, parent }: RunRecord): boolean {
-  return parent !== undefined || tickGenerationOf(rootRunIdOf(executionId)) !== undefined;
+/** Replaces the success of a run that has not read a required signal. Its steps are done, and stay as they are. */
+export function withUnreadSignal(before: RunRecord, succeeded: RunRecord, random: Random): RunRecord {
+  const { progress, journalBytes, finishedMs } = succeeded;
+  const failed = afterDurableEnd(before, { kind: 'failed' }, UNREAD_SIGNAL, finishedMs, random);
+  return { ...failed, ...(progress && { progress }), ...(journalBytes !== undefined && { journalBytes }) };
 }
 
 /** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */

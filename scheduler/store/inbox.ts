@@ -1,4 +1,4 @@
-import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
+import type { Compare, KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
 import { mayHaveHappened } from '../model/run/attempt-effect.js';
@@ -25,6 +25,10 @@ export const CANCEL_MESSAGE = 'cancel';
 export const CANCEL_CHILD = 'cancel-child';
 /** The name of the marker that asks the conductor to deal with the messages of a run that has ended. */
 export const RUN_ENDED = 'ended';
+/** The id of a long signal starts with this, so that the store can count such signals. */
+export const LONG_SIGNAL = 'long';
+/** This comes next in the id of a signal that its run must read in order to succeed. */
+export const REQUIRED_SIGNAL = 'required';
 const PAGE = 32;
 /** A page ends after the sequence that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
@@ -82,6 +86,23 @@ export function wakeIfUnread(runId: string, seen: number, marker: number | strin
 /** Add this to the transaction that ends a durable run. */
 export function markIfUnread(runId: string): Operation {
   return wakeIfUnread(runId, 0, RUN_ENDED);
+}
+
+function requiredPrefixes(runId: string): readonly string[] {
+  return ['', LONG_SIGNAL].map((start) => inboxKey(runId, start + REQUIRED_SIGNAL));
+}
+
+/** Extends the transaction that stores a durable run's success. `hasRequiredSignal` explains a failed comparison. */
+export function unlessSignalIsRequired(runId: string, { compare, then, else: reads }: Transaction): Transaction {
+  const prefixes = requiredPrefixes(runId);
+  const areRead = prefixes.map((key): Compare => ({ key, prefix: true, target: 'create', operator: '=', operand: 0 }));
+  const probes = prefixes.map((prefix): Operation => ({ kind: 'range', prefix, limit: 1, keysOnly: true }));
+  return { compare: [...compare, ...areRead], then, else: [...reads, ...probes] };
+}
+
+export function hasRequiredSignal(runId: string, results: readonly OperationResult[]): boolean {
+  const keys = results.flatMap((result) => (result.kind === 'range' ? result.found.map(({ key }) => key) : []));
+  return requiredPrefixes(runId).some((prefix) => keys.some((key) => key.startsWith(prefix)));
 }
 
 /** Finds the key of one message after `after`, if there is any. */

@@ -36,6 +36,28 @@ describe('a signal', () => {
     expect(warnings).toEqual([]);
   });
 
+  test.each([
+    [{}, 'pen'],
+    [{}, 'x'.repeat(70_000)],
+    [{ dedupeForMs: DAY_MS }, 'pen'],
+    [{ dedupeWhileOpen: true }, 'x'.repeat(300_000)],
+  ])('that no other run can get fails the run that ends without reading it (%#)', async (options, item) => {
+    const { scheduler, carts, add } = await open(options);
+    await scheduler.advance(5_500);
+    const late = await add(item);
+    await expect(late.result()).rejects.toThrow('without reading a signal from submitWithSignal');
+    expect(carts).toEqual([['from mug', 'mug']]);
+  });
+
+  test('keeps its place among the signals of submitWithSignal, and the run that reads them all succeeds', async () => {
+    const { carts, cart, add, first } = await open({});
+    await add('cup');
+    await cart.signal('c', 'add', 'pen');
+    await add('ink');
+    await first.result();
+    expect(carts).toEqual([['from mug', 'mug', 'cup', 'pen', 'ink']]);
+  });
+
   test.each(range(8))('that is sent %i turns before the end of its run reaches the next run', async (turns) => {
     const { scheduler, warnings } = await startedScheduler();
     const got: unknown[] = [];

@@ -12,7 +12,7 @@ import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
-import { messageIdOf, putMessage } from '../../store/inbox.js';
+import { LONG_SIGNAL, messageIdOf, putMessage, REQUIRED_SIGNAL } from '../../store/inbox.js';
 import { inboxKey, openKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
@@ -28,8 +28,6 @@ import { LARGE_BYTES } from '../../store/inputs.js';
 
 /** A signal takes up to four operations, and a transaction in a batch may have 64. */
 const GROUP_MAX = 15;
-/** The id of a long signal starts with this, so that the store can count such signals. */
-const LONG = 'long';
 /** A larger submission is not stored beside its signal, so it cannot be repeated if the run ends first. */
 const SUBMISSION_BYTES = 512 * 1024;
 /** A run may have this many unread messages however full the store is, because a signal may let it finish. */
@@ -61,7 +59,7 @@ export function isLongSignal({ value, types = null }: Signal): boolean {
 }
 
 export function countInbox(runId: string): readonly Operation[] {
-  return ['', LONG].map((start) => ({
+  return ['', LONG_SIGNAL].map((start) => ({
     kind: 'range',
     prefix: inboxKey(runId, start),
     limit: 0,
@@ -81,9 +79,10 @@ export function signalWrites({ executionId, task }: RunRecord, signal: Signal, a
 }
 
 /** The messages of one transaction are ordered by their ids, so an id includes the index in the group. */
-function idOf(signal: Signal, atMs: number, index: number): string {
-  const { id, key = '' } = signal;
-  return (isLongSignal(signal) ? LONG : '') + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
+function idOf(request: Addressed, atMs: number, index: number): string {
+  const { id, key = '' } = request.signal;
+  const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + (isRequired(request) ? REQUIRED_SIGNAL : '');
+  return start + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
 }
 
 function messageWrites(request: Addressed, atMs: number, index = 0): readonly Operation[] {
@@ -95,7 +94,7 @@ function messageWrites(request: Addressed, atMs: number, index = 0): readonly Op
     return put(key, { executionId, untilMs: atMs + keptMs } satisfies ExpiringKey);
   });
   const body = { kind: 'signal', name, ...storedValue(value, types) } as const;
-  return [...putMessage(executionId, idOf(signal, atMs, index), { atMs, body }), ...receipts];
+  return [...putMessage(executionId, idOf(request, atMs, index), { atMs, body }), ...receipts];
 }
 
 /** The run may never turn out to be durable. Its inbox is then deleted when this record expires. */
@@ -104,15 +103,26 @@ function putSignalRecord(executionId: string, isDurable: boolean, untilMs: numbe
   return put(signalKey(executionId, ''), record);
 }
 
+/** Whether the signal came with a submission that can start the next run if this one ends first. */
+function isRepeatable({ signal, submission }: Addressed): boolean {
+  const task = submission?.execution.task;
+  return task?.dedupeWhileOpen === true && plainSizeBytes({ task, signal }) <= SUBMISSION_BYTES;
+}
+
+/** A submission promises that a run gets its signal. If no other run can, this one must read it or fail. */
+function isRequired(request: Addressed): boolean {
+  return request.submission !== undefined && !isRepeatable(request);
+}
+
 /** Stores the submission that a signal came with. See `durable/unread-signals.ts`. */
 function submissionWrites(
-  { executionId, signal, submission }: SignalContinuation,
+  request: SignalContinuation,
   atMs: number,
   index: number,
 ): readonly Operation[] {
-  const task = submission?.execution.task;
-  if (task?.dedupeWhileOpen !== true || plainSizeBytes({ task, signal }) > SUBMISSION_BYTES) return [];
-  return [put(submissionsPrefix(executionId) + idOf(signal, atMs, index), { task, signal })];
+  const { executionId, signal, submission } = request;
+  if (submission === undefined || !isRepeatable(request)) return [];
+  return [put(submissionsPrefix(executionId) + idOf(request, atMs, index), { task: submission.execution.task, signal })];
 }
 
 /** Adds a signal to a run that was found open. */
@@ -182,6 +192,8 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
     // Only the first signal was checked against the limits for long signals and for a full store.
     const isAlone = isLongSignal(request.signal) || request.reserveHolders !== undefined;
     if (index > 0 && (bytes > BATCH_BYTES || isAlone)) break;
+    // Ids that start differently would not keep the order of the group.
+    if (waiting[0] !== undefined && isRequired(request) !== isRequired(waiting[0])) break;
     size++;
     receipts.push(...own);
     then.push(...writes);

@@ -1,6 +1,7 @@
 import type { Settled } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { runIdOfSubmission, hasReusableKey, type TaskDefinition } from '../../model/task.js';
+import { withStableKeys } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
 import { foundIn } from '../../store/operations.js';
 import { traceIn, type TraceHeaders } from '../../model/run/trace.js';
@@ -95,7 +96,7 @@ function submitRun(
   const createdMs = clusterMs(context, state);
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : (task.debounceMs ?? 0);
   const notBeforeMs = createdMs + delayMs;
-  const created = newRun({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
+  const created = withStableKeys(newRun({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs }));
   const execution = trace === undefined ? created : { ...created, trace };
   const submission: CreateContinuation = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...submitter };
   createIfRoom(context, state, submission);

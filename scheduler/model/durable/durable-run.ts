@@ -84,12 +84,12 @@ export function requeued(run: RunRecord, atMs: number): RunRecord {
   return isUnstarted(run) ? unstarted(after) : after;
 }
 
-/** A restored cluster creates a child or a tick again, and its steps must get the same keys. */
+/** A restored cluster creates a child, a tick or a run with a dedupe key again, and its steps must get the same keys. */
 export function withStableKeys(run: RunRecord): RunRecord {
   return run.task.durable === true ? { ...run, hasStableKeys: true } : run;
 }
 
-/** Usually includes the creation time, because a run with a dedupe key can reuse the id of a deleted run. */
+/** The prefix of a run's idempotency keys. It includes the creation time, unless the run has stable keys or is a retry. */
 export function scopeOf({ executionId, createdMs, continued = 0, resumes, retryOf, hasStableKeys }: RunRecord): string {
   if (resumes !== undefined) return resumes.scope;
   return retryOf === undefined && hasStableKeys !== true

@@ -166,7 +166,7 @@ export const runRecordType = t.object({
   lastStep: t.optional(t.oneOf('succeeded', 'failed')),
   /** For a retry from a failed step, or its child: the run whose idempotency keys it uses. */
   retryOf: t.optional(t.string),
-  /** For a durable child, tick or step of a tick: its idempotency keys depend only on its id. */
+  /** For a durable run that a restored cluster may create again: its idempotency keys depend only on its id. */
   hasStableKeys: t.optional(t.bool),
   /** The state of the capacity gate. */
   room: t.optional(roomType),

@@ -98,10 +98,15 @@ export function attemptFailed(
   if (outcome === 'lost' && durable === true && hasHandOversLeft(run))
     delayMs = retryDelayMs(retry, run.attempt, random);
   else if (!isFree) delayMs = untilRetryMs(retry, attemptsSpent(run), advice, random);
-  if (delayMs === undefined) return ended(run, 'FAILED', outcome, atMs, detail);
-  if (atMs + delayMs >= (run.deadlineMs ?? Infinity)) return ended(run, 'FAILED', outcome, atMs, detail);
-  return { ...ended(run, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
+  if (delayMs !== undefined && atMs + delayMs < (run.deadlineMs ?? Infinity))
+    return { ...ended(run, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
+  // Only the function itself can compensate its steps, and it has not got that far.
+  if (outcome !== 'lost' || durable !== true) return ended(run, 'FAILED', outcome, atMs, detail);
+  const undo = { state: 'UNDO_FAILED', outcome, detail: shortened(detail) } as const;
+  return { ...ended(run, 'FAILED', outcome, atMs, `${NOT_COMPENSATED} ${detail}`), undo };
 }
+
+const NOT_COMPENSATED = 'The run has lost too many workers, and was not compensated. Retry it to compensate.';
 
 export function workerLost(run: RunRecord, atMs: number, random: Random): RunRecord {
   return attemptFailed(run, 'lost', atMs, workerGone(run), random);

@@ -7,12 +7,13 @@ import type { RunRecord, Stored } from '../../model/run/records.js';
 import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
+import { hasRequiredSignal, unlessSignalIsRequired } from '../../store/inbox.js';
 import { lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf } from '../../store/places.js';
 import { runIn } from '../../store/stored-run.js';
 import { AttemptMachine } from '../attempt/machine.js';
-import { setPhase, type AttemptId } from '../attempt/state.js';
+import { findAttempt, setPhase, type AttemptId } from '../attempt/state.js';
 import { withProgressKeyDeleted } from './progress.js';
 import {
   fenced,
@@ -24,7 +25,7 @@ import {
   type RunnerState,
 } from './state.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
-import { operationsOnReport } from '../../durable/attempt-end.js';
+import { operationsOnReport, withUnreadSignal } from '../../durable/attempt-end.js';
 import { settleLoans, withGrowth } from './room.js';
 import { listingEnd } from '../../store/end-run.js';
 
@@ -48,11 +49,13 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     const { execution, seenSequence = 0, token } = attempt;
     const writes =
       after.task.durable === true ? [...then, ...operationsOnReport(execution, after, seenSequence, token)] : then;
-    const report = fenced(state, {
+    const always = fenced(state, {
       compare,
       then: writes.concat(settleLoans(state.store, attempt, after)),
       else: otherwise,
     });
+    const mayBeSignalled = after.state === 'SUCCEEDED' && after.task.durable === true && after.task.dedupeKey !== '';
+    const report = mayBeSignalled ? unlessSignalIsRequired(after.executionId, always) : always;
     // A batch could also delete the loan that this report passes on, and etcd rejects that.
     if (execution.room?.loan !== undefined) transact(context, state.store, report, continuation);
     else transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
@@ -67,6 +70,12 @@ function findRun(results: readonly OperationResult[]): Stored<RunRecord> | undef
 }
 
 export function reportSettled(context: RunnerContext, state: RunnerState, id: AttemptId, outcome: Outcome): void {
+  const isUnread = outcome.kind === 'lost' && hasRequiredSignal(id.executionId, outcome.results);
+  const refused = isUnread ? findAttempt(state, id, 'reporting') : undefined;
+  if (refused?.after?.state === 'SUCCEEDED') {
+    refused.after = withUnreadSignal(refused.execution, refused.after, context.random('retry-jitter'));
+    return machine.report(context, state, refused);
+  }
   const attempt = machine.reportSettled(context, state, id, outcome);
   if (attempt !== undefined) forgetIfDeleted(state, attempt.key);
 }
