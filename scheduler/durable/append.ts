@@ -10,7 +10,7 @@ import { newRun } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { LIMITS } from '../model/limits.js';
 import { isFullTaskId, namespaceOf } from '../model/namespaces/names.js';
-import type { TaskDefinition } from '../model/task.js';
+import { hasReusableKey, type TaskDefinition } from '../model/task.js';
 import { hashOf } from '../model/user-key.js';
 import { withOpaqueInput } from '../model/values/opaque.js';
 import { jsonLength } from '../model/values/value-types.js';
@@ -76,7 +76,7 @@ export function appendTransaction(
     if (id === CANCEL_MESSAGE) continue;
     then.push({ kind: 'delete', key: inboxKey(executionId, id) });
     then.push({ kind: 'delete', key: listed + id.slice(TIME_DIGITS + 1) });
-    if (run.task.dedupeWhileOpen === true) then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
+    if (hasReusableKey(run.task)) then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
   }
   const positions = new Map<string, number>();
   for (const { step, task, retryOf } of children) {

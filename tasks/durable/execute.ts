@@ -245,7 +245,7 @@ function failureOf(outcome: Exclude<Outcome, { readonly type: 'returned' }>, hin
     case 'interrupted': {
       const error = thrownText(outcome.error);
       if (outcome.error instanceof CallRefused && outcome.error.code === 'invalid')
-        return attemptEnd(error, { kind: 'failed' });
+        return attemptEnd(error, { kind: 'failed', undo: 'UNDO_FAILED' });
       return new ClassifiedFailure({ ok: false, error, mayHaveHappened: true, outcome: 'lost' });
     }
     default: {

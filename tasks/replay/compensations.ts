@@ -26,6 +26,9 @@ export class Compensations {
   /** A step that a retry has passed over, because its result is lost. */
   #skipped: Operation | undefined;
 
+  /** Whether `resume` has been called. */
+  isResumed = false;
+
   get holdsOmittedResults(): boolean {
     return this.#omitted.size > 0;
   }
@@ -62,6 +65,7 @@ export class Compensations {
    * their steps were still running.
    */
   resume(): void {
+    this.isResumed = true;
     const hasFailed = this.#current?.ended?.error !== undefined;
     if (hasFailed && this.#compensated !== undefined) this.#owed.push(this.#compensated);
     this.#owed.push(...this.#stillRunning.splice(0).filter((operation) => !this.#owed.includes(operation)));

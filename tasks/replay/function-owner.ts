@@ -1,4 +1,5 @@
 import { ownerOfRunningCode, type CodeOwner } from '../../service/process/user-code.js';
+import type { Races } from './races.js';
 
 type Emit = (event: string | symbol, ...args: unknown[]) => boolean;
 
@@ -17,7 +18,10 @@ export class FunctionOwner implements CodeOwner {
   /** The errors of the rejected promises that have no handler yet. */
   readonly unhandled = new Map<object, unknown>();
 
-  constructor(readonly name: string) {
+  constructor(
+    readonly name: string,
+    readonly races: Races,
+  ) {
     // A library such as signal-exit puts the original method back when it is done.
     if (process.emit !== installed) hideRejections();
   }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import type { Random } from '../../runtime/ports.js';
 import { DURABLE_LIMITS, untilRetryMs } from '../../scheduler/durable/index.js';
 import type { JournalWriter } from './journal-writer.js';
@@ -15,6 +16,13 @@ export const SHORT_BACKOFF_MS = 1_000;
 /** Enough to fill the next append while one is in flight. */
 const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
 
+/** A step that runs for this long gets a `started` record. One more append then costs little compared with the step. */
+const SLOW_STEP_MS = 100;
+
+export const OUTCOME_UNKNOWN = {
+  name: 'OutcomeUnknown',
+  message: 'its worker was lost during its only attempt, so it may have had its effect',
+};
 const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it started, because timeoutMs was 0 or less' };
 
 /**
@@ -27,8 +35,9 @@ export class Launcher {
   /** Whether outcomes include `after`. Set in a retry, and once a step has failed or owes a compensation. */
   recordsOrigins = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
-  /** The running steps whose start has been recorded because the worker is closing. */
-  readonly recordedRunning = new Set<Operation>();
+  /** The steps whose `started` record is being written. The value is set if the step waits for that record. */
+  readonly #starting = new Map<Operation, Work | undefined>();
+  #slowTimer: NodeJS.Timeout | undefined;
   /**
    * The steps whose retry needs the consent of a circuit breaker or retry budget. The scheduler gives it by resuming
    * the run.
@@ -60,6 +69,9 @@ export class Launcher {
     const { request } = operation;
     switch (request.kind) {
       case 'step':
+        return request.policy.retry.maxAttempts === 1
+          ? this.#attemptOnce(operation, request)
+          : this.#attempt(operation, request);
       case 'undo':
         return this.#attempt(operation, request);
       case 'sleep':
@@ -80,10 +92,20 @@ export class Launcher {
   /** The next worker may have other code, and must not run these steps under other names. */
   recordRunning(): void {
     for (const operation of this.#attempts.values()) {
-      if (operation.kind !== 'step' || this.recordedRunning.has(operation)) continue;
-      this.recordedRunning.add(operation);
+      const isKnown = operation.started !== undefined || operation.attempts > 0 || this.#starting.has(operation);
+      if (operation.kind !== 'step' || isKnown) continue;
+      this.#starting.set(operation, undefined);
       this.recordStart(operation);
     }
+  }
+
+  /** Called when a `started` record is durable. Returns true if this execution is running that step. */
+  startRecorded(operation: Operation, record: Started): boolean {
+    const work = this.#starting.get(operation);
+    if (!this.#starting.delete(operation) || (work !== undefined && this.isStopping)) return false;
+    operation.apply(record);
+    if (work !== undefined) this.#attempt(operation, work);
+    return true;
   }
 
   /** Records the outcome of a sleep, a `waitFor` or a child. */
@@ -106,6 +128,7 @@ export class Launcher {
   abandonAll(message: string): void {
     for (const attempt of this.#attempts.keys()) attempt.abandon(message);
     this.#attempts.clear();
+    this.#cancelSlowTimer();
   }
 
   /** Rounds up, so that a wait is never shorter than the function asked for. */
@@ -147,6 +170,26 @@ export class Launcher {
     this.changed();
   }
 
+  /** A step with one attempt runs at most once. So it starts only when the journal says that it has. */
+  #attemptOnce(operation: Operation, work: Work): void {
+    if (operation.started !== undefined)
+      return this.writer.add(
+        this.#ended(operation, {
+          error: OUTCOME_UNKNOWN,
+          mayHaveHappened: true,
+          attempts: operation.attempts + 1,
+          startedMs: operation.started.atMs,
+        }),
+      );
+    this.#starting.set(operation, work);
+    this.recordStart(operation);
+  }
+
+  #cancelSlowTimer(): void {
+    clearTimeout(this.#slowTimer);
+    this.#slowTimer = undefined;
+  }
+
   #attempt(operation: Operation, { call, policy }: Work): void {
     const { port, options } = this.attachment;
     const startedMs = this.#nowMs();
@@ -159,10 +202,16 @@ export class Launcher {
     const context = { idempotencyKey, fencingToken, log, progress, attempt: attempts + 1 };
     const attempt = new StepAttempt(labelOf(operation), port, options, (end) => {
       this.#attempts.delete(attempt);
+      if (this.#attempts.size === 0) this.#cancelSlowTimer();
       this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);
       this.changed();
     });
     this.#attempts.set(attempt, operation);
+    this.#slowTimer ??= setTimeout(() => {
+      this.#slowTimer = undefined;
+      if (!this.isStopping) this.recordRunning();
+      this.changed();
+    }, SLOW_STEP_MS);
     const { aroundStep } = options;
     const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
     operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));

@@ -3,6 +3,7 @@ import { assert } from '../../runtime/assert.js';
 import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
+import { Readers, uncounted, watch } from './readers.js';
 import { restoreError, restoreValue } from '../../service/journal/recorded-values.js';
 import type { Earlier, Ended, Retrying, Started, StepKind } from '../../service/journal/records.js';
 import { StepFailed } from '../../service/journal/step-failed.js';
@@ -30,6 +31,9 @@ export type Request = { readonly undo?: Undo | undefined } & (
 export class Operation {
   readonly kind: StepKind;
   readonly promise: Promise<unknown>;
+  readonly readers: Readers = new Readers(this);
+  /** The number of the function's turn that made the call. */
+  calledInTurn = 0;
   started: Started | undefined;
   ended: Ended | undefined;
   /** In a retry from a failed step, what the earlier runs recorded about this call. */
@@ -63,6 +67,7 @@ export class Operation {
       this.#resolve = resolve;
       this.#reject = reject;
     });
+    watch(this.promise, this.readers);
   }
 
   /** Like `ended`, for an operation that must have ended. */
@@ -83,6 +88,10 @@ export class Operation {
 
   set turn(turn: number) {
     this.#turn = turn;
+  }
+
+  get signalName(): string | undefined {
+    return this.request.kind === 'signal' ? this.request.name : undefined;
   }
 
   get runsCode(): boolean {
@@ -111,7 +120,7 @@ export class Operation {
   deliver(ended: Ended): void {
     if (ended.error === undefined) return this.#resolve(restoreValue(ended));
     // The function may await this promise later, or never. An unhandled rejection would end the process.
-    this.promise.catch(() => undefined);
+    void uncounted(() => this.promise.catch(() => undefined));
     this.error = restoreError(ended.error, this.step);
     this.#reject(this.error);
   }

@@ -54,12 +54,16 @@ export function lateCallReason(operation: Operation): string {
   return `the function called ${labelOf(operation)} after it awaited a promise that a replay cannot repeat; ${WRAP_IT}`;
 }
 
-export function notAwaitedReason(operation: Operation): string {
-  return `the function returned before ${labelOf(operation)} could start, so it will not run; await it`;
+export function notAwaitedReason(unfinished: readonly Operation[]): string {
+  return `the function ended before ${listOf(unfinished, labelOf)} had finished; await each call, with Promise.all() instead of forEach(), or pass it to Promise.race()`;
+}
+
+export function swallowedSignalReason(wait: Operation): string {
+  return `${labelOf(wait)} took a signal inside an async function that had lost a race, so no code has read it; pass run.waitFor() or its then() directly to Promise.race()`;
 }
 
 export function neverAwaitedReason(error: unknown): string {
-  return `the function returned without awaiting a promise that was rejected with "${thrownText(error)}"; await it, or catch its error`;
+  return `the function ended without awaiting a rejected promise; await it, or catch its error: ${failureReason(error)}`;
 }
 
 export function stuckReason(waitedMs: number): string {

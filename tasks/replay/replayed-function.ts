@@ -3,7 +3,9 @@ import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
 import { isError, runUserCode } from '../../service/process/user-code.js';
 import { FunctionOwner } from './function-owner.js';
+import { LostWork } from './lost-work.js';
 import { Operation, type Request } from './operation.js';
+import { Races, turnEnded, turnOpened } from './races.js';
 import {
   isFailure,
   isLongJournal,
@@ -41,8 +43,9 @@ export class ReplayedFunction implements ContextHost {
   end: FunctionEnd | undefined;
   isInTurn = false;
   shouldContinueAsNew = false;
-  /** The first step or child that the function has requested in its latest turn. */
-  latestWork: Operation | undefined;
+  readonly #races = new Races();
+  readonly #lostWork = new LostWork(this.#races);
+  #hasCalledInTurn = false;
   /** Counts the start of the function too. */
   #turnNumber = 0;
   /** Whether no earlier execution can have had the current turn. */
@@ -60,6 +63,8 @@ export class ReplayedFunction implements ContextHost {
   /** The number of records that have been applied, and their length as JSON. */
   #recordCount = 0;
   #journalLength = 0;
+  /** The same for the `started` records of steps. They depend on timing, so they do not count towards the limits. */
+  readonly #starts = { count: 0, length: 0 };
   /** How often the function has used each step name. */
   readonly #nameCounts = new Map<string, number>();
   /** The recorded results of `now`, `random` and `uuid`. */
@@ -94,18 +99,26 @@ export class ReplayedFunction implements ContextHost {
   /** Says which limit the journal has exceeded, if any. */
   get exceededLimit(): string | undefined {
     const { records, journalLength } = DURABLE_LIMITS;
-    if (this.#recordCount > records) return `${records} records`;
-    return this.#journalLength > journalLength ? `${journalLength} characters of JSON` : undefined;
+    if (this.#recordCount - this.#starts.count > records) return `${records} records`;
+    return this.#journalLength - this.#starts.length > journalLength
+      ? `${journalLength} characters of JSON`
+      : undefined;
   }
 
   /** Must be called for each record, in the order of the journal. */
   count(record: JournalRecord): void {
     this.#recordCount++;
     this.#journalLength += jsonLength(record);
+    if (record.type !== 'started' || record.kind !== 'step') return;
+    this.#starts.count++;
+    this.#starts.length += jsonLength(record);
   }
 
-  get unhandledErrors(): readonly unknown[] {
-    return [...(this.#owner?.unhandled.values() ?? [])];
+  /** Why the run must fail although the function has not thrown. See `LostWork`. */
+  mistake(open: ReadonlyMap<string, Operation>): string | undefined {
+    if (this.end === undefined) return this.#lostWork.whileRunning(open);
+    if (this.end.type === 'threw') return undefined;
+    return this.#lostWork.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]);
   }
 
   /**
@@ -126,7 +139,7 @@ export class ReplayedFunction implements ContextHost {
   }
 
   start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
-    const owner = new FunctionOwner(`the durable function of run ${runId}`);
+    const owner = new FunctionOwner(`the durable function of run ${runId}`, this.#races);
     this.#owner = owner;
     this.#isTurnNew = isNew && this.#storedRecords === 0;
     return this.#turn(1, () => {
@@ -147,7 +160,8 @@ export class ReplayedFunction implements ContextHost {
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
     this.#origin = operation.step;
     if (isFailure(ended)) this.#failures.push(operation);
-    return this.#turn(turn + 1, () => operation.deliver(ended));
+    const delivered = (): void => this.#lostWork.delivered(operation, this.#hasCalledInTurn);
+    return this.#turn(turn + 1, () => operation.deliver(ended), delivered);
   }
 
   request(name: string, request: Request): Promise<unknown> {
@@ -155,7 +169,8 @@ export class ReplayedFunction implements ContextHost {
     this.#nameCounts.set(name, count);
     const operation = new Operation(stepIdOf(name, count), request);
     operation.origin = this.#origin;
-    if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
+    operation.calledInTurn = this.#turnNumber;
+    this.#hasCalledInTurn = true;
     this.#failuresBeforeLastCall = this.#failures.length;
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());
@@ -205,19 +220,23 @@ export class ReplayedFunction implements ContextHost {
     this.listener.changed();
   }
 
-  #turn(number: number, resume: () => void): Promise<void> {
+  #turn(number: number, resume: () => void, ended?: () => void): Promise<void> {
     this.#turnNumber = number;
-    this.latestWork = undefined;
+    this.#hasCalledInTurn = false;
+    this.#races.turnNumber = number;
+    this.#races.settledLoser = undefined;
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {
-      this.#openTurn(resolve);
+      this.#openTurn(() => resolve(ended?.()));
       resume();
     });
   }
 
   #openTurn(ended: () => void): void {
     this.isInTurn = true;
+    turnOpened();
     const endTurn = (): void => {
+      turnEnded();
       this.isInTurn = false;
       ended();
     };

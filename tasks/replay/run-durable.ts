@@ -15,8 +15,6 @@ import {
   lateCallReason,
   mismatchReason,
   missingPatchReason,
-  neverAwaitedReason,
-  notAwaitedReason,
   stuckReason,
   waitReason,
 } from './reasons.js';
@@ -81,12 +79,11 @@ class Execution {
   readonly #runnable = new Set<Operation>();
   /** The new records that must be applied before another step starts. */
   readonly #decisions = new Set<JournalRecord>();
-  /** The waits whose outcome is being written. */
-  readonly #ending = new Set<Operation>();
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
   #isWoundDown = false;
+  #knowsRejections = false;
   #isReadingInbox = false;
   #outcome: Outcome | undefined;
   /** A call that the function made while it was suspended. */
@@ -158,11 +155,6 @@ class Execution {
     }
     port.signal.removeEventListener('abort', interrupt);
     port.closing?.removeEventListener('abort', this.#changes.notify);
-    if (this.#outcome.type === 'returned' && this.#function.unhandledErrors.length > 0) {
-      // Node reports a late handler after the turn that has attached it.
-      await nextTurn();
-      for (const error of this.#function.unhandledErrors.slice(0, 1)) port.warn(neverAwaitedReason(error));
-    }
     return this.#outcome;
   }
 
@@ -207,7 +199,7 @@ class Execution {
 
   /** Whether the function awaits something that the engine knows nothing about. */
   #awaitsForeignPromise(): boolean {
-    return this.#isResumable() && (this.#open.size === 0 || this.#function.isInTurn);
+    return this.#isResumable() && (this.#open.size === this.#waits.abandonedCount || this.#function.isInTurn);
   }
 
   /** Gives the function each outcome whose turn has come. */
@@ -282,7 +274,7 @@ class Execution {
   }
 
   #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
-    if (record.type === 'started' && this.#launcher.recordedRunning.has(operation)) return undefined;
+    if (record.type === 'started' && this.#launcher.startRecorded(operation, record)) return undefined;
     this.#runnable.delete(operation);
     this.#waits.remove(operation);
     this.#window.recorded(operation, record);
@@ -291,7 +283,6 @@ class Execution {
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
     else {
       this.#open.delete(operation.step);
-      this.#ending.delete(operation);
       this.#launcher.recordsOrigins ||= canBeCut(record);
       this.#compensations.stepEnded(operation, record);
       this.#deliveries.ended(operation);
@@ -315,6 +306,11 @@ class Execution {
     if (this.#function.isInTurn) return this.#waitForForeignPromise();
     if (this.#deliveries.retried !== undefined) await this.#deliver();
     if (this.#isOver()) return;
+    if (this.#function.end !== undefined && !this.#knowsRejections) {
+      this.#knowsRejections = true;
+      // Node reports an unhandled rejection, or a late handler, only after the turn.
+      return nextTurn();
+    }
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
     if (this.#port.closing?.aborted === true) this.#launcher.recordRunning();
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
@@ -348,16 +344,15 @@ class Execution {
   #stopIfNeeded(): void {
     const stop = stopOf(this.#function, this.#deliveries, {
       cancelReason: this.#waits.cancelReason,
-      hasOpenOperations: this.#open.size > 0,
+      open: this.#open,
       owesCompensations: !this.#compensations.isEmpty,
+      isOnlyCompensating: this.#compensations.isResumed,
     });
     if (stop !== undefined) this.#stop(stop);
   }
 
-  #stop({ cause, reason }: Stop): void {
-    const { latestWork } = this.#function;
-    if (cause === 'finished' && latestWork !== undefined && this.#runnable.has(latestWork))
-      this.#port.warn(notAwaitedReason(latestWork));
+  #stop({ cause, reason, isMistake }: Stop): void {
+    if (isMistake) this.#port.warn(reason);
     this.#launcher.isStopping = true;
     const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
     const ofRetry = this.#deliveries.retried && { order: [...this.#deliveries.delivered] };
@@ -385,16 +380,14 @@ class Execution {
   /** Ends each wait whose deadline or message has come. For a step between attempts, that starts the next attempt. */
   #endReadyWaits(): void {
     const nowMs = this.#port.nowMs();
-    // An earlier outcome may end the function or move it on, and a signal that it has not taken must stay buffered.
+    // An earlier outcome may end the function or decide a race, and a signal that it has not taken must stay buffered.
     const next = (): ReadyWait | undefined =>
-      this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, this.#ending.size === 0);
+      this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, this.#writer.isIdle);
     const gated: Operation[] = [];
     for (let ready = next(); ready !== undefined; ready = next()) {
       const { operation } = ready;
-      if (!operation.runsCode) {
-        this.#ending.add(operation);
-        this.#launcher.endWait(ready);
-      } else if (this.#launcher.gated.has(operation) && this.#launcher.isIdle) gated.push(operation);
+      if (!operation.runsCode) this.#launcher.endWait(ready);
+      else if (this.#launcher.gated.has(operation) && this.#launcher.isIdle) gated.push(operation);
       else this.#runnable.add(operation);
     }
     for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
@@ -423,7 +416,7 @@ class Execution {
   }
 
   #launchRunnable(): void {
-    const holdsSteps = this.#decisions.size > 0 || this.#mustYield();
+    const holdsSteps = this.#decisions.size > 0 || this.#waits.holdsSignal || this.#mustYield();
     for (const operation of this.#runnable) {
       if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
       if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;

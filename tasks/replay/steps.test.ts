@@ -201,7 +201,7 @@ describe('promises that are not steps', () => {
       (run) => Promise.all([run.waitFor('a'), delay(10).then(() => run.step('b', () => 1))]),
     ],
     ['has awaited a promise that is not a step', () => new Promise(() => undefined)],
-    ['returned before step "a" could start', async (run) => void run.step('a', () => 1)],
+    ['ended before step "a" had finished', async (run) => void run.step('a', () => 1)],
   ])('are reported: the function %s', async (reason, body) => {
     const { warning, problem } = await trialOf(body);
     expect(warning ?? problem).toContain(reason);

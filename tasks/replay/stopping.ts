@@ -1,9 +1,10 @@
 import type { Stopped } from '../../service/journal/records.js';
 import type { Deliveries } from './deliveries.js';
+import type { Operation } from './operation.js';
 import { failureReason, limitReason, staleFailureReason } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
 
-export type Stop = Pick<Stopped, 'cause' | 'reason'>;
+export type Stop = Pick<Stopped, 'cause' | 'reason'> & { readonly isMistake?: true };
 
 /** The error message of the steps that a stop aborts. */
 export const STOP_MESSAGES = {
@@ -14,8 +15,11 @@ export const STOP_MESSAGES = {
 
 interface RunStatus {
   readonly cancelReason: string | undefined;
-  readonly hasOpenOperations: boolean;
+  /** The operations that have no recorded outcome, by step id. */
+  readonly open: ReadonlyMap<string, Operation>;
   readonly owesCompensations: boolean;
+  /** The run retries one that ended before it could compensate. */
+  readonly isOnlyCompensating: boolean;
 }
 
 /**
@@ -28,14 +32,17 @@ interface RunStatus {
 export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status: RunStatus): Stop | undefined {
   const { end, exceededLimit } = durable;
   const { retried, recordedFailure } = deliveries;
-  if (end === undefined) {
-    if (status.cancelReason !== undefined) return { cause: 'cancelled', reason: status.cancelReason };
+  if (status.isOnlyCompensating) return { cause: 'failed', reason: 'an earlier run ended before it could compensate' };
+  if (end === undefined && status.cancelReason !== undefined)
+    return { cause: 'cancelled', reason: status.cancelReason };
+  const mistake = durable.mistake(status.open);
+  if (mistake !== undefined) return { cause: 'failed', reason: mistake, isMistake: true };
+  if (end === undefined)
     return exceededLimit === undefined ? undefined : { cause: 'failed', reason: limitReason(exceededLimit) };
-  }
-  if (end.type !== 'threw') return status.hasOpenOperations ? { cause: 'finished', reason: '' } : undefined;
+  if (end.type !== 'threw') return status.open.size > 0 ? { cause: 'finished', reason: '' } : undefined;
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
     return { cause: 'failed', reason: staleFailureReason(end.error, recordedFailure) };
-  const hasWorkLeft = status.hasOpenOperations || status.owesCompensations;
+  const hasWorkLeft = status.open.size > 0 || status.owesCompensations;
   const concernsRetry = retried !== undefined || durable.handledTurns !== undefined;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
 }

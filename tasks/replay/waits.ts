@@ -31,7 +31,11 @@ export class Waits {
   readonly #receivedIds = new Set<string>();
   /** The messages that have not been taken, oldest first. */
   readonly #messages = new Set<SignalMessage | ChildMessage>();
+  /** The `waitFor` calls that have lost a race. They neither take a signal nor time out until they are awaited again. */
+  readonly #abandoned = new Set<Operation>();
   #added = 0;
+  /** Whether `takeReady` has last left a signal that a wait could take. */
+  holdsSignal = false;
 
   get operations(): Iterable<Operation> {
     return this.#timerIds.keys();
@@ -39,6 +43,10 @@ export class Waits {
 
   get size(): number {
     return this.#timerIds.size;
+  }
+
+  get abandonedCount(): number {
+    return this.#abandoned.size;
   }
 
   /** Whether a child could still be open when another wait ends. */
@@ -74,6 +82,13 @@ export class Waits {
   }
 
   add(operation: Operation, untilMs: number | undefined): void {
+    if (operation.kind === 'signal') {
+      operation.readers.changed = () => {
+        this.remove(operation);
+        this.add(operation, untilMs);
+      };
+      if (operation.readers.isAbandoned) return void this.#abandoned.add(operation);
+    }
     // Waits with the same deadline end in the order of their ids.
     const id = (this.#added++).toString(36).padStart(6, '0');
     this.#timerIds.set(operation, id);
@@ -86,6 +101,8 @@ export class Waits {
   }
 
   remove(operation: Operation): void {
+    operation.readers.changed = undefined;
+    this.#abandoned.delete(operation);
     const id = this.#timerIds.get(operation);
     if (id === undefined) return;
     this.#timerIds.delete(operation);
@@ -107,7 +124,8 @@ export class Waits {
   takeReady(nowMs: number, takesSignals: boolean): ReadyWait | undefined {
     const first = this.#firstAwaitedMessage();
     const timerId = takeDue(this.#due, Math.min(nowMs, (first?.message.atMs ?? Infinity) - 1));
-    if (timerId === undefined && first?.message.body.kind === 'signal' && !takesSignals) return undefined;
+    this.holdsSignal = timerId === undefined && first?.message.body.kind === 'signal' && !takesSignals;
+    if (this.holdsSignal) return undefined;
     const ready = timerId === undefined ? first : this.#dueWait(timerId);
     if (ready === undefined) return undefined;
     if (ready.message !== undefined) this.#messages.delete(ready.message);

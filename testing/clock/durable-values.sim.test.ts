@@ -177,13 +177,13 @@ test('a step reports progress, and each failed attempt is emitted once', async (
   expect(events.map(({ retryAt }) => retryAt && elapsedMs(retryAt))).toEqual([65_000, undefined]);
 });
 
-test('a rejected promise that the function never awaits is logged', async () => {
+test('a rejected promise that the function never awaits fails the run', async () => {
   const { scheduler, warnings } = await startedScheduler();
   const task = scheduler.durable('forgetful', async (_input: null, run) => {
     void run.step('a', () => 1).then(() => fail('forgotten'));
     await run.sleep('b', { ms: 1_000 });
   });
-  await (await task.submit(null)).result();
+  await expect((await task.submit(null)).result()).rejects.toThrow(/without awaiting.*forgotten/);
   expect(warnings).toEqual(['durable-function-misused']);
 });
 

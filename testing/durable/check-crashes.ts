@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { OUTCOME_UNKNOWN } from '../../tasks/replay/launcher.js';
 import { crashPointsOf } from './crash-points.js';
 import { requireTest, type CrashPoint, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
 import {
@@ -59,6 +60,12 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
   const problemsIn = async (trial: Trial<Result>): Promise<string[]> => {
     // After a crash just before a patch is recorded, the run takes the old branch, which has another outcome.
     if (trial.problem === undefined && trial.tookOldBranch) return compare ? [] : repeats(trial.outcome, undisturbed);
+    // A crash is meant to fail a step that has a single attempt.
+    if (
+      compare === undefined &&
+      trial.records.some((one) => 'error' in one && one.error?.name === OUTCOME_UNKNOWN.name)
+    )
+      return (await problemsOfTrial(trial, test)).concat(repeats(trial.outcome, undisturbed));
     const own = await problemsOfTrial(trial, test);
     if (trial.problem !== undefined) return own;
     const { outcome } = trial;

@@ -1,0 +1,175 @@
+import { describe, expect, test, vi } from 'vitest';
+import { checkCrashes } from '../../testing/durable/check-crashes.js';
+import { checkDeploy } from '../../testing/durable/check-deploy.js';
+import { defining, delay, fail, failureOf, ONCE, trialOf, type Body } from '../../testing/durable/trial.fixture.js';
+import type { DurableContext } from './context.js';
+import { TestJournal } from './port.fixture.js';
+
+const slow = (run: DurableContext, name: string, ms = 50) => run.step(name, ({ signal }) => delay(ms, signal));
+const at = (name: string, atMs: number, payload: unknown = name) => ({ name, atMs, payload });
+
+describe('a wait that has lost a race', () => {
+  const cart =
+    (first: (waits: Promise<unknown>[]) => Promise<unknown>): Body =>
+    async (run) => {
+      const items: unknown[] = [];
+      for (;;) {
+        const item = await first([run.waitFor('add'), run.waitFor('checkout').then(() => undefined)]);
+        if (item === undefined) return items;
+        items.push(item);
+        await slow(run, 'keep');
+      }
+    };
+
+  test.each<[string, Parameters<typeof cart>[0]]>([
+    ['race', (waits) => Promise.race(waits)],
+    ['any', (waits) => Promise.any(new Set(waits))],
+    ['race with finally', (waits) => Promise.race(waits.map((wait) => wait.finally(() => 0)))],
+    ['nested race', (waits) => Promise.race(waits.map((wait) => Promise.all([wait]).then(([one]) => one)))],
+  ])('in a %s leaves the signal to the next wait', async (_name, first) => {
+    // The checkout arrives with the item, during the step, and during the next race.
+    for (const atMs of [100, 120, 900]) {
+      const signals = [at('add', 0, 'mug'), at('add', 100, 'pen'), at('checkout', atMs)];
+      expect((await trialOf(cart(first), { signals })).outcome.result).toEqual(['mug', 'pen']);
+    }
+  });
+
+  test('leaves it after a crash at any point', async () => {
+    const define = defining(cart((waits) => Promise.race(waits)));
+    const { undisturbed } = await checkCrashes({ define, signals: [at('add', 0, 'mug'), at('checkout', 20)] });
+    expect(undisturbed.result).toEqual(['mug']);
+  });
+
+  test('leaves a signal that arrives while the outcome of the winner is being written', async () => {
+    const body: Body = async (run) => [await Promise.race([run.waitFor('a'), slow(run, 'b')]), await run.waitFor('a')];
+    const { outcome } = await trialOf(body, { signals: [at('a', 70)], delayMs: () => 15 });
+    expect(outcome.result).toEqual([undefined, 'a']);
+  });
+
+  test('takes the signal when it is awaited again, if the signal came before its timeout', async () => {
+    const body: Body = async (run) => {
+      const approval = run.waitFor('approve', { timeoutMs: 40 });
+      await Promise.race([approval, run.sleep('patience', { ms: 10 })]);
+      await slow(run, 'remind');
+      return [await approval, await run.waitFor('approve', { timeoutMs: 1 })];
+    };
+    expect((await trialOf(body, { signals: [at('approve', 30)] })).outcome.result).toEqual(['approve', undefined]);
+  });
+
+  test('takes the signal if other code is waiting for it too', async () => {
+    const body: Body = async (run) => {
+      let seen: unknown;
+      const stop = run.waitFor('stop');
+      void stop.then((payload) => (seen = payload));
+      await Promise.race([stop, run.sleep('a', { ms: 10 })]);
+      return slow(run, 'b').then(() => seen);
+    };
+    expect((await trialOf(body, { signals: [at('stop', 30)] })).outcome.result).toBe('stop');
+  });
+
+  test('inside an async function fails the run when the function waits for the signal that it took', async () => {
+    const body = cart((waits) => Promise.race(waits.map(async (wait) => await wait)));
+    const { outcome } = await trialOf(body, { signals: [at('add', 0), at('checkout', 20)] });
+    expect(outcome).toMatchObject({ state: 'FAILED', reason: expect.stringContaining('had lost a race') });
+  });
+
+  test('keeps a signal that a stored journal has given to it', async () => {
+    const journal = new TestJournal();
+    const body = cart((waits) => Promise.race(waits)) as (run: DurableContext) => unknown;
+    await journal.execute(body);
+    for (const step of ['add', 'checkout'])
+      journal.records.push({ type: 'ended', kind: 'signal', step, atMs: 1_000, value: step });
+    const reason = 'waiting for signal "add", signal "checkout"';
+    expect(await journal.execute(body)).toMatchObject({ type: 'suspended', reason });
+  });
+
+  test('leaves the methods of Promise as they were', async () => {
+    const { race } = Promise;
+    await trialOf((run) => Promise.race([slow(run, 'a')]));
+    expect(Promise.race).toBe(race);
+  });
+});
+
+describe('a function that ends before its work', () => {
+  const each = (work: (name: string) => Promise<unknown>) => ['a', 'b'].forEach((name) => void work(name));
+
+  test.each<[string, Body]>([
+    ['steps that have not started', async (run) => each(async (name) => await slow(run, name))],
+    ['steps that are running', (run) => (each(async (name) => await slow(run, name)), slow(run, 'last', 1))],
+    ['steps behind a sleep', async (run) => each(async (name) => (await run.sleep(name, { ms: 1 }), slow(run, name)))],
+    ['a step that has failed', (run) => (void run.step('a', () => fail('no'), ONCE), slow(run, 'last'))],
+    ['an error in the last turn', async () => each(async () => fail('no'))],
+    ['a step before continueAsNew', (run) => (void slow(run, 'a'), run.continueAsNew(null))],
+    [
+      'a step beside an unrelated race',
+      (run) => (void slow(run, 'a'), Promise.race([run.waitFor('b').then(String), run.sleep('c', { ms: 1 })])),
+    ],
+  ])('fails and is compensated: %s', async (_name, body) => {
+    const { outcome } = await trialOf(async (run, effect) => {
+      await run.step('first', () => 1, { undo: () => effect('undone') });
+      return body(run, effect);
+    });
+    expect(outcome).toMatchObject({ state: 'FAILED', effects: ['undone'], reason: expect.stringContaining('await') });
+  });
+
+  test.each<[string, Body]>([
+    ['a step has lost a race', (run) => Promise.race([slow(run, 'a'), run.sleep('b', { ms: 1 })])],
+    ['a step has lost before it started', (run) => Promise.race([slow(run, 'a'), 'cached'])],
+    ['a chain has lost', (run) => Promise.race([slow(run, 'a', 1).then(() => slow(run, 'b')), slow(run, 'c', 9)])],
+    ['an async function has lost', (run) => Promise.race([(async () => await slow(run, 'a'))(), slow(run, 'b', 1)])],
+    [
+      'Promise.all has rejected',
+      (run) => Promise.all([slow(run, 'a'), run.step('b', () => fail('no'), ONCE)]).catch(String),
+    ],
+    ['only a listener and a deadline are open', async (run) => void [run.waitFor('a'), run.sleep('b', { ms: 1 })]],
+  ])('succeeds if %s', async (_name, body) => {
+    const { outcome, warning } = await trialOf(body);
+    expect([outcome.state, warning]).toEqual(['SUCCEEDED', undefined]);
+  });
+});
+
+describe('a step with a single attempt', () => {
+  const transfer: Body = (run, effect) =>
+    run.step('transfer', () => effect('sent'), { ...ONCE, undo: (result) => effect(`checked ${String(result)}`) });
+
+  test('has an unknown outcome after a crash, and is compensated', async () => {
+    const { writes } = await trialOf(transfer);
+    const { outcome } = await trialOf(transfer, { crashes: [`before write ${writes.length}`] });
+    const reason = expect.stringContaining('may have had its effect');
+    expect(outcome).toMatchObject({ state: 'FAILED', effects: ['sent', 'checked undefined'], reason });
+  });
+
+  test('is not repeated by a crash at any point', async () => {
+    expect((await checkCrashes({ define: defining(transfer) })).undisturbed.effects).toEqual(['sent']);
+  });
+
+  test('still runs if its worker starts to close after the start was recorded', async () => {
+    const [closing, journal, send] = [new AbortController(), new TestJournal(), vi.fn(() => 'sent')];
+    const body = (run: DurableContext) => run.step('transfer', send, ONCE);
+    const nowMs = () => (journal.records.length > 0 && closing.abort(), 1_000);
+    await journal.execute(body, { closing: closing.signal, nowMs });
+    expect([await journal.execute(body), send.mock.calls.length]).toEqual([{ type: 'returned', value: 'sent' }, 1]);
+  });
+});
+
+test('a step that is renamed while a crash interrupts it pauses the run', async () => {
+  const named = (name: string) =>
+    defining((run, effect) => run.step(name, ({ idempotencyKey }) => (effect('paid', idempotencyKey), delay(500))));
+  const { writes } = await trialOf((run) => slow(run, 'pay', 500));
+  const point = `before write ${writes.length}` as const;
+  const { message } = await failureOf(checkDeploy({ from: named('pay'), to: named('charge'), point }));
+  expect(message).toContain('the journal has step "pay" next');
+});
+
+test('the retry of a run that ended before it could compensate only compensates', async () => {
+  const [journal, undo, ship] = [new TestJournal(), vi.fn(), vi.fn()];
+  const body = async (run: DurableContext) => {
+    await run.step('charge', () => 1, { undo });
+    await run.sleep('nap', { ms: 1 });
+    await run.step('ship', ship);
+  };
+  await journal.execute(body);
+  journal.records.push({ type: 'undo-resumed', runId: 'retry' });
+  const outcome = await journal.execute(body, { nowMs: () => 2_000 });
+  expect([outcome, undo.mock.calls.length, ship.mock.calls]).toMatchObject([{ undo: { state: 'UNDONE' } }, 1, []]);
+});

@@ -1,0 +1,49 @@
+import type { Operation } from './operation.js';
+import type { Races } from './races.js';
+import type { Readers } from './readers.js';
+import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
+
+/** Finds the mistakes with which a function would succeed without its work, or wait for a signal that it has lost. */
+export class LostWork {
+  readonly #failed: Operation[] = [];
+  /** The waits whose signal has only settled an opaque loser, by that loser. */
+  readonly #swallowed = new Map<Readers, Operation>();
+
+  constructor(private readonly races: Races) {}
+
+  /** Called after the turn that has delivered an outcome. `hasReacted` says whether the function made a call in it. */
+  delivered(operation: Operation, hasReacted: boolean): void {
+    const { kind, outcome, readers } = operation;
+    const { settledLoser } = this.races;
+    if (outcome.error !== undefined) this.#failed.push(operation);
+    // Only a stored journal can have a signal for an abandoned wait.
+    if (kind !== 'signal' || outcome.value === undefined || readers.isAbandoned) return;
+    if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
+  }
+
+  /** Why a function that has not ended must fail: it waits for a signal that a loser has taken. */
+  whileRunning(open: ReadonlyMap<string, Operation>): string | undefined {
+    for (const [loser, wait] of this.#swallowed) {
+      if (!loser.isAbandoned) this.#swallowed.delete(loser);
+      else if ([...open.values()].some(({ signalName }) => signalName === wait.signalName))
+        return swallowedSignalReason(wait);
+    }
+    return undefined;
+  }
+
+  /** Why a function that has returned or continued as new must fail. `unhandled` are its unhandled rejections. */
+  atEnd(open: ReadonlyMap<string, Operation>, unhandled: readonly unknown[]): string | undefined {
+    const errors = [...this.#failed.flatMap(({ readers, error }) => (readers.isRead ? [] : [error])), ...unhandled];
+    if (errors.length > 0) return neverAwaitedReason(errors[0]);
+    if (open.size === 0) return undefined;
+    const { turnNumber, opaqueLoserTurn } = this.races;
+    const forgotten = [...open.values()].filter(({ kind, readers, calledInTurn }) => {
+      const isNew = calledInTurn === turnNumber;
+      // An older sleep may be a reminder in the background, which the end of the run is meant to cancel.
+      const isWork = kind === 'sleep' ? isNew && readers.isAwaited : kind !== 'signal';
+      const mayHaveLost = isNew ? opaqueLoserTurn === turnNumber : opaqueLoserTurn !== undefined;
+      return isWork && !readers.isAbandoned && !mayHaveLost;
+    });
+    return forgotten.length === 0 ? undefined : notAwaitedReason(forgotten);
+  }
+}

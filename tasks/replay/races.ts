@@ -1,0 +1,100 @@
+import { ownerOfRunningCode } from '../../service/process/user-code.js';
+import { Readers, readersOf, uncounted, watch } from './readers.js';
+
+/** Which outcomes of one promise settle the result, so that the other promises have lost. */
+const DECIDED_BY = {
+  race: { value: true, error: true },
+  any: { value: true, error: false },
+  all: { value: false, error: true },
+  allSettled: { value: false, error: false },
+};
+
+type Method = keyof typeof DECIDED_BY;
+type Combine = (this: unknown, items: unknown) => Promise<unknown>;
+
+/**
+ * Follows the calls of `Promise.race`, `any`, `all` and `allSettled` in one execution of a durable function. All four
+ * are called races here, and a promise that is still pending when its race has settled is a loser.
+ *
+ * A loser that is made from a call of `run` with `then`, `catch` or `finally` abandons that call. The promise of an
+ * async function does not say which calls it awaits, so such a loser is opaque.
+ */
+export class Races {
+  /** The number of the function's current turn. */
+  turnNumber = 0;
+  /** A loser that has settled in the current turn. */
+  settledLoser: Readers | undefined;
+  /** The pending promises that have entered a race, and the turn in which they last did. */
+  readonly #entrants = new Map<Readers, number>();
+
+  /** The latest turn in which a pending, opaque loser has entered its race. */
+  get opaqueLoserTurn(): number | undefined {
+    let latest: number | undefined;
+    for (const [{ isAbandoned, origin }, turn] of this.#entrants)
+      if (isAbandoned && (origin === undefined || origin.ended !== undefined)) latest = Math.max(latest ?? 0, turn);
+    return latest;
+  }
+
+  follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
+    const sources = items.map(readersOf);
+    // The result hides no call, because each of its sources is an entrant too.
+    const race = watch(
+      result,
+      new Readers(
+        {},
+        sources.filter((source) => source !== undefined),
+      ),
+    );
+    const { value, error } = DECIDED_BY[method];
+    sources.forEach((source, index) => {
+      if (source === undefined) return;
+      this.#entrants.set(source, this.turnNumber);
+      const settled = (decides: boolean) => (): void => {
+        if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
+        if (decides) race.decide();
+      };
+      void uncounted(() => (items[index] as Promise<unknown>).then(settled(value), settled(error)));
+    });
+    if (value && items.some((item) => !isThenable(item))) race.decide();
+  }
+}
+
+function isThenable(value: unknown): boolean {
+  return typeof (value as { readonly then?: unknown } | null | undefined)?.then === 'function';
+}
+
+function isIterable(value: unknown): value is Iterable<unknown> {
+  return typeof (value as Partial<Iterable<unknown>> | null | undefined)?.[Symbol.iterator] === 'function';
+}
+
+const METHODS = (Object.keys(DECIDED_BY) as Method[]).map((name) => {
+  const method = {
+    name,
+    original: Promise[name] as Combine,
+    replacement(this: unknown, given: unknown): Promise<unknown> {
+      const owner = ownerOfRunningCode();
+      const races = owner !== undefined && 'races' in owner ? owner.races : undefined;
+      if (!(races instanceof Races) || this !== Promise || !isIterable(given)) return method.original.call(this, given);
+      const items = [...given];
+      const result = uncounted(() => method.original.call(this, items));
+      races.follow(name, items, result);
+      return result;
+    },
+  };
+  return method;
+});
+
+let openTurns = 0;
+
+/** Replaces the four methods of `Promise` while any durable function is in a turn. Other code sees no difference. */
+export function turnOpened(): void {
+  if (openTurns++ > 0) return;
+  for (const method of METHODS) {
+    if (Promise[method.name] !== method.replacement) method.original = Promise[method.name] as Combine;
+    Reflect.set(Promise, method.name, method.replacement);
+  }
+}
+
+export function turnEnded(): void {
+  if (--openTurns === 0) for (const { name, original } of METHODS) Reflect.set(Promise, name, original);
+}
