@@ -126,20 +126,29 @@ it('a run that is submitted again with its key after a restore has the same scop
 it('a run that has lost too many workers says that it was not compensated', () => {
   const running = exampleRun('order=a', 'RUNNING', 1_000);
   const claim = { worker: 'n1', session: 's', leaseId: 1, claimedMs: 1_000 };
-  let run: typeof running = { ...running, task: ORDER as typeof running.task, state: 'PENDING', attempt: 0, history: [] };
+  let run: typeof running = {
+    ...running,
+    task: ORDER as typeof running.task,
+    state: 'PENDING',
+    attempt: 0,
+    history: [],
+  };
   for (let attempt = 1; attempt < 300 && run.state === 'PENDING'; attempt++)
     run = workerLost({ ...run, state: 'RUNNING', claim, attempt }, 2_000, randomStream('retry'));
   expect(run).toMatchObject({ state: 'FAILED', undo: { state: 'UNDO_FAILED' } });
 });
 
-it.each(['order@1000.1', 'order@1000.1+step', 'order=a+step', 'order~a'])('%s has one scope if it is created twice, and marked as durable by its first attempt', (id) => {
-  const scopes = [1_000, 2_000].map((createdMs) => {
-    const before = exampleRun(id, 'RUNNING', createdMs);
-    const end = { kind: 'suspended', untilMs: 0, seen: 0 } as const;
-    return scopeOf(withHints(before, afterDurableEnd(before, end, '', 3_000, randomStream('retry')), end));
-  });
-  expect(new Set(scopes).size).toBe(1);
-});
+it.each(['order@1000.1', 'order@1000.1+step', 'order=a+step', 'order~a'])(
+  '%s has one scope if it is created twice, and marked as durable by its first attempt',
+  (id) => {
+    const scopes = [1_000, 2_000].map((createdMs) => {
+      const before = exampleRun(id, 'RUNNING', createdMs);
+      const end = { kind: 'suspended', untilMs: 0, seen: 0 } as const;
+      return scopeOf(withHints(before, afterDurableEnd(before, end, '', 3_000, randomStream('retry')), end));
+    });
+    expect(new Set(scopes).size).toBe(1);
+  },
+);
 
 it('the first attempt marks a run as durable if its producer did not', () => {
   const member = new DurableMember();

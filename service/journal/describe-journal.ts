@@ -22,7 +22,7 @@ export type StepSummary = {
 };
 
 /**
- * Lists a run's steps in the order of their first records. A step is listed once its first attempt has ended.
+ * Lists a run's steps in the order of their first records. A short step has no record until it ends.
  * `records` can be one page of a journal.
  */
 export function describeJournal(records: Iterable<JournalRecord>): StepSummary[] {

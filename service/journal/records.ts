@@ -29,8 +29,8 @@ export type Failure = {
 };
 
 /**
- * A wait or a child has started. A step has this record only if its worker is closing, or if it has a
- * compensation and is being retried.
+ * A wait or a child has started. A step has this record only if it has a single attempt, if it is slow, or if
+ * its worker is closing.
  */
 export type Started = OfStep & {
   readonly type: 'started';

@@ -12,7 +12,7 @@ export interface StepContext {
    */
   readonly signal: AbortSignal;
   /**
-   * The same for every attempt of this step on any worker, and different for every other step and run. Pass it to
+   * The same for every attempt of this step on any worker, and different for every other step and run id. Pass it to
    * services that accept an idempotency key. A compensation's key is the step's key followed by `+undo`.
    */
   readonly idempotencyKey: string;
@@ -108,7 +108,8 @@ export interface DurableContext<Signals = AnySignals> {
 
   /**
    * Calls `work` and records its result. A recorded step never runs again. If the worker dies before the result is
-   * recorded, the step does run again, so pass `idempotencyKey` to the services that it calls.
+   * recorded, the step does run again, so pass `idempotencyKey` to the services that it calls. With
+   * `maxAttempts: 1`, it fails with the error name `OutcomeUnknown` instead.
    *
    * @param name Up to 120 characters. In a loop, include the element's id, as in `mail-${user.id}`.
    * @param work Cannot call the methods of `run`. Its result can be as large as an input.
@@ -143,7 +144,8 @@ export interface DurableContext<Signals = AnySignals> {
    * Waits for the next signal with this name, and returns its payload. A signal that was sent earlier is buffered.
    * Each signal goes to one call, oldest first. A signal without a payload returns null.
    *
-   * A call that loses a `Promise.race` keeps waiting, and takes the next signal. To stop waiting, use `timeoutMs`.
+   * A call that loses a `Promise.race` takes no signal until it is awaited again. Pass it to the race directly, or
+   * with `then`, and not inside an async function.
    */
   waitFor<Payload = unknown, Name extends SignalName<Signals> = SignalName<Signals>>(
     name: Name,

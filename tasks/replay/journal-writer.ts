@@ -112,13 +112,17 @@ export class JournalWriter {
     const [append, entries] = this.#nextAppend();
     this.unwrittenChildren -= append.children.length;
     this.#isAppending = true;
-    this.attachment.port.append(append).then(() => {
-      this.#isAppending = false;
-      this.#durable = this.#durable.concat(append.records);
-      for (const record of append.records)
-        if ('error' in record && 'startedMs' in record) this.attachment.port.stepFailed?.(record);
-      this.appended();
-    }, (error: unknown) => (isInvalid(error) && append.children.length > 0 ? this.#refused(entries, error) : this.failed(error)));
+    this.attachment.port.append(append).then(
+      () => {
+        this.#isAppending = false;
+        this.#durable = this.#durable.concat(append.records);
+        for (const record of append.records)
+          if ('error' in record && 'startedMs' in record) this.attachment.port.stepFailed?.(record);
+        this.appended();
+      },
+      (error: unknown) =>
+        isInvalid(error) && append.children.length > 0 ? this.#refused(entries, error) : this.failed(error),
+    );
   }
 
   /** An invalid child fails only its own call, so that the function can handle the error or compensate. */

@@ -47,6 +47,9 @@ describe('a signal', () => {
     const late = await add(item);
     await expect(late.result()).rejects.toThrow('without reading a signal from submitWithSignal');
     expect(carts).toEqual([['from mug', 'mug']]);
+    await late.retry({ fromFailedStep: true }).catch(() => undefined);
+    await scheduler.advance('1m');
+    expect(carts).toHaveLength(1);
   });
 
   test('keeps its place among the signals of submitWithSignal, and the run that reads them all succeeds', async () => {

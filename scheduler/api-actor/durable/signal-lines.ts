@@ -115,14 +115,12 @@ function isRequired(request: Addressed): boolean {
 }
 
 /** Stores the submission that a signal came with. See `durable/unread-signals.ts`. */
-function submissionWrites(
-  request: SignalContinuation,
-  atMs: number,
-  index: number,
-): readonly Operation[] {
+function submissionWrites(request: SignalContinuation, atMs: number, index: number): readonly Operation[] {
   const { executionId, signal, submission } = request;
   if (submission === undefined || !isRepeatable(request)) return [];
-  return [put(submissionsPrefix(executionId) + idOf(request, atMs, index), { task: submission.execution.task, signal })];
+  return [
+    put(submissionsPrefix(executionId) + idOf(request, atMs, index), { task: submission.execution.task, signal }),
+  ];
 }
 
 /** Adds a signal to a run that was found open. */
