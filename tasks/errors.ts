@@ -49,7 +49,8 @@ export class SchedulerUnavailable extends Error {
 }
 
 /**
- * Throw this from a handler to fail the run immediately, without further attempts.
+ * Throw this from a handler to fail the run immediately, without further attempts. It also says that the attempt has
+ * had no effect, so a step that throws it is not compensated.
  *
  * @example
  * ```ts

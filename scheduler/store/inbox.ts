@@ -60,8 +60,7 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const last = history.at(-1);
   const error = state === 'SUCCEEDED' ? '' : state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
   const value = expandedValue(storedValue(result, resultTypes));
-  // A durable child compensates its own steps, which know whether they are in doubt.
-  const isInDoubt = state === 'FAILED' && after.task.durable !== true && history.some(mayHaveHappened);
+  const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
   const outcome = { state, error, ...value, ...(isInDoubt && { mayHaveHappened: true }) };
   return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, ...outcome } };
 }

@@ -221,7 +221,7 @@ describe('a shell command', () => {
   it('fails with its exit code and its last line of output', async () => {
     router.start(1, 'shell', shell('echo first; echo no such table >&2; exit 4'));
     const error = 'exit code 4: no such table\nfirst\nno such table';
-    expect(await resultOf(1)).toEqual({ ok: false, error, mayHaveHappened: false, classes: ['4'] });
+    expect(await resultOf(1)).toEqual({ ok: false, error, mayHaveHappened: true, classes: ['4'] });
     router.start(2, 'shell', shell('echo no such table; exit 4'));
     expect(await resultOf(2)).toMatchObject({ error: 'exit code 4: no such table' });
   });
@@ -252,9 +252,9 @@ describe('a shell command', () => {
     expect(await resultOf(1)).toMatchObject({ mayHaveHappened: true, classes: [expect.any(String), `SIG${name}`] });
   });
 
-  it.each([1, 128, 200, 255])('reports its own failure with exit code %i, whatever it prints', async (code) => {
+  it.each([1, 128, 200, 255])('may have had its effect with exit code %i, whatever it prints', async (code) => {
     router.start(1, 'shell', shell(`echo ended by SIGKILL; exit ${code}`));
-    expect(await resultOf(1)).toMatchObject({ mayHaveHappened: false, classes: [String(code)] });
+    expect(await resultOf(1)).toMatchObject({ mayHaveHappened: true, classes: [String(code)] });
   });
 
   it('has no effect if it cannot be started', async () => {
@@ -292,11 +292,11 @@ describe('a function', () => {
       {
         ok: false,
         error: expect.stringMatching(/^out of paper\n.*\n +at .*test/),
-        mayHaveHappened: false,
+        mayHaveHappened: true,
         classes: ['Error'],
       },
     ],
-    ['obscure', null, { ok: false, error: '[Object: null prototype] {}', mayHaveHappened: false }],
+    ['obscure', null, { ok: false, error: '[Object: null prototype] {}', mayHaveHappened: true }],
     ['odd', null, { ok: true, value: { notKept: expect.stringContaining('a symbol cannot be stored') } }],
     [
       'huge',

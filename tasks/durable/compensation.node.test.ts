@@ -34,17 +34,22 @@ describe.each(BACKENDS)('%s', (_name, settingsOf) => {
   });
 });
 
-test('a child that has timed out is compensated, and a child that has thrown is not', async () => {
+test('a failed child is compensated, unless it has thrown PermanentFailure', async () => {
   const { scheduler } = testScheduler();
   const retry = { maxAttempts: 1 };
   const slow = scheduler.handle('slow', (_input: null, { signal }) => once(signal, 'abort'), { timeoutMs: 5, retry });
-  const declined = scheduler.handle('declined', (_input: null) => Promise.reject(new Error('no')), { retry });
+  const declined = scheduler.handle('declined', (_input: null) => Promise.reject(new PermanentFailure('no')));
+  const lost = scheduler.handle('lost', (_input: null) => Promise.reject(new Error('hang up')), { retry });
+  const half = scheduler.durable('half', (_input: null, run) =>
+    run.step('a', () => 1).then(() => Promise.reject(new Error('no'))),
+  );
   const undo = vi.fn();
   const parent = scheduler.durable('parent', async (_input: null, run: DurableContext) => {
-    await run.call('slow', slow, null, { undo: () => undo('slow') }).catch(() => undefined);
+    for (const task of [slow, lost, half])
+      await run.call<null, unknown>(task.name, task, null, { undo: () => undo(task.name) }).catch(() => undefined);
     await run.call('declined', declined, null, { undo: () => undo('declined') });
   });
   await scheduler.start();
   await expect((await parent.submit(null)).result()).rejects.toThrow('step "declined": no');
-  expect(undo.mock.calls).toEqual([['slow']]);
+  expect(undo.mock.calls).toEqual([['half'], ['lost'], ['slow']]);
 });

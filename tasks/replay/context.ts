@@ -50,9 +50,9 @@ export interface UndoOptions<Result> {
   /**
    * Reverses the effect if the run fails or is cancelled. Compensations run one at a time, newest first.
    *
-   * `result` is undefined if the outcome is unknown, because an attempt timed out, was aborted or lost its worker. A
-   * step that threw an error in every attempt is not compensated. A compensation must be idempotent, and must succeed
-   * when the step had no effect.
+   * `result` is undefined if the step has failed, because it may still have had its effect. Only a step that threw
+   * `PermanentFailure` in every attempt is not compensated. A compensation must be idempotent, and must succeed when
+   * the step had no effect.
    */
   readonly undo?: (result: Result | undefined, context: RunningStepContext) => unknown;
   /** Overrides the `retry` and `timeoutMs` that the compensation inherits from its step. */

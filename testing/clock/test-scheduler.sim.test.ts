@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { defineTask, Snooze, TaskFailed, type Scheduler } from '../../tasks/index.js';
+import { defineTask, PermanentFailure, Snooze, TaskFailed, type Scheduler } from '../../tasks/index.js';
 import { elapsedMs, START, startedScheduler } from './test-scheduler.fixture.js';
 import { TestScheduler } from './test-scheduler.js';
 import { VirtualClock } from './virtual-clock.js';
@@ -241,4 +241,16 @@ test('takes the settings and the shared definitions of an application that conne
   await scheduler.start();
   expect(await (await scheduler.task(double).submit(2)).result()).toBe(4);
   expect(log.mock.calls.filter(([level]) => level === 'warn')).toEqual([]);
+});
+
+test.each([
+  [new Error('socket hang up'), [undefined]],
+  [new PermanentFailure('declined'), []],
+])('a workflow step that throws %s gets the compensations %j', async (error, expected) => {
+  const { scheduler } = await startedScheduler();
+  const undone: unknown[] = [];
+  const undo = (_input: unknown, result: unknown) => void undone.push(result);
+  const trip = scheduler.workflow('trip').step('charge', [], () => Promise.reject(error), { undo });
+  await expect((await trip.submit(null)).result()).rejects.toThrow(error.message);
+  expect(undone).toEqual(expected);
 });

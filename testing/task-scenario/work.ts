@@ -3,6 +3,7 @@ import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import type { Random } from '../../runtime/ports.js';
 import { t } from '../../runtime/schema/schema.js';
 import {
+  PERMANENT_FAILURE,
   rootRunIdOf,
   workNameOf,
   type AttemptResult,
@@ -142,19 +143,15 @@ function carryOut(work: WorkInput, outcome: Required<WorkOutcome>): SimulatedWor
   return ends(durationMs, true, { ok: true, value: outcome.result });
 }
 
-/**
- * Builds a failed result. Like the real executors, it reports that the side effect may have happened if the cause was a
- * gateway failure or a signal.
- */
+/** Like the real executors, this reports that failed work may have had its effect, unless it threw `PermanentFailure`. */
 function failure({ executor }: WorkInput, kind: string): AttemptResult {
   if (executor.kind === 'http' && /^\d{3}$/.test(kind)) {
-    const mayHaveHappened = kind === '502' || kind === '504';
-    return { ok: false, mayHaveHappened, error: `answered ${kind}`, classes: [kind, `${kind.charAt(0)}xx`] };
+    return { ok: false, mayHaveHappened: true, error: `answered ${kind}`, classes: [kind, `${kind.charAt(0)}xx`] };
   }
   const isSignal = /^SIG[A-Z\d]+$/.test(kind);
   return {
     ok: false,
-    mayHaveHappened: isSignal,
+    mayHaveHappened: kind !== PERMANENT_FAILURE,
     error: `${isSignal ? 'ended by' : 'failed with'} ${kind}`,
     classes: [kind],
   };

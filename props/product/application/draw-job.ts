@@ -230,12 +230,23 @@ class ProgramDrawer {
     const body = dice.list(1, depth > 0 || story.kind === 'schedule' ? 2 : 4, () => this.#statement(depth));
     if (depth === 0 && story.kind === 'repair-undo')
       body.push({ kind: 'step', work: this.#work(), undo: this.#work('broken') });
-    if (failure === 'broken') body.push(this.#failing(depth, failure), this.#step());
+    if (failure === 'broken') body.push(...this.#broken(depth), this.#step());
     else if (failure !== undefined) body.push(this.#finalFailure(depth, failure));
     if (depth === 0 && dice.oneIn(6)) body.unshift({ kind: 'step', work: this.#work() }, { kind: 'continue' });
     // No wait reads this signal, so the scheduler must report it as unread.
     if (depth === 0 && dice.oneIn(6)) this.#signal('unexpected');
     return body;
+  }
+
+  /** A retry is refused unless everything from the first compensated step on is compensated too. */
+  #broken(depth: number): Statement[] {
+    const failing = this.#failing(depth, 'broken');
+    if (this.dice.oneIn(2)) return [failing];
+    const undo = { ...this.#work(), result: NO_VALUE };
+    return [
+      { kind: 'step', work: this.#work(), undo },
+      { ...failing, undo },
+    ];
   }
 
   #finalFailure(depth: number, failure: Work['behaviour']): Statement {
@@ -279,6 +290,7 @@ class ProgramDrawer {
   }
 
   #undo(): { undo: Work } | undefined {
+    if (this.story.kind === 'repair') return undefined;
     return this.dice.maybe(2, { undo: { ...this.#work(), result: NO_VALUE } });
   }
 
@@ -301,7 +313,7 @@ class ProgramDrawer {
     return { kind: 'all', branches: this.dice.list(3, 9, () => ({ kind: 'call', child, isOrdered })) };
   }
 
-  #failing(depth: number, behaviour: Work['behaviour']): Statement {
+  #failing(depth: number, behaviour: Work['behaviour']): Extract<Statement, { kind: 'step' | 'call' }> {
     if (depth === 0 && this.dice.oneIn(3))
       return { kind: 'call', child: this.#child(undefined, behaviour === 'broken' ? behaviour : 'rejects') };
     return { kind: 'step', work: this.#work(behaviour) };

@@ -20,8 +20,7 @@ export const OVERDUE_GRACE_MS = 1_000;
 
 /**
  * An executor's report of an attempt. A saga compensates a failed step only if `mayHaveHappened` is true. The field is
- * false if the step never started. It is also false if the step reported its own failure, because the step should then
- * have cleaned up.
+ * false if the step never started, never connected, or threw `PermanentFailure`.
  */
 export type AttemptResult = WorkResult &
   RetryAdvice & {

@@ -12,7 +12,7 @@ export const GIVEN_BACK = 'prefetched, and given back before it began';
 const LEGACY_UNCERTAIN =
   /^(no answer: |ended by |the function has run, but its result cannot be kept: |answered 50[24]\b|exit code (129|130|131|134|137|139|143)(?!\d))/;
 
-/** False if the attempt never started, never sent its request, or reported its own failure. */
+/** False if the attempt never started, never sent its request, or threw `PermanentFailure`. */
 export function mayHaveHappened(attempt: Attempt): boolean {
   return attempt.mayHaveHappened ?? readLegacyDetail(attempt);
 }

@@ -2,7 +2,7 @@ import { jsonLength, LIMITS, type AttemptResult } from '../../../scheduler/model
 import { thrownDetail, thrownText } from '../../process/user-code.js';
 import { encodeValue } from '../../values/encode.js';
 import { formatFailure } from '../executor.js';
-import { adviceOfError } from '../retry-advice.js';
+import { adviceOfError, deniesEffect } from '../retry-advice.js';
 import { resultOfSnooze } from './snooze.js';
 
 type Failure = Extract<AttemptResult, { ok: false }>;
@@ -31,8 +31,7 @@ export function resultOfError(thrown: unknown): AttemptResult {
     ClassifiedFailure.resultIn(thrown) ??
     resultOfSnooze(thrown) ?? {
       ...failure(thrownText(thrown), thrownDetail(thrown)),
-      // A function that throws is assumed to have had no effect, so a workflow does not compensate the step.
-      mayHaveHappened: false,
+      mayHaveHappened: !deniesEffect(thrown),
       ...adviceOfError(thrown),
     }
   );

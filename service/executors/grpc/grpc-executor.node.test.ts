@@ -103,7 +103,7 @@ it('a call over mutual TLS carries its deadline and metadata, and the response b
 });
 
 it.each([
-  ['NOT_FOUND', 'FAILED', [false]],
+  ['NOT_FOUND', 'FAILED', [true]],
   ['UNAVAILABLE', 'FAILED', [true, true]],
   ['ALREADY_EXISTS', 'SUCCEEDED', [undefined]],
 ])('status %s leads to state %s, with mayHaveHappened %j', async (reply, state, doubts) => {

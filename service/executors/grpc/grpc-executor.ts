@@ -157,10 +157,9 @@ export class GrpcExecutor implements Executor {
       return { ...failure(`not sent: ${details}`), mayHaveHappened: false, ...timing, ...advice };
     }
     if (done.includes(status)) return { ok: true, value: null };
-    const mayHaveHappened = UNCERTAIN_STATUSES.has(status);
     const remark = pushback === 'never' ? ' (the server asked not to retry)' : '';
-    const reason = `${mayHaveHappened ? 'no answer:' : 'answered'} ${status}: ${details}${remark}`;
-    return { ...failure(reason), mayHaveHappened, ...advice };
+    const reason = `${UNCERTAIN_STATUSES.has(status) ? 'no answer:' : 'answered'} ${status}: ${details}${remark}`;
+    return { ...failure(reason), ...advice };
   }
 }
 

@@ -175,7 +175,7 @@ describe('an HTTP task', () => {
       {
         ok: false,
         error: 'answered 500 Internal Server Error\nsaid 500',
-        mayHaveHappened: false,
+        mayHaveHappened: true,
         classes: ['500', '5xx'],
       },
     ],
@@ -183,7 +183,7 @@ describe('an HTTP task', () => {
     [
       '/302',
       ['2xx'],
-      { ok: false, error: 'answered 302 Found /elsewhere\nsaid 302', mayHaveHappened: false, classes: ['302', '3xx'] },
+      { ok: false, error: 'answered 302 Found /elsewhere\nsaid 302', mayHaveHappened: true, classes: ['302', '3xx'] },
     ],
     ['/302', ['3xx'], { ok: true, value: { status: 302, output: 'said 302' } }],
     [

@@ -25,9 +25,6 @@ export interface HttpOptions {
  */
 const PARSER = Object.freeze({ maxHeaderSize: 1024 * 1024, insecureHTTPParser: true });
 
-/** Gateway statuses for a failed upstream call. The upstream server may still have handled the request. */
-const GATEWAY_FAILURES: ReadonlySet<number> = new Set([502, 504]);
-
 /** One in-flight request. Nothing is sent until the socket has connected and finished its TLS handshake. */
 interface Exchange {
   readonly signal: AbortSignal;
@@ -99,7 +96,7 @@ async function perform(
     return {
       ok: false,
       error: formatFailure(summary, output),
-      mayHaveHappened: GATEWAY_FAILURES.has(status),
+      mayHaveHappened: true,
       ...adviceOfResponse(response),
     };
   } catch (error) {

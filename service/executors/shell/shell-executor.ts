@@ -130,7 +130,7 @@ function resultOf(
   return {
     ok: false,
     error: formatFailure(reason, output),
-    mayHaveHappened: exitCode === null || reportedSignal !== undefined,
+    mayHaveHappened: true,
     classes: [String(exitCode ?? signal), reportedSignal ?? []].flat(),
   };
 }

@@ -1,6 +1,6 @@
 // Runs exercises that are written as tables. A case is a durable function whose steps call a `Ledger`, and the rounds
 // in which it is run and retried.
-import type { DurableContext, Scheduler, Task, TaskOptions } from '../../../../../tasks/index.js';
+import type { DurableContext, Scheduler, Task } from '../../../../../tasks/index.js';
 import { Ledger, type Keyed, type Round } from './ledger.js';
 
 /** What the function of a case can use. */
@@ -19,7 +19,6 @@ export interface DurableCase {
   readonly main: (script: Script, input: unknown, child: Task<unknown, unknown>) => Promise<unknown>;
   /** Default: a handler that calls the ledger with its input. */
   readonly child?: (script: Script, input: unknown) => Promise<unknown>;
-  readonly childOptions?: TaskOptions & { readonly schema: unknown };
   /** The name of a signal that comes with the submission. */
   readonly signal?: string;
   readonly rounds: readonly Round[];
@@ -35,10 +34,10 @@ export function scriptOf(run: DurableContext, ledger: Ledger): Script {
 /** Returns an exercise that runs the cases concurrently. */
 export function durableCases(cases: Record<string, DurableCase>): (scheduler: Scheduler) => Promise<void> {
   return async (scheduler) => {
-    const plays = Object.entries(cases).map(([name, { main, child, childOptions, signal, rounds }]) => {
+    const plays = Object.entries(cases).map(([name, { main, child, signal, rounds }]) => {
       const ledger = new Ledger(name);
       const childTask = child
-        ? scheduler.durable(`${name}-child`, (input: unknown, run) => child(scriptOf(run, ledger), input), childOptions)
+        ? scheduler.durable(`${name}-child`, (input: unknown, run) => child(scriptOf(run, ledger), input))
         : scheduler.handle(`${name}-child`, (input: unknown, context) => ledger.call(String(input), context));
       const task = scheduler.durable(name, (input: unknown, run) => main(scriptOf(run, ledger), input, childTask));
       return ledger.play(

@@ -18,7 +18,7 @@ export const durableCompensations = durableCases({
       { calls: '', end: 'refused' },
       { isPlainRetry: true, broken: ['-a'], calls: '-b -a' },
       { isPlainRetry: true, calls: '-a', end: 'FAILED' },
-      { calls: 'a2 b2 c2 d' },
+      { calls: 'a2 b2 c2 d2' },
     ],
   },
   // A step that timed out, or whose result cannot be stored, is compensated without a result.
@@ -69,7 +69,7 @@ export const durableCompensations = durableCases({
     },
     rounds: [{ calls: '-b -b -a -a', end: 'FAILED' }],
   },
-  // When `a` fails, the run waits for its running step and compensates it. The step in its backoff had no effect.
+  // When `a` fails, the run waits for its running step and compensates it. So is the step in its backoff.
   unfinishedSteps: {
     main: ({ run, ledger, step, undoing }) =>
       Promise.all([
@@ -85,7 +85,7 @@ export const durableCompensations = durableCases({
         run.step('backing-off', () => fail(), { retry: { initialMs: 600_000 }, ...undoing('backing-off') }),
         step('a'),
       ]),
-    rounds: [{ broken: ['a'], calls: 'a slow -slow' }],
+    rounds: [{ broken: ['a'], calls: 'a slow -slow -backing-off?' }],
   },
   // Only the steps since `continueAsNew` are compensated.
   renewedRun: {
@@ -99,7 +99,7 @@ export const durableCompensations = durableCases({
     rounds: [
       { broken: ['b', '-a'], calls: 'a a2 b -a' },
       { isPlainRetry: true, calls: '-a', end: 'FAILED' },
-      { calls: 'a3 b' },
+      { calls: 'a3 b2' },
     ],
   },
   failedUndoOfChild: {

@@ -1,8 +1,6 @@
-// The tables of "Retrying from the failed step" in docs/scheduler/durable.md. The first round of a case is its run, and
+// The rules of "Retrying a failed run" in docs/scheduler/retries.md. The first round of a case is its run, and
 // each later one a retry. So `{ broken: ['b'], calls: 'a b' }, { calls: 'b' }` expects the retry to keep `a` and repeat
 // `b`. `ledger.ts` has the whole notation.
-import { setTimeout as sleep } from 'node:timers/promises';
-import { schemaOf } from '../../host/tasks.js';
 import { expect, fail, untilAborted } from '../expect.js';
 import { durableCases, type Script } from './durable-cases.js';
 import { typed, type Round } from './ledger.js';
@@ -21,22 +19,22 @@ function changing({ run, ledger }: Script, first: unknown, later: unknown): Prom
   return run.step('choose', () => (ledger.round === 1 ? first : later), { undo: () => undefined });
 }
 
-/** A retry keeps the steps before the failure, and repeats the failed and the compensated ones. */
+/** A retry keeps the steps before the cut, and repeats the failed and the compensated ones. */
 export const stepRetries = durableCases({
   keptValues: {
     signal: 'go',
     async main({ run, ledger, step, book }) {
       ledger.expectConstant('the first values', [run.id, run.now(), run.uuid(), await run.waitFor('go')]);
       await step('a');
-      await book('b').catch(() => step('caught'));
       ledger.expectConstant('the later values', [run.random(), run.uuid(), run.patched('new')]);
+      await book('b');
       await step('c');
     },
     rounds: [
       { broken: ['c'], calls: 'a b c -b' },
-      { broken: ['c'], calls: 'b2 c -b2' },
+      { broken: ['c'], calls: 'b2 c2 -b2' },
       { broken: ['b'], calls: 'b3' },
-      { calls: 'b3 c' },
+      { calls: 'b3 c3' },
       REFUSED,
     ],
   },
@@ -53,31 +51,24 @@ export const stepRetries = durableCases({
     ],
   },
   wrappedFailure: {
-    main: ({ step }) =>
+    main: ({ step, book }) =>
       step('a').catch(async (cause: unknown) => {
-        await step('alert');
+        await book('alert');
         throw new Error('wrapped', { cause });
       }),
-    rounds: [{ broken: ['a'], calls: 'a alert' }, { calls: 'a' }],
+    rounds: [{ broken: ['a'], calls: 'a alert -alert' }, { calls: 'a' }],
   },
   finallyBlock: {
-    main: ({ step }) => step('a').finally(() => step('release')),
-    rounds: [{ broken: ['a'], calls: 'a release' }, { calls: 'a release' }],
+    main: ({ step, book }) => step('a').finally(() => book('release')),
+    rounds: [{ broken: ['a'], calls: 'a release -release' }, { calls: 'a release2' }],
   },
   laterItems: {
-    main: ({ step }) => eachItem(step),
-    rounds: [{ broken: ['y'], calls: 'x y z' }, { calls: 'y z' }],
+    main: ({ book }) => eachItem(book),
+    rounds: [{ broken: ['y'], calls: 'x y z -z -x' }, { calls: 'x2 y2 z2' }],
   },
-  // The compensated step is slow in the retry, but must still come first.
-  concurrentChains: {
-    async main({ run, ledger, step }) {
-      const delaysMs = ledger.round === 1 ? [0, 300] : [300, 0];
-      const chains = delaysMs.map((ms, index) => run.step(`chain${index}`, () => sleep(ms, index), { undo: () => 0 }));
-      ledger.expectConstant('the winner of a race', await Promise.race(chains));
-      await Promise.all(chains);
-      await step('a');
-    },
-    rounds: [{ broken: ['a'], calls: 'a' }, { calls: 'a' }],
+  concurrentItems: {
+    main: ({ step }) => Promise.all(['x', 'y', 'z'].map((item) => step(item))),
+    rounds: [{ broken: ['y'], calls: 'x y z' }, { calls: 'y' }],
   },
   missedDeadline: {
     main: ({ run, ledger }) =>
@@ -92,85 +83,45 @@ export const stepRetries = durableCases({
   },
 });
 
-/** A retry that could give a step another step's result is refused, or stops before that step. */
+/** A retry is refused if a call after the cut was not undone. */
 export const unsafeRetries = durableCases({
-  repeatedName: {
-    main: ({ step }) => eachItem((item) => step(item, 'pay')),
+  collectedErrors: {
+    main: ({ step }) => eachItem(step),
     rounds: [{ broken: ['y'], calls: 'x y z' }, REFUSED],
   },
-  lateRandomValue: {
-    main: ({ run, step }) =>
-      step('a').finally(() => {
-        run.uuid();
-        return step('b');
-      }),
-    rounds: [{ broken: ['a'], calls: 'a b' }, REFUSED],
+  refund: {
+    main: ({ step }) => step('charge').then(() => step('ship').finally(() => step('refund'))),
+    rounds: [{ broken: ['ship'], calls: 'charge ship refund' }, REFUSED],
   },
   lateSignal: {
     signal: 'go',
     main: ({ run, step }) => step('a').finally(() => run.waitFor('go')),
     rounds: [{ broken: ['a'], calls: 'a' }, REFUSED],
   },
-  otherFailure: {
-    async main({ run, ledger, step }) {
-      for (const item of ['x', 'y'])
-        await step(item).catch(async (error: unknown) => {
-          await run.step('alert', (context) => ledger.call(`alert-${item}`, context));
-          throw error;
-        });
-    },
-    rounds: [{ broken: ['x'], calls: 'x alert-x' }, { broken: ['y'], calls: 'x y', end: 'stopped' }, { calls: 'y' }],
-  },
-  earlierItem: {
-    main: ({ run, ledger, step }) =>
-      eachItem((item) => step(item).then(() => run.step('mail', (context) => ledger.call(`mail-${item}`, context)))),
-    rounds: [
-      { broken: ['x', 'y'], calls: 'x y z mail-z' },
-      { calls: 'x', end: 'stopped' },
-    ],
-  },
-  changedList: {
-    main: async (script) => script.step(String(await changing(script, ['x'], ['y'])), 'pay'),
-    rounds: [
-      { broken: ['x'], calls: 'x' },
-      { calls: '', end: 'stopped' },
-    ],
-  },
-  changedPath: {
-    async main(script) {
-      if (await changing(script, true, false)) await script.step('a');
-      await script.step('b');
-    },
-    rounds: [
-      { broken: ['b'], calls: 'a b' },
-      { calls: '', end: 'stopped' },
-    ],
-  },
-  changedOrder: {
-    async main(script) {
-      for (const item of String(await changing(script, 'xy', 'yx'))) await script.step(item, 'pay');
-    },
-    rounds: [
-      { broken: ['y'], calls: 'x y' },
-      { calls: '', end: 'stopped' },
-    ],
+  afterCompensatedStep: {
+    main: ({ step, book }) => book('a').then(() => step('b').then(() => step('c'))),
+    rounds: [{ broken: ['c'], calls: 'a b c -a' }, REFUSED],
   },
 });
 
 /** The same rules apply to children. */
 export const childRetries = durableCases({
   continuedChild: {
+    main: ({ run }, _input, child) => run.call('child', child, null),
+    async child({ step, book }) {
+      await step('a');
+      await book('b');
+      await step('c');
+    },
+    rounds: [{ broken: ['c'], calls: 'a b c -b' }, { broken: ['c'], calls: 'b2 c2 -b2' }, { calls: 'b3 c3' }],
+  },
+  childWithNewInput: {
     async main(script, _input, child) {
       const input = await changing(script, 1n, 2n);
       expect('the input of a retried child', await script.run.call('child', child, input), 2n);
     },
-    async child({ step, book }, input) {
-      await step('a');
-      await book('b');
-      await step('c');
-      return input;
-    },
-    rounds: [{ broken: ['c'], calls: 'a b c -b' }, { broken: ['c'], calls: 'b2 c -b2' }, { calls: 'b3 c' }],
+    child: ({ step, book }, input) => book('a').then(() => step('b').then(() => input)),
+    rounds: [{ broken: ['b'], calls: 'a b -a' }, { calls: 'a2 b2' }],
   },
   compensatedChild: {
     async main({ run, ledger, step, undoing }, _input, child) {
@@ -179,25 +130,16 @@ export const childRetries = durableCases({
       await step('c');
     },
     child: ({ step }, input) => step(String(input)).then(() => typed(String(input))),
-    rounds: [{ broken: ['c'], calls: 'a b c -b' }, { calls: 'b2 c' }],
+    rounds: [{ broken: ['c'], calls: 'a b c -b' }, { calls: 'b2 c2' }],
   },
   laterHandlers: {
     main: ({ run }, _input, child) => eachItem((item) => run.call(item, child, item)),
-    rounds: [{ broken: ['y'], calls: 'x y z' }, { broken: ['y'], calls: 'y z' }, { calls: 'y z' }],
+    rounds: [{ broken: ['y', 'z'], calls: 'x y z' }, { broken: ['y'], calls: 'y z2' }, REFUSED],
   },
   laterDurables: {
     main: ({ run }, _input, child) => eachItem((item) => run.call(item, child, item)),
     child: ({ step }, input) => step(String(input)),
-    rounds: [{ broken: ['y'], calls: 'x y z' }, { calls: 'y' }],
-  },
-  changedDefault: {
-    main: async (script, _input, child) => script.run.call('child', child, { item: await changing(script, 1, 2) }),
-    child: ({ step }) => step('a'),
-    childOptions: { schema: schemaOf((input) => ({ ...(input as object), id: Math.random() })) },
-    rounds: [
-      { broken: ['a'], calls: 'a' },
-      { calls: '', end: 'stopped' },
-    ],
+    rounds: [{ broken: ['y'], calls: 'x y z' }, REFUSED],
   },
   renewedChild: {
     main: ({ run }, _input, child) => run.call('child', child, null),

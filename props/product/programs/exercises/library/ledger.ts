@@ -6,7 +6,7 @@
 // For example, `a b -a` means that `a` ran, `b` ran and failed, and `a` was compensated.
 import { PermanentFailure, type Run } from '../../../../../tasks/index.js';
 import { valueOf } from '../../../application/values.js';
-import { expect, expectMention, outcomeOf } from '../expect.js';
+import { expect, outcomeOf } from '../expect.js';
 
 export interface Keyed {
   readonly idempotencyKey: string;
@@ -29,10 +29,9 @@ export interface Round {
   /** The expected calls, as `Ledger` prints them. */
   readonly calls: string;
   /**
-   * Default: `FAILED` if a call is broken, and otherwise `SUCCEEDED`. `refused` means that the retry is rejected, and
-   * `stopped` that it starts but stops before an unsafe step.
+   * Default: `FAILED` if a call is broken, and otherwise `SUCCEEDED`. `refused` means that the retry is rejected.
    */
-  readonly end?: 'FAILED' | 'stopped' | 'refused';
+  readonly end?: 'FAILED' | 'refused';
   /** Retries without `fromFailedStep`. */
   readonly isPlainRetry?: true;
 }
@@ -88,8 +87,7 @@ export class Ledger {
       if (end === 'refused') expect(subject, await outcomeOf(starting.then(endOf)), 'TaskRejected');
       else {
         run = await starting;
-        if (end === 'stopped') expectMention(subject, await run.result().then(String, String), 'the retry stopped');
-        else expect(subject, await endOf(run), end);
+        expect(subject, await endOf(run), end);
       }
       this.expectCalls(calls);
     }
