@@ -1,11 +1,26 @@
 import type { Plain } from '../runtime/schema/data.js';
-import { customOptionsOf, type Shard } from '../scheduler/model/index.js';
+import { DECLARED_MAX } from '../scheduler/requests/index.js';
+import {
+  handlerOptionsType,
+  missingOptions,
+  namespaceOf,
+  OF_OTHER_WORK,
+  OF_SUBMISSION,
+  optionsOf,
+  type HandlerOptions,
+  type Shard,
+  type WorkInput,
+} from '../scheduler/model/index.js';
 import { HANDLER, WORK } from '../service/executors/function/context-keys.js';
 import type { FunctionContext, TaskFunction } from '../service/executors/function/function-executor.js';
 import { withSignal } from '../service/executors/function/lazy-signal.js';
 import type { ProgressContext } from '../service/executors/progress.js';
 import type { RunLogger } from '../service/executors/run-logger.js';
 import type { LogFields } from '../service/log/log.js';
+import { amending } from '../service/executors/function/function-result.js';
+import { thrownText } from '../service/process/user-code.js';
+import { PermanentFailure } from './errors.js';
+import type { SubmittingClient } from './requests.js';
 import { definitionOf, type TaskOptions } from './task-options.js';
 
 /** What a handler knows about its attempt. `Checkpoint` is the type of the values that the handler passes to `progress`. */
@@ -85,48 +100,106 @@ export function taskContextOf(context: FunctionContext, handler: unknown): Handl
   return withSignal(fields, context);
 }
 
-/** These options apply only to a submission with a key. */
-const KEY_OPTIONS = ['dedupeForMs', 'dedupeWhileOpen'];
+/** A workflow keeps its other options for itself, and a step cannot have them. */
+const OF_STEP: readonly string[] = ['retry', 'timeoutMs', 'heartbeatMs', 'leaseMs', 'limit'];
+
+/** The options in the form that the cluster stores. Throws `TaskRejected`. */
+function handlerOptionsOf(name: string, options: TaskOptions): HandlerOptions {
+  return optionsOf(definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any'));
+}
 
 /**
- * A run has the options that its producer gave it. This wraps a handler, so that it warns once about each option that
- * was registered with the handler, but that a run lacks.
+ * Wraps a handler, so that a run which lacks some of its options gets them before the first call. It is too late for
+ * those that act on a submission, so `warn` is called once for each of them.
  */
-export function checkingOptions(
+export function applyingOptions(
   name: string,
   options: TaskOptions,
   work: TaskFunction,
   warn: (fields: LogFields) => void,
 ): TaskFunction {
-  let unreported = declaredNames(name, options);
-  if (unreported.length === 0) return work;
+  if (Object.keys(options).length === 0) return work;
+  let declared: HandlerOptions | undefined;
+  const reported = new Set<string>();
   return (input, context) => {
-    const { details, stepsBefore } = context[WORK] ?? {};
-    // Some options of a sharded task belong to the whole run, and not to its shards.
-    const runOptions = stepsBefore === undefined ? details?.options : undefined;
-    const isLacking = (option: string): boolean =>
-      runOptions?.includes(option) === false && (!KEY_OPTIONS.includes(option) || runOptions.includes('key'));
-    if (unreported.some(isLacking)) {
+    const run = context[WORK];
+    if (run?.options === undefined) return work(input, context);
+    const missing = missingIn(run, (declared ??= validOptionsOf(name, options)));
+    const amendable = optionsOf(missing, [...OF_SUBMISSION, 'outerLimit']);
+    if (Object.keys(amendable).length > 0) throw amending({ options: amendable });
+    const unreported = Object.keys(missing).filter((option) => !reported.has(option));
+    if (unreported.length > 0) {
+      for (const option of unreported) reported.add(option);
       warn({
         task: name,
         execution: context.executionId,
-        options: unreported.filter(isLacking).join(', '),
-        reason: 'the handler was registered with these options, but the run was submitted without them',
+        options: unreported.join(', '),
+        reason: 'these options act on a submission, and the run was created without them',
         remedy: 'share the options between producer and worker with defineTask()',
       });
-      unreported = unreported.filter((option) => !isLacking(option));
     }
     return work(input, context);
   };
 }
 
-/** The names of the options that a task's runs would have if they were submitted with `options`. */
-function declaredNames(name: string, options: TaskOptions): string[] {
+function validOptionsOf(name: string, options: TaskOptions): HandlerOptions {
   try {
-    const definition = definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any');
-    return customOptionsOf(definition).filter((option) => option !== 'key');
-  } catch {
-    // `submit` reports an invalid option.
-    return [];
+    return handlerOptionsOf(name, options);
+  } catch (error) {
+    throw new PermanentFailure(`not started, because an option of its handler is invalid: ${thrownText(error)}`);
   }
+}
+
+function missingIn({ taskId, options, details, stepsBefore, failure }: WorkInput, all: HandlerOptions): HandlerOptions {
+  const named = details?.options ?? [];
+  const omitted = [
+    ...OF_OTHER_WORK.filter((option) => named.includes(option)),
+    // A notification that fails must not start another one.
+    ...(failure === undefined ? [] : ['onFailure']),
+    ...(stepsBefore === undefined ? [] : Object.keys(all).filter((option) => !OF_STEP.includes(option))),
+  ];
+  const run = { ...options, id: taskId, hasKey: named.includes('key') };
+  return missingOptions(run, optionsOf(all, omitted), namespaceOf(taskId));
+}
+
+/** Each request waits for the cluster as long as any other. */
+const DECLARE_TRIES = 100;
+
+/** Tells the cluster the options of this process's handlers, so that it adds them to the runs of any producer. */
+export class HandlerDeclarations {
+  readonly #unsent: { readonly name: string; readonly options: HandlerOptions }[] = [];
+  readonly #given = new Map<string, TaskOptions>();
+  #sent = Promise.resolve();
+
+  optionsOf(name: string): TaskOptions | undefined {
+    return this.#given.get(name);
+  }
+
+  add(name: string, options: TaskOptions): void {
+    this.#given.set(name, options);
+    try {
+      this.#unsent.push({ name, options: optionsOf(handlerOptionsOf(name, options), OF_OTHER_WORK) });
+    } catch {
+      // Its submissions and its runs report an invalid option.
+    }
+  }
+
+  /** Never rejects. If the cluster refuses, as it does for a producer's token, workers amend the runs instead. */
+  send(client: SubmittingClient, closing: AbortSignal): Promise<void> {
+    return (this.#sent = this.#sent.then(() => this.#sendAll(client, closing)).catch(() => undefined));
+  }
+
+  async #sendAll(client: SubmittingClient, closing: AbortSignal): Promise<void> {
+    while (this.#unsent.length > 0) {
+      const handlers = this.#unsent.splice(0, DECLARED_MAX).filter(({ options }) => isWellFormed(options));
+      for (let tries = 0; tries < DECLARE_TRIES && !closing.aborted; tries++) {
+        const reply = await client.ask({ type: 'declare-handlers', handlers });
+        if (reply.ok || 'refusal' in reply) break;
+      }
+    }
+  }
+}
+
+function isWellFormed(options: HandlerOptions): boolean {
+  return handlerOptionsType.check(options, 'options') === undefined;
 }

@@ -2,16 +2,19 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { ABSENT_INPUT, LIMITS, storedValue, type StoredValue, type WorkInput } from '../scheduler/model/index.js';
 import { WORK } from '../service/executors/function/context-keys.js';
 import type { TaskFunction } from '../service/executors/function/function-executor.js';
+import { amending } from '../service/executors/function/function-result.js';
 import { decodeValue } from '../service/values/decode.js';
 import { encodeValue, pathOf, UnstorableValue, type EncodeOptions } from '../service/values/encode.js';
 import { PermanentFailure, TaskRejected } from './errors.js';
+import { plainEqual } from '../runtime/schema/plain-value.js';
 
 /** An option that validates the input of a task or workflow, and determines the input's TypeScript type. */
 export interface SchemaOption<Schema extends StandardSchemaV1> {
   /**
    * A [Standard Schema](https://standardschema.dev), such as a zod or valibot schema. `submit` and `schedule` reject an
-   * invalid input. The input is stored as given and parsed again for each attempt, so the handler gets the schema's
-   * output. If an invalid input was submitted some other way, such as over HTTP, the run fails without a retry.
+   * invalid input. The input is stored with the schema's defaults, and without the fields that it strips. The handler
+   * gets the schema's output, which is the same in every attempt.
+   * If an invalid input was submitted some other way, such as over HTTP, the run fails without a retry.
    */
   readonly schema: Schema;
 }
@@ -36,30 +39,68 @@ export function splitSchema<Options>(given: Options): [schema: StandardSchemaV1 
   throw new TaskRejected('schema: is not a Standard Schema; use a schema from zod 3.24 or later, valibot or ArkType');
 }
 
-/** Like `storedInput`, but also checks the schema. It checks the decoded input, which is what a worker will see. */
+/** When a schema's defaults are drawn. A schedule and a child must be the same whenever they are defined. */
+export type Defaults = 'now' | 'for-each-run';
+
+const VARIES =
+  'schema: gives another output each time for the same input, so a retry would do different work; draw random values in a default, and not in a transform';
+
+/**
+ * Like `storedInput`, but also checks the schema, and returns the input without the fields that the schema strips. It
+ * checks the decoded input, which is what a worker will see. With `mustBeStable`, it rejects an output that can vary.
+ */
 export async function validInput(
   name: string,
   schema: StandardSchemaV1 | undefined,
   input: unknown,
-  isOpaque = false,
+  { isOpaque = false, defaults, mustBeStable }: { isOpaque?: boolean; defaults: Defaults; mustBeStable: boolean },
 ): Promise<StoredValue> {
   const stored =
     schema !== undefined && input === undefined
       ? ABSENT_INPUT
       : storedInput(input, 'input', { isOpaque, notesUndefined: true });
-  const issues = schema && (await parseInput(schema, decodeValue(stored.value, stored.types), stored)).issues;
-  if (issues !== undefined) throw new TaskRejected(`${name}: ${describe(issues)}`, { cause: issues });
-  return stored;
+  if (schema === undefined) return stored;
+  const settled = await settledInput(parserOf(schema), stored);
+  if (settled.issues !== undefined)
+    throw new TaskRejected(`${name}: ${describe(settled.issues)}`, { cause: settled.issues });
+  if (mustBeStable && settled.pinned === undefined) throw new TaskRejected(`${name}: ${VARIES}`);
+  return (defaults === 'now' ? settled.pinned : undefined) ?? settled.stripped;
+}
+
+/** Throws `TaskRejected` if the steps of a scheduled run would each draw their own defaults. */
+export async function requireSameForAllSteps(schema: StandardSchemaV1 | undefined, input: StoredValue): Promise<void> {
+  if (schema === undefined || (await isRepeatable(parserOf(schema), input))) return;
+  throw new TaskRejected(
+    'schema: has a random default, which would differ between the steps of a run; draw the value in a step',
+  );
 }
 
 /** Wraps a function so that it receives the schema's output. */
 export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
   if (schema === undefined) return work;
   return async (input, context) => {
-    const parsed = await parseInput(schema, input, inputOfWork(context[WORK]));
+    const run = context[WORK];
+    const stored = inputOfWork(run);
+    // A step's input is its workflow's, and a notification's input is not stored.
+    const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
+    const parsed = isAmendable ? await pinnedOutput(schema, stored) : await parseInput(schema, input, stored);
     if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
     return work(parsed.value as never, context);
   };
+}
+
+/** If the run was submitted without the schema, this first has its input replaced. */
+async function pinnedOutput(schema: StandardSchemaV1, stored: StoredValue): Promise<StandardSchemaV1.Result<unknown>> {
+  const settled = await settledInput(parserOf(schema), stored);
+  if (settled.issues !== undefined) return settled;
+  const { pinned, output } = settled;
+  if (pinned === undefined) throw new PermanentFailure(VARIES);
+  if (pinned !== stored) throw amending({ input: pinned });
+  return { value: output };
+}
+
+function parserOf(schema: StandardSchemaV1): (stored: StoredValue) => ReturnType<typeof parseInput> {
+  return (stored) => parseInput(schema, decodeValue(stored.value, stored.types), stored);
 }
 
 /** The stored form of an attempt's input. */
@@ -105,4 +146,150 @@ function describe(issues: readonly StandardSchemaV1.Issue[]): string {
     return `${pathOf('input', keys)}: ${message}`;
   });
   return [...shown, ...(issues.length > ISSUES_SHOWN ? [`and ${issues.length - ISSUES_SHOWN} more`] : [])].join('; ');
+}
+
+/*
+ * A schema parses a run's input before each attempt. So the stored input must be one that it accepts, but need not be
+ * the one that was given. `settledInput` finds an input with the same output that includes the schema's defaults, and lacks
+ * the fields that the schema strips. Every candidate is parsed, so no transform is ever applied to its own output.
+ */
+
+type Parse = (input: StoredValue) => Promise<StandardSchemaV1.Result<unknown>>;
+type Path = readonly string[];
+type Fields = Record<string, unknown>;
+/** Sets the part at `path`. Without `value`, removes it. */
+type Edit = { readonly path: Path; readonly value?: unknown };
+
+interface Settled {
+  readonly issues?: undefined;
+  readonly output: unknown;
+  /** Always gives `output`. Undefined if no input does, because a transform draws random values. */
+  readonly pinned: StoredValue | undefined;
+  /** The given input without the stripped fields. It is the same at every call. */
+  readonly stripped: StoredValue;
+}
+
+/** A transform that reads the clock must not be refused whenever the clock ticks between two parses. */
+const TRIES = 3;
+/** Each field that must be tried on its own costs a parse. */
+const SINGLE_FIELDS_MAX = 100;
+
+async function settledInput(parse: Parse, given: StoredValue): Promise<Settled | StandardSchemaV1.FailureResult> {
+  for (let tries = 1; ; tries++) {
+    const parsed = await parse(given);
+    if (parsed.issues !== undefined) return parsed;
+    const settled = await settle(parse, given, parsed.value);
+    if (settled.pinned !== undefined || tries === TRIES) return settled;
+  }
+}
+
+/** Whether an input gives the same output at every parse. */
+async function isRepeatable(parse: Parse, input: StoredValue): Promise<boolean> {
+  for (let tries = 0; tries < TRIES; tries++) if (isSame(await parse(input), await parse(input))) return true;
+  return false;
+}
+
+async function settle(parse: Parse, given: StoredValue, output: unknown): Promise<Settled> {
+  const raw = (): unknown => decodeValue(given.value, given.types, true);
+  const original = raw();
+  if (isSame(original, output)) return { output, pinned: given, stripped: given };
+  const edits = editsBetween(original, output, []);
+  const drops = edits.filter((edit) => !('value' in edit));
+  const adds = edits.filter((edit) => 'value' in edit);
+  const edited = (some: readonly Edit[]): StoredValue => (some.length === 0 ? given : encoded(applied(raw(), some)));
+  const givesOutput = async (candidate: () => StoredValue): Promise<boolean> => {
+    try {
+      const parsed = await parse(candidate());
+      return parsed.issues === undefined && isSame(parsed.value, output);
+    } catch {
+      // The candidate cannot be stored, or a transform does not expect it.
+      return false;
+    }
+  };
+  for (const added of adds.length === 0 ? [adds] : [adds, []]) {
+    const dropped = await possibleDrops(drops, (some) => givesOutput(() => edited([...added, ...some])));
+    if (dropped !== undefined) return { output, pinned: edited([...added, ...dropped]), stripped: edited(dropped) };
+  }
+  // The schema replaces a part that was given, as `catch` does.
+  const pinned = (await givesOutput(() => encoded(output))) ? encoded(output) : undefined;
+  return { output, pinned, stripped: given };
+}
+
+/** The fields that the output does not depend on. Undefined if it differs even when all of them stay. */
+async function possibleDrops(
+  drops: readonly Edit[],
+  keepsOutput: (some: readonly Edit[]) => Promise<boolean>,
+): Promise<readonly Edit[] | undefined> {
+  if (await keepsOutput(drops)) return drops;
+  if (drops.length === 0 || !(await keepsOutput([]))) return undefined;
+  const dropped: Edit[] = [];
+  for (const drop of drops.slice(0, SINGLE_FIELDS_MAX)) if (await keepsOutput([...dropped, drop])) dropped.push(drop);
+  return dropped;
+}
+
+/** The fields that only the input has, and those that only the output has. */
+function editsBetween(input: unknown, output: unknown, path: Path): readonly Edit[] {
+  if (input === undefined || (input === null && path.length === 0))
+    return output === undefined || output === null ? [] : [{ path, value: output }];
+  if (Array.isArray(input) && Array.isArray(output))
+    return input.flatMap((part, index) => editsBetween(part, output[index], [...path, String(index)]));
+  if (!isPlainObject(input) || !isPlainObject(output)) return [];
+  const parts = Object.keys(output).flatMap((name) => editsBetween(own(input, name), output[name], [...path, name]));
+  // A new object with private state may hold the fields that seem to be gone.
+  if (Object.keys(output).some((name) => own(input, name) === undefined && isOpaque(output[name]))) return parts;
+  const gone = Object.keys(input).filter((name) => input[name] !== undefined && own(output, name) === undefined);
+  return [...parts, ...gone.map((name) => ({ path: [...path, name] }))];
+}
+
+function applied(input: unknown, edits: readonly Edit[]): unknown {
+  const root: Fields = { input };
+  for (const edit of edits) {
+    const names = ['input', ...edit.path];
+    const name = names.pop() ?? '';
+    const parent = names.reduce((outer, part) => outer[part] as Fields, root);
+    if ('value' in edit) Object.defineProperty(parent, name, { value: edit.value, enumerable: true });
+    else Reflect.deleteProperty(parent, name);
+  }
+  return root['input'];
+}
+
+function encoded(value: unknown): StoredValue {
+  return value === undefined ? ABSENT_INPUT : encodeValue(value, 'input', LIMITS.inputDepth, { notesUndefined: true });
+}
+
+/** Compares class instances by what the codec keeps of them. Values that it cannot store count as equal. */
+function isSame(left: unknown, right: unknown): boolean {
+  if (Object.is(left, right)) return true;
+  if (Array.isArray(left) && Array.isArray(right))
+    return left.length === right.length && left.every((part, index) => isSame(part, right[index]));
+  if (isPlainObject(left) && isPlainObject(right)) {
+    const hasAll = Object.keys(right).every((name) => right[name] === undefined || own(left, name) !== undefined);
+    return hasAll && Object.keys(left).every((name) => isSame(left[name], own(right, name)));
+  }
+  return typeof left === typeof right && plainEqual(storedOrNull(left), storedOrNull(right));
+}
+
+function storedOrNull(value: unknown): StoredValue | null {
+  try {
+    return encoded(value);
+  } catch {
+    return null;
+  }
+}
+
+/** Whether a value has a function or a class instance that the codec does not know. */
+function isOpaque(value: unknown): boolean {
+  if (Array.isArray(value) || isPlainObject(value)) return Object.values(value).some(isOpaque);
+  if (typeof value !== 'object' || value === null) return typeof value === 'function';
+  return !/Date|URL|Uint8Array/.test(Object.prototype.toString.call(value));
+}
+
+function own(fields: Fields, name: string): unknown {
+  return Object.hasOwn(fields, name) ? fields[name] : undefined;
+}
+
+export function isPlainObject(value: unknown): value is Fields {
+  return (
+    typeof value === 'object' && value !== null && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null
+  );
 }

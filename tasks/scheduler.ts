@@ -14,7 +14,13 @@ import { durableFunctionOf, type DurableOptions } from './durable/register.js';
 import { sendRequest, pagesOf } from './requests.js';
 import { AttemptEvents, type AttemptEvent, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
-import { checkingOptions, requireHandler, taskFunctionOf, type LoggingHandler } from './handler.js';
+import {
+  applyingOptions,
+  HandlerDeclarations,
+  requireHandler,
+  taskFunctionOf,
+  type LoggingHandler,
+} from './handler.js';
 import { nodeClock } from './backend/node-clock.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
@@ -68,6 +74,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly schedules: Schedules;
   readonly #factory: BackendFactory;
   readonly #functions = new Map<string, TaskFunction>();
+  readonly #declarations = new HandlerDeclarations();
   readonly #runs: Runs;
   readonly #events = new AttemptEvents(this);
   readonly #submitter: Submitter;
@@ -203,7 +210,9 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** Returns a task whose handler is in another process. Its runs wait until such a process is available. */
   task<Input = unknown, Result = unknown>(name: string, options?: TaskOptions): Task<Input, Stored<Result>>;
   task(task: string | AnySpec, given?: TaskOptions): Task<unknown, unknown> {
-    const { name, options, schema } = readTask(task, given);
+    const { name, options: own, schema } = readTask(task, given);
+    // The cluster adds a handler's options too, but may not have stored those of a new one yet.
+    const options = { ...this.#declarations.optionsOf(name), ...own };
     if (isRemote(this.#settings)) return new Task(name, options, this.#submitter, schema);
     // On gossip, any process can claim a run, even one without the handler. Gossip
     // rejects any `route`, so add an empty one to make the submission fail instead.
@@ -333,15 +342,22 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     return inCleanContextOn(this.#factory.time, code);
   }
 
-  #register(name: string, work: TaskFunction, declared: TaskOptions = {}): void {
+  #register(name: string, work: TaskFunction, declared?: TaskOptions): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" already has a handler; choose another name`);
     const warn = (fields: LogFields): void => this.#log?.('warn', 'options-ignored', fields);
-    const watched = this.#events.watching(name, checkingOptions(name, declared, work, warn));
+    const watched = this.#events.watching(name, declared ? applyingOptions(name, declared, work, warn) : work);
     this.#functions.set(name, (input, context) => {
       context[CLOSING] = this.#closeStarted.signal;
       return watched(input, context);
     });
-    this.#onNode(() => this.#backend?.functionsAdded());
+    if (declared !== undefined) this.#declarations.add(name, declared);
+    this.#onNode(() => void this.#announce());
+  }
+
+  /** Resolves once the cluster has stored the options of the new handlers. */
+  async #announce(): Promise<void> {
+    this.#backend?.functionsAdded();
+    if (this.#backend !== undefined) await this.#declarations.send(this.#backend, this.#closeStarted.signal);
   }
 
   async #start(): Promise<void> {
@@ -358,7 +374,9 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       halted: () => void this.close({ graceMs: 0 }),
     });
     // Announce the handlers that were registered during startup.
-    this.#backend.functionsAdded();
+    const announced = this.#announce();
+    // A member of a cluster does not wait for its peers.
+    if (!('config' in settings)) await announced;
   }
 
   async #close(graceMs: number): Promise<void> {

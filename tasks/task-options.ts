@@ -19,6 +19,7 @@ import {
   validateFields,
   validateSharedKey,
   validateUserKey,
+  withLimit,
   type FieldSpec,
   type Notification,
   type StoredValue,
@@ -107,6 +108,8 @@ export interface TaskOptions {
   readonly onFailure?: FailureOptions;
 }
 
+type RunOptions = TaskOptions & { readonly submissionLimit?: LimitOptions };
+
 /** The options of one submission. */
 export interface SubmitOptions {
   /** Delays the run by this many milliseconds. Default 0. */
@@ -128,7 +131,7 @@ export interface SubmitOptions {
   readonly fairnessWeight?: number;
   /** Overrides the task's order key for this run, for example with the id of an account. Excludes `delayMs` and `at`. */
   readonly orderKey?: string;
-  /** Overrides the task's limit for this run. */
+  /** A limit for this run, for example for its customer. The task's limit applies too. */
   readonly limit?: LimitOptions;
   /**
    * The tenant that owns the run. The run's key, limit and shard are scoped to this tenant, and the tenant's quota
@@ -287,10 +290,10 @@ export function definitionOf(
   handler: string,
   input: StoredValue,
   schedule: Schedule,
-  options: TaskOptions,
+  options: RunOptions,
   dedupeKey = '',
 ): TaskDefinition {
-  const { retry, rollout, attributes, fairnessKey, orderKey, limit, route, onFailure } = options;
+  const { retry, rollout, attributes, fairnessKey, orderKey, route, onFailure } = options;
   const { dedupeForMs, dedupeWhileOpen, ...others } = fieldValues(FIELDS.task, options);
   // Do not reorder the fields: their order affects the stored bytes. The dedupe options apply only to a submission with
   // a key.
@@ -310,7 +313,7 @@ export function definitionOf(
     ...others,
     ...(fairnessKey !== undefined && { fairnessKey: flowKeyOf('fairnessKey', fairnessKey) }),
     ...(orderKey !== undefined && { orderKey: flowKeyOf('orderKey', orderKey) }),
-    ...(limit !== undefined && { limit: limitOf(handler, limit) }),
+    ...limitsOf(handler, options),
     ...(route !== undefined && { route }),
     ...(onFailure !== undefined && { onFailure: notificationOf(onFailure) }),
   };
@@ -320,6 +323,11 @@ function notificationOf(options: FailureOptions): Notification {
   requireKnown(options, FAILURE_OPTIONS, 'onFailure');
   const { retry } = checkedOptions({ ...(options.retry && { retry: options.retry }) });
   return notificationFrom(options, retry === undefined ? NOTIFICATION_RETRY : retryOver(DEFAULT_RETRY, retry));
+}
+
+function limitsOf(name: string, { limit, submissionLimit }: RunOptions): Pick<TaskDefinition, 'limit' | 'outerLimit'> {
+  const own = submissionLimit === undefined ? {} : { limit: limitOf(name, submissionLimit) };
+  return limit === undefined ? own : withLimit(own, limitOf(name, limit));
 }
 
 function limitOf(name: string, limit: LimitOptions): StartLimit {
@@ -348,15 +356,8 @@ export function keyOf(option: string, key: unknown): string {
 }
 
 /** The task's options, overridden by those of one submission. */
-export function optionsOfSubmission(ofTask: TaskOptions, submission: SubmitOptions): TaskOptions {
-  const {
-    attributes,
-    fairnessKey,
-    fairnessWeight,
-    orderKey,
-    priority = ofTask.priority,
-    limit = ofTask.limit,
-  } = submission;
+export function optionsOfSubmission(ofTask: TaskOptions, submission: SubmitOptions): RunOptions {
+  const { attributes, fairnessKey, fairnessWeight, orderKey, priority = ofTask.priority, limit } = submission;
   return {
     ...ofTask,
     ...(attributes && { attributes: { ...ofTask.attributes, ...withoutUndefined(attributes) } }),
@@ -364,7 +365,7 @@ export function optionsOfSubmission(ofTask: TaskOptions, submission: SubmitOptio
     ...(fairnessKey !== undefined && { fairnessKey }),
     ...(fairnessWeight !== undefined && { fairnessWeight }),
     ...(orderKey !== undefined && { orderKey }),
-    ...(limit === undefined ? {} : { limit: withoutUndefined(limit) }),
+    ...(limit === undefined ? {} : { submissionLimit: withoutUndefined(limit) }),
   };
 }
 

@@ -31,7 +31,7 @@ import {
   type TaskOptions,
 } from './task-options.js';
 import { Versions } from './versions.js';
-import { storedInput, validInput } from './input.js';
+import { requireSameForAllSteps, storedInput, validInput, type Defaults } from './input.js';
 import { submitInTransaction, submitOneInTransaction } from './transactions.js';
 
 /** A named kind of work that can be submitted and scheduled. Created by `Scheduler.handle`, `durable` or `task`. */
@@ -78,19 +78,30 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
    * long encoding blocks the event loop. With `isOpaque`, the input is stored as a string that the cluster never
    * parses.
    */
-  #define(input: Input, options: SubmitOptions, isOpaque = false): TaskDefinition | Promise<TaskDefinition> {
+  #define(
+    input: Input,
+    options: SubmitOptions,
+    isOpaque = false,
+    defaults: Defaults = 'now',
+  ): TaskDefinition | Promise<TaskDefinition> {
     const ownOptions = optionsOfSubmission(this.options, options);
     const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
     const define = (stored: StoredValue): TaskDefinition => {
       const task = definitionOf(this.name, this.name, stored, schedule, ownOptions, options.key);
       return this.#withKind(routedAs(task, options));
     };
-    if (this.schema !== undefined) return validInput(this.name, this.schema, input, isOpaque).then(define);
+    if (this.schema !== undefined) return this.#validInput(input, defaults, isOpaque).then(define);
     // A handler in another process may have a schema that tells undefined from null.
     const notesUndefined = this.kind === undefined;
     return define(
       input === undefined && notesUndefined ? ABSENT_INPUT : storedInput(input, 'input', { isOpaque, notesUndefined }),
     );
+  }
+
+  /** A durable function records its schema's output, so that output may vary. */
+  #validInput(input: Input, defaults: Defaults, isOpaque = false): Promise<StoredValue> {
+    const mustBeStable = this.kind === 'handler' || this.fanOut !== undefined;
+    return validInput(this.name, this.schema, input, { isOpaque, defaults, mustBeStable });
   }
 
   /**
@@ -158,7 +169,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
   /** @internal A child of a durable run is in its parent's namespace. */
   async defineChild(input: Input, options: SubmitOptions, parentId: string): Promise<TaskDefinition> {
     const namespace = namespaceOf(parentId);
-    return this.#define(input, namespace === '' ? options : { ...options, namespace });
+    return this.#define(input, namespace === '' ? options : { ...options, namespace }, false, 'for-each-run');
   }
 
   /**
@@ -196,7 +207,8 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
    * ```
    */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
-    const stored = await validInput(this.name, this.schema, input);
+    const stored = await this.#validInput(input, 'for-each-run');
+    if (this.fanOut !== undefined) await requireSameForAllSteps(this.schema, stored);
     const task = inNamespace(definitionOf(id, this.name, stored, cronOf(when), this.options));
     await submitTask(this.submitter.client, this.#withKind(task));
   }

@@ -15,7 +15,7 @@ import { admissionSettled } from './submit/admission.js';
 import { changeTask, listPausedTasks, pauseSettled } from './pauses.js';
 import { listQuotas, quotaSettled, setQuota } from './quotas.js';
 import { readBack, resultOfWrite, scheduleReadBack } from './schedules/read-back.js';
-import { listWorkers, workersSettled } from './workers.js';
+import { declarationSettled, declareHandlers, followHandlers, listWorkers, workersSettled } from './workers.js';
 import { followDispatcher } from '../dispatcher/reservation/protocol.js';
 import { askForSlots, slotsAnswered, slotsTimedOut } from '../dispatcher/reservation/api-side.js';
 import { forwardTo } from './needs-dispatcher.js';
@@ -74,6 +74,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     if (!state.options.assigns) return;
     followDispatcher(context, state.store);
     followPausedTasks(context, state.store);
+    followHandlers(context, state);
   },
   on: {
     ...storeHandlers<ApiState, ApiContext>(onStore),
@@ -91,6 +92,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'copy-journal': onceTimeIsKnown(copyJournal),
     'change-task': changeTask,
     'paused-tasks': listPausedTasks,
+    'declare-handlers': declareHandlers,
     'set-quota': setQuota,
     quotas: unlessIdIsOverlong(listQuotas, () => ({ type: 'quotas', quotas: [] })),
     workers: listWorkers,
@@ -189,6 +191,7 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   schedules: schedulesSettled,
   'schedule-results': unlessFailed(resultsSettled),
   ticks: ticksSettled,
+  declare: unlessFailed(declarationSettled),
   quota: unlessFailed(quotaSettled),
   'change-task': unlessFailed(pauseSettled),
   'paused-tasks': unlessFailed(pauseSettled),

@@ -229,7 +229,10 @@ export type CreateContinuation = Submitter & {
 };
 
 /** Plain data that is passed with a store request and says how to continue when the store responds. */
+export type DeclareContinuation = Caller & { readonly kind: 'declare' };
+
 export type ApiContinuation =
+  | DeclareContinuation
   | CreateContinuation
   | SignalContinuation
   | SignalGroupContinuation

@@ -1,10 +1,21 @@
-import { readStore, type Completed } from '../../protocols/recipes/client/client.js';
-import { KEYS, lastPartOf } from '../store/keys.js';
+import { readStore, transact, type Completed } from '../../protocols/recipes/client/client.js';
+import { KEYS, lastPartOf, handlerKey } from '../store/keys.js';
 import { announcementType, decode } from '../model/run/records.js';
 import type { ApiContext, ApiState } from './state.js';
-import { respond } from '../requests/responses.js';
+import { respond, callerOf, reject } from '../requests/responses.js';
 import { entriesIn } from '../store/pages.js';
-import type { WorkersContinuation } from './continuations.js';
+import type { WorkersContinuation, DeclareContinuation } from './continuations.js';
+import type { Operation } from '../../protocols/coordinator/index.js';
+import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
+import { OLDEST_VERSION } from '../model/cluster-versions.js';
+import { handlerOptionsType, missingOptions, OF_OTHER_WORK, optionsOf } from '../model/handler-options.js';
+import { LIMITS } from '../model/limits.js';
+import { namespaceOf } from '../model/namespaces/names.js';
+import type { TaskDefinition } from '../model/task.js';
+import { jsonLength } from '../model/values/value-types.js';
+import { DECLARED_MAX, type RequestOf } from '../requests/messages.js';
+import { put } from '../store/operations.js';
 
 export function listWorkers(context: ApiContext, { store }: ApiState): void {
   const continuation: WorkersContinuation = { kind: 'workers', replyTo: context.replyTo() };
@@ -17,4 +28,58 @@ export function workersSettled(context: ApiContext, _state: ApiState, settled: C
     return slots === 0 ? [] : [{ node: lastPartOf(entry.key), slots, offer, ...(host && { member: host.node }) }];
   });
   respond(context, settled.continuation, { type: 'workers', workers });
+}
+
+/*
+ * A worker declares its handlers' options when it starts, and the latest declaration wins. They stay in the store, so
+ * they also apply to the runs that are submitted while no worker is up.
+ */
+
+const MIRROR = 'handlers';
+const RESYNC_MS = 30_000;
+const OPTIONS_LENGTH = 16_384;
+
+export function followHandlers(context: ApiContext, { store }: ApiState): void {
+  openMirror(context, store, MIRROR, KEYS.handlers, { resyncMs: RESYNC_MS });
+}
+
+/** A submission must wait until this is true. */
+export function knowsHandlers({ options, store }: ApiState): boolean {
+  return !options.assigns || isFilled(store, MIRROR);
+}
+
+/** Adds the options of the task's handler. A schedule is stored as it was given, so its runs are amended instead. */
+export function withDeclaredOptions({ store, clusterVersion }: ApiState, task: TaskDefinition): TaskDefinition {
+  const { id, executor, schedule, dedupeKey } = task;
+  const declared = entriesOf(store, MIRROR);
+  if (declared.size === 0 || executor.kind !== 'function' || schedule.kind === 'cron') return task;
+  const namespace = namespaceOf(id);
+  const entry = declared.get(handlerKey(namespace, executor.name)) ?? declared.get(handlerKey('', executor.name));
+  const handler = entry && decode(handlerOptionsType, entry)?.value;
+  if (handler === undefined) return task;
+  const missing = missingOptions({ ...task, hasKey: dedupeKey !== '' }, handler, namespace);
+  return { ...task, ...optionsOf(missing, clusterVersion > OLDEST_VERSION ? [] : ['outerLimit']) };
+}
+
+export function declareHandlers(context: ApiContext, state: ApiState, request: RequestOf<'declare-handlers'>): void {
+  const { handlers, namespace = '' } = request;
+  const caller = callerOf(context);
+  const isTooLarge = handlers.some(
+    ({ name, options }) => name.length > LIMITS.functionNameLength || jsonLength(options) > OPTIONS_LENGTH,
+  );
+  if (isTooLarge || handlers.length > DECLARED_MAX)
+    return reject(context, caller, `handlers: give at most ${DECLARED_MAX}, with shorter names and options`);
+  const stored = entriesOf(state.store, MIRROR);
+  const byKey = new Map(handlers.map(({ name, options }) => [handlerKey(namespace, name), options]));
+  const then = [...byKey].flatMap(([key, given]): Operation[] => {
+    const options = optionsOf(given, [...OF_OTHER_WORK, 'outerLimit']);
+    if (knowsHandlers(state) && plainEqual(options, stored.get(key)?.value ?? {})) return [];
+    return [Object.keys(options).length === 0 ? { kind: 'delete', key } : put(key, options)];
+  });
+  if (then.length === 0 || !state.options.assigns) return context.reply({ type: 'handlers-declared' });
+  transact(context, state.store, { compare: [], then, else: [] }, { kind: 'declare', ...caller });
+}
+
+export function declarationSettled(context: ApiContext, _: ApiState, settled: Completed<DeclareContinuation>): void {
+  respond(context, settled.continuation, { type: 'handlers-declared' });
 }

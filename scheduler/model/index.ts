@@ -51,7 +51,6 @@ export {
   OVERDUE_GRACE_MS,
   stillRunning,
   workInputType,
-  customOptionsOf,
   type AttemptFailure,
   type AttemptResult,
   type RunFailure,
@@ -92,7 +91,7 @@ export { fits, functionType, scriptType, whyIneligible, workTypeOf, type Offer }
 export { ownerOf, ringOf } from './routing/ring.js';
 export { isRouted } from './routing/route-class.js';
 export { DEFAULT_QUEUE, LABEL, LABEL_FORM, ROUTE_FIELDS, ROUTE_LIMITS } from './routing/route.js';
-export type { StartLimit } from './start-limit.js';
+export { ownLimitsOf, withLimit, type StartLimit } from './start-limit.js';
 export {
   cronSchedule,
   DEFAULT_RETRY,
@@ -146,3 +145,12 @@ export { fannedOut, fannedStepOf, workflowOf, type FanOut } from './workflow/fan
 export { notStarted, type Branch, type Shard, type StepEnd, type StepRun, type StepState } from './workflow/steps.js';
 export { allSteps, hasUndo, stepsIn } from './workflow/sub-workflows.js';
 export { definitionsBelow, mapBranches } from './workflow/tree.js';
+export {
+  handlerOptionsType,
+  missingOptions,
+  OF_OTHER_WORK,
+  OF_SUBMISSION,
+  optionsOf,
+  type Amendment,
+  type HandlerOptions,
+} from './handler-options.js';

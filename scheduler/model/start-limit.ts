@@ -18,3 +18,32 @@ export const startLimitType = t.object({
 export type StartLimit = Infer<typeof startLimitType>;
 export type BreakerRule = NonNullable<StartLimit['breaker']>;
 export type RetryBudget = NonNullable<StartLimit['retryBudget']>;
+
+/** A run has at most two limits. It waits in the queue of `limit`. `outerLimit` is its task's, if that is another. */
+export type Limited = { readonly limit?: StartLimit; readonly outerLimit?: StartLimit };
+
+const NO_LIMITS: readonly StartLimit[] = Object.freeze([]);
+
+export function ownLimitsOf({ limit, outerLimit }: Limited): readonly StartLimit[] {
+  if (limit === undefined) return NO_LIMITS;
+  return outerLimit === undefined ? [limit] : [limit, outerLimit];
+}
+
+/** Adds a task's limit to those of a run. Two limits with one key become the stricter one. */
+export function withLimit({ limit, outerLimit }: Limited, ofTask: StartLimit): Limited {
+  if (limit === undefined) return { limit: ofTask };
+  if (limit.key === ofTask.key) return { limit: stricter(limit, ofTask) };
+  if (outerLimit === undefined) return { limit, outerLimit: ofTask };
+  return { limit, outerLimit: outerLimit.key === ofTask.key ? stricter(outerLimit, ofTask) : outerLimit };
+}
+
+function stricter(own: StartLimit, ofTask: StartLimit): StartLimit {
+  const rateOf = ({ starts = Infinity, perMs = 1 }: StartLimit): number => starts / perMs;
+  const { atOnce, starts, perMs } = ofTask;
+  return {
+    ...ofTask,
+    ...own,
+    ...(atOnce !== undefined && atOnce < (own.atOnce ?? Infinity) && { atOnce }),
+    ...(starts !== undefined && perMs !== undefined && rateOf(ofTask) < rateOf(own) && { starts, perMs }),
+  };
+}

@@ -160,6 +160,31 @@ export type Version = Rollout['versions'][number];
 const notificationType = t.object({ ...workOfStep, route: t.optional(routeType) });
 export type Notification = Infer<typeof notificationType>;
 
+const furtherOptions = {
+  /** Values that a rollout uses to choose a version. */
+  attributes: t.optional(t.record(t.string)),
+  rollout: t.optional(rolloutType),
+  /** While runs wait for slots, the fairness keys of a namespace take turns. */
+  fairnessKey: t.optional(t.string),
+  /** The runs of a namespace with the same order key run one at a time, in order. */
+  orderKey: t.optional(t.string),
+  limit: t.optional(startLimitType),
+  /** The task's limit, if `limit` is that of the submission. Both apply. */
+  outerLimit: t.optional(startLimitType),
+  route: t.optional(routeType),
+  onFailure: t.optional(notificationType),
+};
+
+/** The fields of a definition that a handler can be registered with. */
+export const optionFields = {
+  retry: t.optional(retryType),
+  timeoutMs: t.optional(t.int),
+  heartbeatMs: t.optional(t.int),
+  leaseMs: t.optional(t.int),
+  ...storedTypes(FIELDS.task),
+  ...furtherOptions,
+};
+
 export const taskDefinitionType = t.object({
   id: t.string,
   ...storedTypes(FIELDS.about),
@@ -171,16 +196,7 @@ export const taskDefinitionType = t.object({
   dedupeKey: t.string,
   ...storedTypes(FIELDS.task),
   simulate: simulateType,
-  /** Values that a rollout uses to choose a version. */
-  attributes: t.optional(t.record(t.string)),
-  rollout: t.optional(rolloutType),
-  /** While runs wait for slots, the fairness keys of a namespace take turns. */
-  fairnessKey: t.optional(t.string),
-  /** The runs of a namespace with the same order key run one at a time, in order. */
-  orderKey: t.optional(t.string),
-  limit: t.optional(startLimitType),
-  route: t.optional(routeType),
-  onFailure: t.optional(notificationType),
+  ...furtherOptions,
   /** The task's function is a durable function. If this is absent, the first attempt sets it. */
   durable: t.optional(t.bool),
 });

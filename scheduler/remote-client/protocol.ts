@@ -1,6 +1,7 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
 import { attemptOutcomeType, runStateType } from '../model/run/records.js';
 import { runDetailsType, workInputType } from '../model/executors/work.js';
+import { handlerOptionsType } from '../model/handler-options.js';
 import { durableEndType, journalCallType, journalReplyType } from '../model/durable/protocol.js';
 
 /*
@@ -32,6 +33,7 @@ export type SessionHandle = Infer<ReturnType<typeof t.object<typeof handleFields
 const resultType = t.object({
   ...attemptIdFields,
   ok: t.bool,
+  /** With `snoozeMs`, this is an `Amendment`. A member that does not know amendments only snoozes the run. */
   value: t.optional(t.plain),
   types: t.optional(t.plain),
   error: t.optional(t.string),
@@ -95,7 +97,12 @@ export type WorkerRequest = MessageOf<typeof workerRequests>;
 
 const commandType = t.variants({
   /** Released workers reject an unknown field in `work` or `details`, so each release adds its fields next to them. */
-  start: { work: workInputType, details: t.optional(runDetailsType), clusterVersion: t.optional(t.int) },
+  start: {
+    work: workInputType,
+    details: t.optional(runDetailsType),
+    options: t.optional(handlerOptionsType),
+    clusterVersion: t.optional(t.int),
+  },
   /** Signal the attempt to stop, and report its result when it has stopped. */
   abort: attemptIdFields,
   /** Stop the attempt, and report a result without waiting for it. */

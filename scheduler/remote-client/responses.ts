@@ -86,8 +86,11 @@ function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerComma
       result: null,
       progress: null,
     });
-    const { work, details } = command;
-    return port.startWork(workId, details ? { details, ...work } : work);
+    const { work, details, options } = command;
+    return port.startWork(
+      workId,
+      details && options ? { details, options, ...work } : { ...work, ...(details && { details }) },
+    );
   }
   for (const attempt of worker.attempts.values()) {
     const { id, workId, result } = attempt;

@@ -53,7 +53,8 @@ export function receiveResponse(
 export function finishWork(port: RemoteWorkerPort, worker: RemoteWorker, workId: number, result: AttemptResult): void {
   const attempt = worker.attempts.get(workId);
   if (attempt === undefined || attempt.result !== null) return;
-  const { stalledMs = 0, ...fields } = result;
+  const { stalledMs = 0, amendment, ...rest } = result;
+  const fields = amendment === undefined ? rest : { ...rest, value: amendment };
   // A failure after the timeout counts as a timeout. Only the worker knows how long the attempt ran.
   const hasTimedOut = !result.ok && result.outcome === undefined && port.nowMs() - stalledMs >= attempt.timeoutAtMs;
   attempt.result = { ...attempt.id, ...fields, ...(hasTimedOut && { outcome: 'timed-out', mayHaveHappened: true }) };

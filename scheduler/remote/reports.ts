@@ -4,6 +4,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { attemptsSpent } from '../model/run/hand-over.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { AttemptResult } from '../model/executors/work.js';
+import type { Amendment } from '../model/handler-options.js';
 import { LIMITS } from '../model/limits.js';
 import { allowsRetry } from '../model/retry/backoff.js';
 import { jsonLength, storedValue, type StoredValue } from '../model/values/value-types.js';
@@ -154,7 +155,9 @@ function attemptResultOf(result: RemoteResult): AttemptResult {
     ...(last !== undefined && { progress: last.value }),
     ...(last?.types !== undefined && { progressTypes: last.types }),
   };
-  if (!ok) return { ok, error: 'the worker gave no reason', mayHaveHappened: true, ...common };
+  // The attempt machine validates the amendment.
+  const amendment = rest.snoozeMs !== undefined && value !== null && { amendment: value as Amendment };
+  if (!ok) return { ok, error: 'the worker gave no reason', mayHaveHappened: true, ...common, ...amendment };
   const kept = opaqueResult(value, types);
   const notKept = `the result has more than ${LIMITS.valueBytes} bytes, or more than ${LIMITS.storedDepth} levels`;
   return { ok, ...common, ...(kept ?? { value: { notKept } }) };

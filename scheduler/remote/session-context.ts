@@ -47,9 +47,9 @@ export function sessionContext(context: SessionsContext, session: Session, answe
 }
 
 /** A worker of 0.5.0 sends `canYield` with a durable run's calls only if it is told the cluster version. */
-function startCommand({ details, ...work }: WorkInput): WorkerCommand {
-  if (details === undefined) return { kind: 'start', work };
-  return { kind: 'start', work, details, ...(work.durable && { clusterVersion: OLDEST_VERSION }) };
+function startCommand({ details, options, ...work }: WorkInput): WorkerCommand {
+  if (details === undefined || options === undefined) return { kind: 'start', work };
+  return { kind: 'start', work, details, options, ...(work.durable && { clusterVersion: OLDEST_VERSION }) };
 }
 
 function noteStored({ reports }: Session, observation: SchedulerObservation): void {

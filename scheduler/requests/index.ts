@@ -14,6 +14,7 @@ export {
 export { comparePlaces, NEWEST, placeInList } from './list-order.js';
 export {
   FORGET_MAX,
+  DECLARED_MAX,
   LAST_TICKS_MAX,
   LIST_LIMIT,
   SCHEDULE_CHANGES,

@@ -1,6 +1,7 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
 import { coordinatorErrorType } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType } from '../model/task.js';
+import { handlerOptionsType } from '../model/handler-options.js';
 import { quotaType } from '../model/namespaces/quota.js';
 import { offerType } from '../model/routing/offer.js';
 import { rolloutAnswers, rolloutRequests } from './rollouts.js';
@@ -61,6 +62,8 @@ export type KnownSchedule = Infer<typeof knownScheduleType>;
 
 /** Maximum number of items of each kind in one list response. */
 export const LIST_LIMIT = 1_000;
+/** The handlers in one `declare-handlers`. */
+export const DECLARED_MAX = 50;
 export const LAST_TICKS_MAX = 100;
 /** Maximum number of rows in one `forget-rows` request. */
 export const FORGET_MAX = 100;
@@ -133,6 +136,14 @@ export const schedulerRequests = messages('scheduler-request', {
   schedules: { limit: t.int, after: t.optional(t.string), task: t.optional(t.string), namespace: t.optional(t.string) },
   /** Lists a task's last `limit` (at most 100) retained ticks. Response: `ticks` or `scheduler-failed`. */
   ticks: { taskId: t.string, limit: t.int },
+  /**
+   * Stores the options of up to `DECLARED_MAX` handlers, for the runs that are submitted without them. With `namespace`,
+   * they apply only there. Response: `handlers-declared`, `rejected` or `scheduler-failed`.
+   */
+  'declare-handlers': {
+    handlers: t.array(t.object({ name: t.string, options: handlerOptionsType })),
+    namespace: t.optional(t.string),
+  },
   /** Replaces a namespace's quota. `{}` removes it. Response: `quota-set`, `rejected` or `scheduler-failed`. */
   'set-quota': { namespace: t.string, quota: quotaType },
   /**
@@ -230,6 +241,7 @@ export const schedulerAnswers = messages('scheduler-answer', {
   schedules: { schedules: t.array(knownScheduleType), next: t.optional(t.string) },
   /** Newest first. `executionId` is '' if the tick created no run. */
   ticks: { ticks: t.array(t.object({ nominalMs: t.int, outcome: tickOutcomeType, executionId: t.string })) },
+  'handlers-declared': {},
   'quota-set': { namespace: t.string, quota: quotaType },
   /**
    * `openNow` is the number of waiting and running runs in the namespace. If `next` is set, pass it as `after` to get

@@ -80,6 +80,8 @@ export const KEYS = Object.freeze({
   wakes: 'scheduler/workflows/news/!wake/',
   /** The journal and the inbox of each durable run. They are outside `all`, so that its watchers do not copy them. */
   durable: 'scheduler-durable/',
+  /** The options that handlers were registered with. They are outside `all`, like the journals. */
+  handlers: 'scheduler-handlers/',
   /** The markers of two finished migrations. See `upgrade/migrations/`. */
   allAssigned: 'scheduler/all-assigned',
   allListed: 'cluster/all-listed',
@@ -110,6 +112,8 @@ export const progressKey = (runId: string): string => `${KEYS.progress}${runId}`
 export const claimKey = (runId: string): string => `${KEYS.claims}${runId}`;
 export const quotaKey = (namespace: string): string => `${KEYS.quotas}${namespace}`;
 export const pausedTaskKey = (name: string): string => `${KEYS.pausedTasks}${name}`;
+/** `namespace` is that of the worker's token, or ''. */
+export const handlerKey = (namespace: string, name: string): string => `${KEYS.handlers}${namespace}/${name}`;
 export const rateKey = (limitKey: string): string => `${KEYS.rates}${limitKey}`;
 export const admissionKey = (namespace: string): string => `${KEYS.admissions}${namespace}`;
 export const runKey = (runId: string): string => `${KEYS.runs}${runId}`;

@@ -100,7 +100,8 @@ export function placeOf(run: RunRecord): string {
   const routeClass = queueClassOf(run) + roomSuffixOf(run);
   if (priority === DEFAULT_PRIORITY && (limit ?? fairnessKey) === undefined && routeClass === '')
     return dueKey(notBeforeMs, executionId);
-  const limitKey = limit?.retryBudget !== undefined && awaitsRetry(run) ? retriesOfLimit(limit.key) : limit?.key;
+  const hasBudget = (limit?.retryBudget ?? task.outerLimit?.retryBudget) !== undefined;
+  const limitKey = limit !== undefined && hasBudget && awaitsRetry(run) ? retriesOfLimit(limit.key) : limit?.key;
   return queuedKey(queuePrefix(limitKey ?? '', priority, routeClass, task), notBeforeMs, executionId);
 }
 

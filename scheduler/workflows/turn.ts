@@ -125,6 +125,7 @@ export function runOf(
       ...(task.fairnessKey === undefined ? {} : { fairnessKey: task.fairnessKey }),
       ...(task.fairnessWeight === undefined ? {} : { fairnessWeight: task.fairnessWeight }),
       ...(task.limit === undefined ? {} : { limit: task.limit }),
+      ...(task.outerLimit === undefined ? {} : { outerLimit: task.outerLimit }),
       ...(route === undefined ? {} : { route }),
     },
     generation,

@@ -3,6 +3,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import {
   EXECUTION_STATES,
   type BALANCINGS,
+  type HandlerOptions,
   type Quota,
   type TaskDefinition,
   type TraceHeaders,
@@ -64,6 +65,7 @@ export interface FieldTypes extends Readonly<StringTypes> {
   readonly signal: z.ZodType<Signal>;
   readonly registration: z.ZodType<Registration>;
   readonly quota: z.ZodType<Quota>;
+  readonly handlerOptions: z.ZodType<HandlerOptions>;
   readonly searchedAttributes: z.ZodType<Record<string, string>>;
   readonly LOG_FIELDS: Optional<{ after: string; attempt: number; limit: number; tail: number }>;
   readonly SEARCH_FIELDS: Optional<{ name: string; key: string; error: string }>;
@@ -246,6 +248,15 @@ export const REQUESTS = Object.freeze({
     role: RESOLVES_SERVICES,
     kind: 'read',
     fields: ({ simpleId, CHOICE_FIELDS }) => ({ service: simpleId, ...CHOICE_FIELDS }),
+  },
+  'declare-handlers': {
+    role: 'worker',
+    kind: 'idempotent',
+    scope: { namespace: 'filter' },
+    fields: ({ z, shortText, handlerOptions, namespaceName }) => ({
+      handlers: z.array(z.strictObject({ name: shortText, options: handlerOptions })),
+      namespace: namespaceName.optional(),
+    }),
   },
   'set-quota': {
     role: 'admin',

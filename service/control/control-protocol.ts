@@ -18,7 +18,9 @@ import {
   isNamespace,
   isTaskId,
   NAMESPACE_FORM,
+  handlerOptionsType,
   quotaType,
+  type HandlerOptions,
   ROLLOUT_LIMITS,
   USER_KEY_BYTES,
   taskDefinitionType,
@@ -68,6 +70,10 @@ const simpleId = z.string().refine(isTaskId, ID_FORM);
 export const nodeName = z.string().refine(isNodeId, 'not a valid node name');
 export const taskId = z.string().refine(isFullTaskId, FULL_ID_FORM);
 export const namespaceName = z.string().refine(isNamespace, `use ${NAMESPACE_FORM}`);
+const handlerOptions = z.custom<HandlerOptions>(
+  (value) => handlerOptionsType.check(value, 'options') === undefined,
+  'are not the options of a task',
+);
 const quota = z.custom<Quota>(
   (value) => quotaType.check(value, 'quota') === undefined,
   'atOnce, starts, perMs, open and weight must be whole numbers',
@@ -129,6 +135,7 @@ const FIELD_TYPES: FieldTypes = {
   signal,
   registration,
   quota,
+  handlerOptions,
   searchedAttributes,
   LOG_FIELDS,
   SEARCH_FIELDS,

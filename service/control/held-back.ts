@@ -1,5 +1,5 @@
 import type { Quota, TaskDefinition } from '../../scheduler/index.js';
-import { isRouted, namespaceOf, waitOf, type RunRecord } from '../../scheduler/model/index.js';
+import { isRouted, namespaceOf, waitOf, type RunRecord, ownLimitsOf } from '../../scheduler/model/index.js';
 import { awaitsOrderKey, orderQueueOf } from '../../scheduler/store/index.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
@@ -104,7 +104,7 @@ async function readClusterState(
     pausedNames: new Set(routes ? await readPausedNames(ask) : []),
     quotas: await readQuotas(ask, routes ? tasks : []),
     openBreakers: new Set(diagnosis?.openBreakers),
-    runningByLimit: countEach(running.flatMap(({ task }) => task.limit?.key ?? [])),
+    runningByLimit: countEach(running.flatMap(({ task }) => ownLimitsOf(task).map(({ key }) => key))),
     runningByNamespace: countEach(running.map(({ task }) => namespaceOf(task.id))),
     runningShards: running.filter(({ task }) => task.route?.shard !== undefined),
   };

@@ -8,6 +8,7 @@ import {
   ringOf,
   whyIneligible,
   type RunRecord,
+  ownLimitsOf,
 } from '../../scheduler/model/index.js';
 import type { Quota, TaskDefinition } from '../../scheduler/index.js';
 import { awaitsOrderKey, orderQueueOf, pauseNamesOf } from '../../scheduler/store/index.js';
@@ -69,11 +70,12 @@ function certainReason(task: TaskDefinition, cluster: ClusterState): string | un
 
 function possibleReasons(run: RunRecord, { workers, quotas }: ClusterState): readonly string[] {
   const { task } = run;
-  const { limit } = task;
   const namespace = namespaceOf(task.id);
   return [
-    limit?.retryBudget && awaitsRetry(run) ? `waits for the retry budget of limit ${limit.key}` : undefined,
-    limit && describeRate(`limit ${limit.key}`, limit),
+    ...ownLimitsOf(task).flatMap((limit) => [
+      limit.retryBudget && awaitsRetry(run) ? `waits for the retry budget of limit ${limit.key}` : undefined,
+      describeRate(`limit ${limit.key}`, limit),
+    ]),
     describeRate(`the quota of ${namespace}`, quotas.get(namespace) ?? {}),
     workers && (describeMismatch(task, workers) ?? describeSlotWait(task, workers)),
     awaitsOrderKey(run) ? `waits for a slot or for earlier runs with order key ${task.orderKey}` : undefined,
@@ -116,10 +118,13 @@ function describeMismatch(task: TaskDefinition, workers: Workers): string | unde
   return `no worker fits: ${lacks.join('; ')}`;
 }
 
-function describeLimit({ limit }: TaskDefinition, { openBreakers, runningByLimit }: ClusterState): string | undefined {
-  if (limit === undefined) return undefined;
-  if (openBreakers.has(limit.key)) return `held back by limit ${limit.key}: its circuit breaker is open`;
-  return describeFull(`limit ${limit.key}`, runningByLimit.get(limit.key), limit.atOnce);
+function describeLimit(task: TaskDefinition, { openBreakers, runningByLimit }: ClusterState): string | undefined {
+  const reasons = ownLimitsOf(task).map(({ key, atOnce }) =>
+    openBreakers.has(key)
+      ? `held back by limit ${key}: its circuit breaker is open`
+      : describeFull(`limit ${key}`, runningByLimit.get(key), atOnce),
+  );
+  return reasons.find((reason) => reason !== undefined);
 }
 
 function describeQuota({ id }: TaskDefinition, { quotas, runningByNamespace }: ClusterState): string | undefined {

@@ -7,7 +7,7 @@ import { inputChanges, inputRecord } from '../../service/journal/input-hash.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { encodeValue, pathOf } from '../../service/values/encode.js';
 import { PermanentFailure } from '../errors.js';
-import { invalidInput, parseInput } from '../input.js';
+import { invalidInput, isPlainObject, parseInput } from '../input.js';
 
 /*
  * Every replay of a durable function must get the same input, but a schema can give another output each time. For
@@ -115,12 +115,6 @@ function snapshotIn(journal: readonly JournalRecord[], raw: () => unknown): Snap
   const { value, types } = decodeLine(text) as StoredValue;
   const { data, isWhole } = decodeValue(value, types) as Snapshot;
   return { data, isWhole };
-}
-
-function isPlainObject(value: unknown): value is Record<string, unknown> {
-  return (
-    typeof value === 'object' && value !== null && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null
-  );
 }
 
 /** Copies a value through the codec. Of a value that cannot be stored, it keeps the fields and elements that can. */

@@ -147,3 +147,30 @@ test('several of the largest results arrive together', async () => {
   const results = await Promise.all((await large.submitMany([0, 1, 2, 3, 4, 5])).map((run) => run.result()));
   expect(results.map((result, index) => isDeepStrictEqual(result, values[index % values.length]))).not.toContain(false);
 });
+
+test("a handler's options and defaults apply to runs that a producer submits by name", async () => {
+  const producer = await started({ token: tokenOf('producer') });
+  const early = await producer.task('transfer').submit({});
+  const worker = connect({ token: tokenOf('worker') });
+  const ids: number[] = [];
+  const schema = z.object({ id: z.number().default(Math.random) });
+  const retry = { maxAttempts: 2, initialMs: 1 };
+  worker.handle('transfer', ({ id }) => Promise.reject(new Error(String(ids.push(id)))), { schema, retry });
+  worker.handle('reindex', (revision: number) => revision, { debounceMs: 60_000 });
+  await worker.start();
+
+  await expect(early.result()).rejects.toThrow();
+  expect(ids).toEqual([ids[0], ids[0]]);
+  await producer.task('reindex').submit(1);
+  expect((await producer.task('reindex').submit(2)).isDuplicate).toBe(true);
+});
+
+test("a worker's token cannot make a failure send a request", async () => {
+  const worker = connect({ token: tokenOf('worker') });
+  const handler = vi.fn();
+  worker.handle('alarming', handler, { onFailure: { http: node.url() } });
+  await worker.start();
+  const run = await (await started()).task('alarming').submit(null);
+  await expect(run.result()).rejects.toThrow('may not submit runs');
+  expect(handler).not.toHaveBeenCalled();
+});

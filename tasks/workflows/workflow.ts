@@ -51,7 +51,7 @@ import type {
   WorkflowOptions,
 } from './workflow-types.js';
 import type { Stored } from '../../service/values/stored.js';
-import { validInput } from '../input.js';
+import { requireSameForAllSteps, validInput } from '../input.js';
 import { submitOneInTransaction } from '../transactions.js';
 
 /** The workflow's type after adding step `Id`. If a step in `Before` can be skipped, then so can `Id`. */
@@ -286,7 +286,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   /** Like `Task.submit`. Priority, limit and route apply to all steps. The result maps step ids to their results. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Results<StepResults, Skippable>>> {
     const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
-    const stored = await validInput(this.name, this.schema, input);
+    const stored = await validInput(this.name, this.schema, input, { defaults: 'now', mustBeStable: true });
     const task = this.#definition(this.name, stored, schedule, options);
     const routed = routedAs(task, options);
     if (options.transaction !== undefined)
@@ -297,7 +297,8 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
 
   /** Creates or replaces a recurring schedule of this workflow. See `Task.schedule`. */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
-    const stored = await validInput(this.name, this.schema, input);
+    const stored = await validInput(this.name, this.schema, input, { defaults: 'for-each-run', mustBeStable: true });
+    await requireSameForAllSteps(this.schema, stored);
     await submitTask(this.submitter.client, inNamespace(this.#definition(id, stored, cronOf(when))));
   }
 

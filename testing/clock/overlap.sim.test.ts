@@ -50,3 +50,39 @@ test.each(['fails once', 'is slow'])('the last debounced input is written last i
   await scheduler.advance('1m');
   expect(writes).toEqual([0, 1, 3]);
 });
+
+test("a submission's limit applies together with its task's", async () => {
+  const keys = fc.array(fc.constantFrom(undefined, 'a', 'b', 'c', 'work'), { minLength: 4, maxLength: 16 });
+  const property = fc.asyncProperty(keys, fc.boolean(), async (customers, isByName) => {
+    const { scheduler } = await startedScheduler();
+    const running: string[] = [];
+    const seen: string[][] = [];
+    const work = async (customer: string): Promise<void> => {
+      running.push(customer);
+      seen.push([...running]);
+      await delay(1_000);
+      running.splice(running.indexOf(customer), 1);
+    };
+    const byName = scheduler.task<string>('work');
+    const own = scheduler.handle('work', work, { limit: { concurrency: 2 } });
+    await scheduler.advance(0);
+    for (const key of customers) {
+      const limit = key && { key, concurrency: key === 'work' ? 10 : 1 };
+      await (isByName ? byName : own).submit(key ?? 'work', { ...(limit && { limit }) });
+    }
+    await scheduler.advance('1m');
+    expect(seen).toHaveLength(customers.length);
+    expect(seen.filter(([first, second, third]) => third ?? (first === second && first !== 'work'))).toEqual([]);
+  });
+  await fc.assert(property, { numRuns: 12 });
+});
+
+test("a task's breaker opens although each submission has its own limit", async () => {
+  const { scheduler } = await startedScheduler();
+  let calls = 0;
+  const limit = { concurrency: 1, breaker: { failures: 2, pauseMs: 600_000 } };
+  const sync = scheduler.handle('sync', () => fail(`call ${++calls}`), { limit });
+  for (const key of 'abcd') await sync.submit(null, { limit: { key, concurrency: 1 } });
+  await scheduler.advance('1m');
+  expect(calls).toBe(2);
+});

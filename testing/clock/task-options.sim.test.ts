@@ -52,8 +52,15 @@ const KINDS = {
       );
   },
   'run submitted by name'(scheduler, name, work, options) {
+    const byName = scheduler.task(name);
     scheduler.handle(name, work, options);
-    return submitting(scheduler.task(name));
+    return async (input, key) => (await scheduler.advance(0), byName.submit(input, { ...(key && { key }) }));
+  },
+  'scheduled by name'(scheduler, name, work, options) {
+    const byName = scheduler.task(name);
+    scheduler.handle(name, work, options);
+    const soon = (): string => new Date(+scheduler.now + 1_000).toISOString().slice(0, 19);
+    return (input) => byName.schedule(`${name}-${input}`, { cron: `@at ${soon()}` }, input);
   },
 } satisfies Record<string, Define>;
 type Kind = keyof typeof KINDS;
@@ -245,9 +252,10 @@ describe.each(Object.entries(ROWS))(
         if (!(error instanceof TaskRejected)) throw error;
         reports.push(error.message.split(';', 1)[0]!);
       });
-      if (reportedBy.includes(kind) || kind === 'run submitted by name')
+      const hasKey = kind !== 'child' && !kind.startsWith('scheduled');
+      if (reportedBy.includes(kind === 'scheduled by name' ? 'scheduled' : kind))
         expect(reports.join()).toMatch(new RegExp(`${option}|${partOf}`));
-      else expect([observed, reports]).toEqual([kind === 'child' || kind === 'scheduled' ? withoutKey : expected, []]);
+      else expect([observed, reports]).toEqual([hasKey ? expected : withoutKey, []]);
     });
   },
 );

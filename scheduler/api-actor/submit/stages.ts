@@ -10,7 +10,7 @@ import { createUnlessKeyIsHeld } from './reusable-keys.js';
  * The stages of a submission, in their order. A submission skips the stages that do not apply to it. It can wait in any
  * of them, so each stage calls the next one when it is done.
  *
- * 1. Validate the task, and derive the run's id.                    submissions.ts: `submit`
+ * 1. Add the handler's options, validate, derive id.                submissions.ts: `submit`
  *    A schedule leaves here, for ../schedules/register.ts.
  * 2. Wait for room in the store, or refuse.                         capacity.ts: `createIfRoom`
  * 3. At most one of these, which `routeSubmission` below chooses:

@@ -8,6 +8,7 @@ import { traceIn, type TraceHeaders } from '../../model/run/trace.js';
 import { accept, createInOrder, createQueued, retryAmong, scheduleRemoval, validateSubmissionId } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
+import { knowsHandlers, withDeclaredOptions } from '../workers.js';
 import { debouncedRunSettled } from './debounce.js';
 import { orderedWriteSettled } from './order-lines.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
@@ -33,13 +34,14 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
     ...(keepsSchedule === true && { keepsSchedule }),
     ...(signal && { signal }),
   };
-  const task = storableTask(state, request.task);
+  // An outbox row was accepted when it was written, so its handler's options must not make it invalid.
+  const task = storableTask(state, row ? request.task : withDeclaredOptions(state, request.task));
   const reason =
     validateSubmissionId(submissionId) ??
     findDefinitionFault(task, context.calendar) ??
     validateDispatcherFields(state, task);
   if (reason !== undefined) return rejectSubmission(context, submitter, reason);
-  if (state.epochMs === null) return askToRetry(context, submitter);
+  if (state.epochMs === null || !knowsHandlers(state)) return askToRetry(context, submitter);
   if (signal !== undefined && task.schedule.kind === 'cron')
     return rejectSubmission(context, submitter, 'signal: a schedule cannot be signalled; signal one of its runs');
   if (signal !== undefined && isSignalRefused(context, state, submitter, signal)) return;
@@ -59,18 +61,18 @@ export function submitMany(context: ApiContext, state: ApiState, request: Submit
   const replyTo = context.replyTo();
   if (runs.length === 0 || runs.length > BATCH_MAX || !isPlainCall(request.task))
     return reject(context, { replyTo }, `submit-many takes 1 to ${BATCH_MAX} plain function calls; use submit instead`);
-  const definitionError =
-    findDefinitionFault(request.task, context.calendar) ?? validateDispatcherFields(state, request.task);
+  const complete = withDeclaredOptions(state, request.task);
+  const definitionError = findDefinitionFault(complete, context.calendar) ?? validateDispatcherFields(state, complete);
   const responses = { missing: runs.length, others: [] };
   submissionsIn(request).forEach(({ submissionId, task: given }, index) => {
-    const task = storableTask(state, given);
+    const task = storableTask(state, withDeclaredOptions(state, given));
     const inBatch = { index, responses };
     const submitter = keepsSchedule
       ? { submissionId, replyTo, inBatch, keepsSchedule }
       : { submissionId, replyTo, inBatch };
     const reason = validateSubmissionId(submissionId) ?? definitionError ?? validateInput(task);
     if (reason !== undefined) return rejectSubmission(context, submitter, reason);
-    if (state.epochMs === null) return askToRetry(context, submitter);
+    if (state.epochMs === null || !knowsHandlers(state)) return askToRetry(context, submitter);
     submitRun(context, state, submitter, task, undefined);
   });
   askForSlots(context, state);

@@ -10,7 +10,7 @@ import { enclosingOf, type Enclosing } from '../../model/workflow/sub-workflows.
 import { validateExecutor } from './validate-executor.js';
 import { validateFlow } from './validate-flow.js';
 import { validateRollout } from './validate-rollout.js';
-import { validateLimitNamespace, validateLimit, validateRoute } from './validate-routing.js';
+import { validateLimitKeys, validateLimit, validateRoute } from './validate-routing.js';
 import { validateOverlap, validateStepsSize, validateSteps } from './validate-steps.js';
 
 export const TTL_NEEDS_KEY = 'sets how long a dedupe key is held, but there is no key; add "dedupeKey"';
@@ -31,10 +31,10 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | n
   if (notPlain !== undefined) return `${notPlain}; ${DATA_FORM}`;
   if (!isFullTaskId(task.id))
     return `id: ${JSON.stringify(task.id.slice(0, 100))} is not a valid id; use ${FULL_ID_FORM}`;
-  const routingError = validateRoute(task.route) ?? validateLimitNamespace(task);
+  const routingError = validateRoute(task.route) ?? validateLimitKeys(task);
   if (routingError !== undefined) return routingError;
   if (task.dedupeKey !== '' && !isSubmissionKey(task.dedupeKey)) return `dedupeKey: use ${KEY_FORM}`;
-  const { executor, limit } = task;
+  const { executor, limit, outerLimit } = task;
   const flowError = validateFlow(task);
   if (task.durable === true && executor.kind !== 'function')
     return 'durable: only a function can be durable; remove the field';
@@ -43,6 +43,7 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | n
     validateRollout(task, (version) => validateWork({ ...task, ...version })) ??
     (executor.kind === 'workflow' ? validateWorkflow(task, executor.steps) : validateExecutor(executor)) ??
     (limit && validateLimit(limit)) ??
+    (outerLimit && validateLimit(outerLimit)) ??
     (task.onFailure && validateNotification(task.onFailure)) ??
     validateDedupe(task) ??
     (flowError && `${flowError.field}: ${flowError.reason}`) ??

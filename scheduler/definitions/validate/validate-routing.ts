@@ -4,7 +4,7 @@ import { FIELDS } from '../../model/fields.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM } from '../../model/limits.js';
 import { namespaceOf, qualified } from '../../model/namespaces/names.js';
 import { LABEL, LABEL_FORM, ROUTE_FIELDS, ROUTE_LIMITS, type Route } from '../../model/routing/route.js';
-import type { StartLimit } from '../../model/start-limit.js';
+import { ownLimitsOf, type StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
 
 export type RouteField = (typeof ROUTE_FIELDS)[number];
@@ -54,8 +54,13 @@ export function validateLimit(limit: StartLimit): string | undefined {
 }
 
 /** One tenant must not be able to use up another tenant's limit or open its circuit breaker. */
-export function validateLimitNamespace({ id, limit }: TaskDefinition): string | undefined {
-  if (limit === undefined) return undefined;
-  const own = qualified(namespaceOf(id), limit.key);
-  return own === limit.key ? undefined : `limit.key: is outside the task's namespace; write ${own}`;
+export function validateLimitKeys(task: TaskDefinition): string | undefined {
+  const { id, limit, outerLimit } = task;
+  if (outerLimit !== undefined && (limit ?? outerLimit).key === outerLimit.key)
+    return 'outerLimit: needs a limit with another key';
+  for (const { key } of ownLimitsOf(task)) {
+    const own = qualified(namespaceOf(id), key);
+    if (own !== key) return `limit.key: is outside the task's namespace; write ${own}`;
+  }
+  return undefined;
 }

@@ -1,7 +1,7 @@
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
-import type { StartLimit } from '../../model/start-limit.js';
+import { ownLimitsOf, type StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isOrderQueue, isQueueOfClass, isQueueOfRetries, pausedTaskKey, retriesOfLimit } from '../../store/keys.js';
 import { functionNamesOf, knownPausesOf } from '../../store/paused-tasks.js';
@@ -36,9 +36,11 @@ export function findGate(
   const pauses = knownPausesOf(state.store, task);
   // A paused run must leave a shared queue promptly, so do not make it wait for its limits first.
   if (pauses.length > 0) return findPauseGate(pauses, run, prefix);
-  const limitGate =
-    task.limit && (findBudgetGate(context, state, prefix, task.limit) ?? findLimitGate(context, state, task.limit));
-  if (limitGate !== undefined || !isQueueOfClass(prefix)) return limitGate;
+  for (const limit of ownLimitsOf(task)) {
+    const limitGate = findBudgetGate(context, state, prefix, limit) ?? findLimitGate(context, state, limit);
+    if (limitGate !== undefined) return limitGate;
+  }
+  if (!isQueueOfClass(prefix)) return undefined;
   const gate =
     findQuotaGate(context, state, namespaceOf(task.id)) ?? findWorkerGate(state, task, workers, context.nowMs());
   // In any other queue, a run without room would block runs of other kinds. It is moved when it is taken.

@@ -11,7 +11,7 @@ import { retriesOfLimit } from '../../store/keys.js';
 import { mayHaveBreakerOrBudget } from '../../store/packed-run.js';
 import { decodePlaced } from '../../store/places.js';
 import { addTo } from '../base-state.js';
-import { limitOf } from '../limits/limits.js';
+import { limitsIn } from '../limits/limits.js';
 import type { DispatcherContext, OutcomeContinuation } from '../messages.js';
 import { releaseQueues } from '../queues/heads.js';
 import type { LeaderState } from '../state.js';
@@ -34,20 +34,21 @@ export function readOutcomes(context: DispatcherContext, state: LeaderState, cha
     const entry = before ?? after;
     const isIrrelevant = typeof entry?.value === 'string' && !mayHaveBreakerOrBudget(entry.value);
     if (isIrrelevant && circuits.size === 0) continue;
-    const limit = entry && limitOf(entry);
-    if (limit !== undefined) earnRetries(state, limit, change, context.nowMs());
-    if (limit === undefined || (limit.breaker ?? circuits.get(limit.key)) === undefined) continue;
-    if (!knowsBreakers(context, state, limit.key)) continue;
-    const ended = before && decodePlaced(before)?.value.execution;
-    if (ended === undefined) continue;
-    const { executionId, attempt } = ended;
-    addTo(unread, limit.key, 1);
-    const outcome = { executionId, attempt, snoozes: ended.snooze?.count ?? 0, limitKey: limit.key };
-    readStore(context, state.store, lookupOperations(executionId), {
-      kind: 'read-outcome',
-      ...outcome,
-      triesLeft: TRIES,
-    });
+    for (const limit of entry === undefined ? [] : limitsIn(entry)) {
+      earnRetries(state, limit, change, context.nowMs());
+      if ((limit.breaker ?? circuits.get(limit.key)) === undefined) continue;
+      if (!knowsBreakers(context, state, limit.key)) continue;
+      const ended = before && decodePlaced(before)?.value.execution;
+      if (ended === undefined) continue;
+      const { executionId, attempt } = ended;
+      addTo(unread, limit.key, 1);
+      const outcome = { executionId, attempt, snoozes: ended.snooze?.count ?? 0, limitKey: limit.key };
+      readStore(context, state.store, lookupOperations(executionId), {
+        kind: 'read-outcome',
+        ...outcome,
+        triesLeft: TRIES,
+      });
+    }
   }
 }
 
@@ -55,8 +56,10 @@ export function readOutcomes(context: DispatcherContext, state: LeaderState, cha
 function earnRetries(state: LeaderState, { key, retryBudget }: StartLimit, change: Change, nowMs: number): void {
   if (retryBudget === undefined || change.before !== undefined || change.after === undefined) return;
   const { budgets, queues, token } = state.leadership;
-  const { attempt, claim, snooze } = decodePlaced(change.after)?.value.execution ?? {};
-  if (attempt !== 1 || snooze !== undefined || claim?.dispatcherToken !== token) return;
+  const { attempt, claim, snooze, task } = decodePlaced(change.after)?.value.execution ?? {};
+  // An amended run may have got its budget only with the amendment.
+  const hasSnoozed = snooze !== undefined && (snooze.isUnstarted !== true || task?.durable === true);
+  if (attempt !== 1 || hasSnoozed || claim?.dispatcherToken !== token) return;
   countFirstAttempt(budgets, key, retryBudget, nowMs);
   releaseQueues(queues, [retriesOfLimit(key)]);
 }
@@ -95,7 +98,7 @@ export function countOutcome(
   const { task, history, state, snooze, lastStep, deadlineMs = Infinity } = run;
   const hasSnoozed = snooze?.attempt === attempt && snooze.count > snoozes;
   const { outcome, startedMs = 0, endedMs = 0 } = history[attempt - 1] ?? {};
-  const rule = task.limit?.breaker;
+  const rule = (task.outerLimit?.key === limitKey ? task.outerLimit : task.limit)?.breaker;
   // A durable function calls its services in steps, and waits or fails after them.
   if (lastStep !== undefined && (hasSnoozed ? snooze.count === snoozes + 1 : outcome === 'failed')) {
     if (lastStep === 'succeeded') return countSuccess(circuits, limitKey);

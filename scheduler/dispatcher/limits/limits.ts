@@ -5,7 +5,7 @@ import { awaitsRetry } from '../../model/run/hand-over.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { isRouted } from '../../model/routing/route-class.js';
-import type { StartLimit } from '../../model/start-limit.js';
+import { ownLimitsOf, type StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
@@ -30,12 +30,12 @@ import { inheritedStartMs } from './stored-rates.js';
  * recent assignments, which the cache may not show yet.
  */
 
-/** Returns the limit of a stored run. The record is decoded only if the run has a limit, which most runs do not. */
-export function limitOf(entry: KeyValue): StartLimit | undefined {
+/** Returns the limits of a stored run. The record is decoded only if the run has a limit, which most runs do not. */
+export function limitsIn(entry: KeyValue): readonly StartLimit[] {
   const { value } = entry;
-  if (typeof value === 'string')
-    return mayHaveLimit(value) ? decodePlaced(entry)?.value.execution.task.limit : undefined;
-  return (value as Partial<Placed> | null)?.execution?.task.limit;
+  if (typeof value === 'string' && !mayHaveLimit(value)) return [];
+  const placed = typeof value === 'string' ? decodePlaced(entry)?.value : (value as Partial<Placed> | null);
+  return ownLimitsOf(placed?.execution?.task ?? {});
 }
 
 /** The time until another run may start. 0 means now. Infinity means that a run or an assignment must finish first. */
@@ -63,7 +63,7 @@ export function breakerWaitMs(context: DispatcherContext, state: LeaderState, li
 function keysOf(task: TaskDefinition, worker: string): readonly string[] {
   const namespace = namespaceOf(task.id);
   return [
-    ...(task.limit === undefined ? [] : [task.limit.key]),
+    ...ownLimitsOf(task).map(({ key }) => key),
     ...(namespace === '' ? [] : [namespaceGate(namespace)]),
     ...shardKeys(task, worker),
   ];
@@ -95,8 +95,8 @@ export function countStart(
   nowMs: number,
 ): boolean {
   const { executionId, task } = run;
-  const { limit } = task;
-  if (limit === undefined && !isRouted(task)) return false;
+  const limits = ownLimitsOf(task);
+  if (limits.length === 0 && !isRouted(task)) return false;
   const { counts, rates, breakers, budgets } = state.leadership;
   const pacedKeys: string[] = [];
   for (const bound of limitsOf(state.store, task)) {
@@ -110,11 +110,11 @@ export function countStart(
   // If the run's previous attempt is still counted as starting, stop counting it. That attempt has already ended.
   forgetRunning(counts, counts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
   counts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, isInDoubt: false, part });
-  if (limit?.breaker !== undefined) countProbe(breakers.circuits, limit.key, nowMs);
-  if (limit?.retryBudget !== undefined && awaitsRetry(run)) {
-    countRetry(budgets, limit.key, limit.retryBudget, nowMs);
+  for (const { key, breaker, retryBudget } of limits) {
+    if (breaker !== undefined) countProbe(breakers.circuits, key, nowMs);
+    if (retryBudget !== undefined && awaitsRetry(run)) countRetry(budgets, key, retryBudget, nowMs);
   }
-  return pacedKeys.length > 0 || (limit?.breaker ?? limit?.retryBudget) !== undefined;
+  return pacedKeys.length > 0 || limits.some(({ breaker, retryBudget }) => (breaker ?? retryBudget) !== undefined);
 }
 
 /**

@@ -2,7 +2,7 @@ import type { StoreClient } from '../../../protocols/recipes/client/client.js';
 import { entriesOf, isFilled, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { quotaIn } from '../../model/namespaces/quota.js';
-import type { StartLimit } from '../../model/start-limit.js';
+import { ownLimitsOf, type StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { KEYS, lastPartOf, quotaKey } from '../../store/keys.js';
 import type { DispatcherContext } from '../messages.js';
@@ -31,10 +31,10 @@ export function quotaAsLimit(store: StoreClient, namespace: string): StartLimit 
   return { ...quotaIn(entriesOf(store, QUOTAS_MIRROR).get(quotaKey(namespace))), key: namespaceGate(namespace) };
 }
 
-/** The task's own limit and its namespace's quota, where they exist. */
-export function limitsOf(store: StoreClient, { id, limit }: TaskDefinition): readonly StartLimit[] {
-  const own = limit === undefined ? [] : [limit];
-  const namespace = namespaceOf(id);
+/** The task's own limits and its namespace's quota, where they exist. */
+export function limitsOf(store: StoreClient, task: TaskDefinition): readonly StartLimit[] {
+  const own = ownLimitsOf(task);
+  const namespace = namespaceOf(task.id);
   return namespace === '' ? own : [...own, quotaAsLimit(store, namespace)];
 }
 

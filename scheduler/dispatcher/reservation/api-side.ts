@@ -119,7 +119,7 @@ function mayAskFor({ options }: ApiState, task: TaskDefinition): boolean {
   const { executor, rollout, limit } = task;
   // A workflow needs no worker; only its steps do. Routes and rollout versions are resolved by the dispatcher.
   if (!options.assigns || executor.kind === 'workflow' || rollout !== undefined || isRouted(task)) return false;
-  return limit === undefined || reservableLimit(limit) !== null;
+  return limit === undefined || (task.outerLimit === undefined && reservableLimit(limit) !== null);
 }
 
 function lineOf<S extends Submission>({ slotLines }: ApiState<S>, task: TaskDefinition): SlotLine<S> {

@@ -7,6 +7,7 @@ import { FIELDS } from '../fields.js';
 import { DEFAULT_RETRY, executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
 import { contextFields, type RunRecord } from '../run/records.js';
 import { withFieldsInBody } from './body-template.js';
+import { handlerOptionsType, type Amendment, type HandlerOptions } from '../handler-options.js';
 import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
 import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
@@ -34,6 +35,8 @@ export type AttemptResult = WorkResult &
     readonly isStillRunning?: true;
     /** The handler has not failed, but wants to be run again after this delay. */
     readonly snoozeMs?: number;
+    /** Goes with a snooze: the handler was not called, and the run must first get these options or this input. */
+    readonly amendment?: Amendment;
     /** Set if a durable function has not returned. */
     readonly durable?: DurableEnd;
     /** The last progress that the attempt reported. */
@@ -67,7 +70,7 @@ export const runDetailsType = t.object({
 });
 export type RunDetails = Infer<typeof runDetailsType>;
 
-export function runDetailsOf(run: RunRecord): RunDetails {
+function runDetailsOf(run: RunRecord): RunDetails {
   const options = customOptionsOf(run.task);
   return run.task.durable === true ? { options, isUnstarted: isUnstarted(run) } : { options };
 }
@@ -90,7 +93,7 @@ const OPTIONAL = Object.freeze([
 const DEFAULTS = Object.freeze(fieldValues(FIELDS.work));
 
 /** The names of the options that do not have their default values, as the library spells them. */
-export function customOptionsOf(task: TaskDefinition): string[] {
+function customOptionsOf(task: TaskDefinition): string[] {
   const names: string[] = OPTIONAL.filter((name) => task[name] !== undefined);
   if (!plainEqual(task.retry, DEFAULT_RETRY)) names.push('retry');
   if (task.timeoutMs !== DEFAULTS.timeoutMs) names.push('timeoutMs');
@@ -117,6 +120,8 @@ export const workInputType = t.object({
   /** Set if the run is durable. */
   durable: t.optional(durableWorkType),
   details: t.optional(runDetailsType),
+  /** For a function: the run's own options, except `OF_OTHER_WORK`. Absent if the member cannot amend a run. */
+  options: t.optional(handlerOptionsType),
   executor: executorType,
   simulate: simulateType,
   ...contextFields,
@@ -124,15 +129,16 @@ export const workInputType = t.object({
 export type WorkInput = Infer<typeof workInputType>;
 
 /** `startedMs` is in cluster time. Only a durable run needs it. */
-export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, details?: RunDetails): WorkInput {
+export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, options?: HandlerOptions): WorkInput {
   const { executionId, attempt, nominalMs, task } = run;
   const { id: taskId, executor, simulate } = task;
   const timeoutMs = attemptTimeoutMs(run);
+  const details = options && runDetailsOf(run);
   // Lists the fields twice, because V8 is much slower at spreading an object and then adding a field.
   let input: WorkInput =
-    details === undefined
+    details === undefined || options === undefined
       ? { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate }
-      : { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate, details };
+      : { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate, details, options };
   if (run.retryOf !== undefined) input = { ...input, idempotencyKey: run.retryOf };
   if (task.durable === true) input = { ...input, durable: durableWorkOf(run, startedMs) };
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };

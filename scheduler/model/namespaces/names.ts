@@ -32,10 +32,16 @@ export function isFullTaskId(text: string): boolean {
 }
 
 /** Puts a task's id, limit key and rollout name into a namespace. The default is the namespace of its id. */
-export function inNamespace(task: TaskDefinition, namespace: string = namespaceOf(task.id)): TaskDefinition {
+export function inNamespace<Task extends Pick<TaskDefinition, 'id' | 'limit' | 'outerLimit' | 'rollout'>>(
+  task: Task,
+  namespace: string = namespaceOf(task.id),
+): Task {
   if (namespace === '') return task;
-  const { id, limit } = task;
-  const limited = limit === undefined ? {} : { limit: { ...limit, key: limitKeyIn(namespace, limit.key) } };
+  const { id, limit, outerLimit } = task;
+  const limited = {
+    ...(limit !== undefined && { limit: { ...limit, key: limitKeyIn(namespace, limit.key) } }),
+    ...(outerLimit !== undefined && { outerLimit: { ...outerLimit, key: limitKeyIn(namespace, outerLimit.key) } }),
+  };
   const versioned = task.rollout && { rollout: { ...task.rollout, name: qualified(namespace, task.rollout.name) } };
   return { ...task, id: qualified(namespace, id), ...limited, ...versioned };
 }

@@ -4,7 +4,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
-import { withoutLastStep } from '../../model/durable/durable-run.js';
+import { withoutLastStep, requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
 import { attemptFailed, givenBack, isSameEnd, lastOutcome, succeeded, withoutDetails } from '../../model/run/run.js';
 import { withLastAttempt, type RunRecord, type Stored } from '../../model/run/records.js';
@@ -12,7 +12,6 @@ import { isSnoozing, snoozed } from '../../model/run/snooze.js';
 import {
   afterGrace,
   OVERDUE_GRACE_MS,
-  runDetailsOf,
   stillRunning,
   workInput,
   type AttemptFailure,
@@ -31,9 +30,14 @@ import {
   type BaseWorkerState,
   type MachineContext,
 } from './state.js';
+import { OF_OTHER_WORK, optionsOf, amendmentType, OF_SUBMISSION, type Amendment } from '../../model/handler-options.js';
 import { afterDurableEnd, NEEDS_DISPATCHER, withHints } from '../../durable/attempt-end.js';
 import type { DurableEnd } from '../../model/durable/protocol.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
+import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
+import { findFieldNeedingDispatcher } from '../../definitions/dispatcher-fields.js';
+import { namespaceOf, qualified } from '../../model/namespaces/names.js';
+import { formOf, functionCall, withInput, withOpaqueInput } from '../../model/values/opaque.js';
 
 export type ReportContinuation = AttemptId & { readonly kind: 'report' };
 
@@ -74,8 +78,8 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const tag = workTag.make({ executionId, token });
     attempt.startedMs = context.nowMs();
     const startedMs = task.durable === true ? attemptTimeMs(context, state, attempt) : 0;
-    const details = task.executor.kind === 'function' && state.options.assigns ? runDetailsOf(run) : undefined;
-    const input = workInput(run, token, startedMs, details);
+    const options = task.executor.kind === 'function' ? optionsOf(attempt.execution.task, OF_OTHER_WORK) : undefined;
+    const input = workInput(run, token, startedMs, options);
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
     observe(context, { type: 'attempt-started', executionId, attempt: number, token });
@@ -115,10 +119,19 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     if (isStorable(result.progress)) recordProgress(context, state, attempt, result.progress, result.progressTypes);
     const { execution } = attempt;
     const atMs = attemptTimeMs(context, state, attempt);
-    if (result.snoozeMs !== undefined) this.finish(context, state, attempt, snoozed(execution, atMs, result.snoozeMs));
+    if (result.amendment !== undefined) this.#amend(context, state, attempt, result.amendment);
+    else if (result.snoozeMs !== undefined)
+      this.finish(context, state, attempt, snoozed(execution, atMs, result.snoozeMs));
     else if (result.ok) this.finish(context, state, attempt, succeeded(execution, atMs, result.value, result.types));
     else if (result.durable !== undefined) this.#durableEnded(context, state, attempt, result.durable, result.error);
     else this.fail(context, state, attempt, withTimeoutDetected(attempt, result, context.nowMs()));
+  }
+
+  #amend(context: MachineContext<M>, state: S, attempt: A, amendment: Amendment): void {
+    const after = amended(attempt.execution, amendment, attemptTimeMs(context, state, attempt), state.options.assigns);
+    if (typeof after !== 'string') return this.finish(context, state, attempt, after);
+    const error = `not started, because the run cannot have the options of its handler: ${after}`;
+    this.fail(context, state, attempt, { ok: false, error, mayHaveHappened: false, classes: [PERMANENT_FAILURE] });
   }
 
   #durableEnded(context: MachineContext<M>, state: S, attempt: A, end: DurableEnd, reason: string): void {
@@ -283,4 +296,37 @@ function reportStored(after: RunRecord, token: number, revision: number): Schedu
   const outcome = lastOutcome(after);
   const report = { executionId, attempt, token, revision, outcome, state };
   return { type: 'attempt-reported', ...(outcome === 'lost' ? { ...report, ...lostAttemptOf(after) } : report) };
+}
+
+/**
+ * Requeues a run with the options or the input that its worker asks for. The handler has not been called, so the run
+ * keeps its attempt and its due time. Returns the reason if the amendment is invalid.
+ */
+function amended(run: RunRecord, amendment: Amendment, atMs: number, assigns: boolean): RunRecord | string {
+  const malformed = amendmentType.check(amendment, 'amendment');
+  if (malformed !== undefined) return malformed;
+  const { input } = amendment;
+  const options = optionsOf(amendment.options ?? {}, [...OF_SUBMISSION, 'outerLimit']);
+  if (input === undefined && Object.keys(options).length === 0) return 'the amendment is empty';
+  if (formOf(input?.types) !== undefined) return 'input: must not be opaque';
+  if (options.rollout?.versions.some(({ executor }) => executor.kind !== 'function') === true)
+    return 'rollout: a version must be a function';
+  const task = { ...run.task, ...options };
+  // The other fields are valid, but a step's id and a tick's schedule would not pass as those of a submission.
+  const { orderKey: _orderKey, ...changed } = task;
+  const error = findDefinitionFault(
+    {
+      ...changed,
+      id: qualified(namespaceOf(task.id), 'task'),
+      schedule: { kind: 'now' },
+      executor: functionCall('task', input ?? { value: null }),
+    },
+    null,
+  );
+  if (error !== undefined) return error;
+  const field = assigns ? undefined : findFieldNeedingDispatcher(task);
+  if (field !== undefined) return `${field} needs a dispatcher, and a gossip cluster has none`;
+  const given = input === undefined ? task : withInput(task, input);
+  const stored = input !== undefined && assigns ? withOpaqueInput(given) : given;
+  return { ...requeued(run, atMs), task: stored, notBeforeMs: run.notBeforeMs };
 }

@@ -1,4 +1,4 @@
-import { jsonLength, LIMITS, type AttemptResult } from '../../../scheduler/model/index.js';
+import { jsonLength, LIMITS, type Amendment, type AttemptResult } from '../../../scheduler/model/index.js';
 import { thrownDetail, thrownText } from '../../process/user-code.js';
 import { encodeValue } from '../../values/encode.js';
 import { formatFailure } from '../executor.js';
@@ -20,6 +20,11 @@ export class ClassifiedFailure extends Error {
   static resultIn(thrown: unknown): Failure | undefined {
     return typeof thrown === 'object' && thrown !== null && #result in thrown ? thrown.#result : undefined;
   }
+}
+
+/** Throw this instead of calling a handler. The run gets the amendment, and starts again without using an attempt. */
+export function amending(amendment: Amendment): ClassifiedFailure {
+  return new ClassifiedFailure({ ok: false, error: 'amended', mayHaveHappened: false, snoozeMs: 0, amendment });
 }
 
 export function failure(reason: string, detail = ''): Failure {

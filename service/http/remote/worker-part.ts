@@ -1,3 +1,5 @@
+import { PERMANENT_FAILURE, type Amendment, type Notification } from '../../../scheduler/model/index.js';
+import { includesRole, SUBMITS_RUNS, type Caller } from '../../client/roles.js';
 import { z } from 'zod';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { DeadLetterAnswer, LocalClient, RunningNode } from '../../../runtime/node/index.js';
@@ -10,7 +12,7 @@ import {
   workerRequests,
   type SessionRequest,
 } from '../../../scheduler/remote/index.js';
-import type { WorkerRequest, WorkerResponse } from '../../../scheduler/remote-client/index.js';
+import type { RemoteResult, WorkerRequest, WorkerResponse } from '../../../scheduler/remote-client/index.js';
 import { refusalOfOldWorker } from '../../control/old-releases.js';
 import { decodeOpaqueLine, responseEncoderOf, WORKER_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
@@ -103,6 +105,8 @@ export class WorkerPart implements NodePart {
     if (request.type === 'call')
       request = { ...request, calls: request.calls.map((call) => withAllowedNotifications(call, caller)) };
     if (request.type === 'report') request = { ...request, results: request.results.map(withSafeReason) };
+    if (request.type === 'report' && !includesRole(caller.role, SUBMITS_RUNS))
+      request = { ...request, results: request.results.map((result) => withAllowedAmendment(result, caller)) };
     const questionId = this.#send({ type: 'worker-request', owner, ...(namespace && { namespace }), request });
     return new Promise((resolve) => {
       const timeoutMs = responseTimeoutMs(request);
@@ -171,4 +175,15 @@ function replyWith(response: WorkerResponse, { headers }: RouteRequest): Reply {
 
 function unavailable(message: string): WorkerResponse {
   return { type: 'refused', code: 'unavailable', message };
+}
+
+/** Only a token that may submit runs can make the cluster run a command or send a request. */
+function withAllowedAmendment(result: RemoteResult, caller: Caller): RemoteResult {
+  const { executionId, fencingToken, ok, snoozeMs, value } = result;
+  const onFailure = ok || snoozeMs === undefined ? undefined : (value as Amendment | undefined)?.options?.onFailure;
+  // The amendment has not been validated yet.
+  if (onFailure === undefined || (onFailure as Partial<Notification> | null)?.executor?.kind === 'function')
+    return result;
+  const error = `not started: the token ${caller.name} may not submit runs, so it cannot add its handler's onFailure; share the options with defineTask(), or use the role worker+producer`;
+  return { executionId, fencingToken, ok, error, mayHaveHappened: false, classes: [PERMANENT_FAILURE] };
 }

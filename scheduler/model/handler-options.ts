@@ -1,0 +1,78 @@
+import { plainEqual } from '../../runtime/schema/plain-value.js';
+import { t, type Infer } from '../../runtime/schema/schema.js';
+import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from './fields.js';
+import { inNamespace } from './namespaces/names.js';
+import { withLimit } from './start-limit.js';
+import { DEFAULT_RETRY, optionFields, type Retry, type TaskDefinition } from './task.js';
+
+/*
+ * The options that a handler was registered with apply wherever a run has the default (decision 0116). The API actor
+ * adds the options that workers have declared. A worker that gets a run without them has the run amended.
+ */
+
+/** The options of a task that differ from their defaults. */
+export const handlerOptionsType = t.object(optionFields);
+export type HandlerOptions = Infer<typeof handlerOptionsType>;
+export type OptionName = keyof HandlerOptions;
+
+/** What a worker wants changed in a run before it calls the handler. */
+export const amendmentType = t.object({
+  options: t.optional(handlerOptionsType),
+  input: t.optional(t.object({ value: t.plain, types: t.optional(t.plain) })),
+});
+export type Amendment = Infer<typeof amendmentType>;
+
+const NAMES = Object.freeze(Object.keys(optionFields) as OptionName[]);
+const DEFAULTS: HandlerOptions = Object.freeze({
+  retry: DEFAULT_RETRY,
+  timeoutMs: DEFAULT_TIMEOUT_MS,
+  leaseMs: DEFAULT_LEASE_MS,
+  route: Object.freeze({}),
+});
+/** They all say how long a key is held, so a run that has one gets none of the others. */
+const OF_KEY = Object.freeze<OptionName[]>(['debounceMs', 'debounceMaxWaitMs', 'dedupeForMs', 'dedupeWhileOpen']);
+/** They have an effect only while the run is being created. */
+export const OF_SUBMISSION = Object.freeze<OptionName[]>([...OF_KEY, 'orderKey']);
+/** They name other work, and can hold its secrets. They are never declared, and never sent to a worker. */
+export const OF_OTHER_WORK = Object.freeze<OptionName[]>(['onFailure', 'rollout']);
+
+/** The options that do not have their default values, except for those in `omitted`. */
+export function optionsOf(task: HandlerOptions, omitted: readonly string[] = []): HandlerOptions {
+  const options: Record<string, unknown> = {};
+  for (const name of NAMES) {
+    const value = task[name];
+    if (value !== undefined && !omitted.includes(name) && !isDefault(name, value)) options[name] = value;
+  }
+  return options;
+}
+
+function isDefault(name: OptionName, value: NonNullable<HandlerOptions[OptionName]>): boolean {
+  const usual = DEFAULTS[name];
+  return usual !== undefined && plainEqual(value, usual);
+}
+
+type Run = HandlerOptions & Pick<TaskDefinition, 'id'> & { readonly hasKey: boolean };
+
+/** The fields that a run must get so that it has its handler's options. A second call finds none. */
+export function missingOptions(run: Run, handler: HandlerOptions, namespace: string): HandlerOptions {
+  const { retry, limit, route, attributes, ...others } = inNamespace({ ...handler, id: run.id }, namespace);
+  const own = optionsOf(run);
+  const hasKeyOption = OF_KEY.some((name) => name in own);
+  const dedupe: readonly OptionName[] = run.hasKey ? [] : ['dedupeForMs', 'dedupeWhileOpen'];
+  const merged: HandlerOptions = {
+    ...optionsOf(others, hasKeyOption ? OF_KEY : dedupe),
+    ...own,
+    ...(retry && { retry: mergedRetry(own.retry ?? DEFAULT_RETRY, retry) }),
+    ...(limit && withLimit(own, limit)),
+    ...(route && { route: { ...route, ...own.route } }),
+    ...(attributes && { attributes: { ...attributes, ...own.attributes } }),
+  };
+  const unchanged = NAMES.filter((name) => plainEqual(merged[name] ?? null, own[name] ?? null));
+  return optionsOf(merged, unchanged);
+}
+
+function mergedRetry(own: Retry, handler: Retry): Retry {
+  const named = Object.entries(own).filter(([name, value]) => value !== DEFAULT_RETRY[name as keyof Retry]);
+  const retry: Retry = { ...handler, ...Object.fromEntries(named) };
+  return { ...retry, maxMs: Math.max(retry.maxMs, retry.initialMs) };
+}

@@ -1,0 +1,99 @@
+import { randomUUID } from 'node:crypto';
+import { describe, expect, test } from 'vitest';
+import { z } from 'zod';
+import { fail } from '../durable/trial.fixture.js';
+import { startedScheduler } from './test-scheduler.fixture.js';
+import type { TestScheduler } from './test-scheduler.js';
+
+/* A schema gives every attempt the same input, and the fields that it strips are not stored. */
+
+class Money {
+  readonly #text: string;
+  constructor(cents: number, currency = 'EUR') {
+    this.#text = `${cents} ${currency}`;
+  }
+  toString(): string {
+    return this.#text;
+  }
+}
+
+const id = z.string().default(() => randomUUID());
+const password = 'correct-horse';
+const anyId = expect.any(String) as string;
+
+/** A schema, an input, and the output. */
+const CASES: Record<string, [z.ZodType, unknown, unknown]> = {
+  'a default': [z.object({ id, cents: z.number() }), { cents: 9, password }, { id: anyId, cents: 9 }],
+  'a default for the whole input': [id, undefined, anyId],
+  'defaults in a list': [z.array(z.object({ id })), [{ password }, { id: 'b' }], [{ id: anyId }, { id: 'b' }]],
+  'a default and a transform': [
+    z.object({ id, price: z.number().transform((euros) => 100 * euros) }),
+    { price: 9, password },
+    { id: anyId, price: 900 },
+  ],
+  'a transform that renames': [
+    z.object({ id, first: z.string() }).transform(({ id: own, first }) => ({ id: own, name: first })),
+    { first: 'Ann', password },
+    { id: anyId, name: 'Ann' },
+  ],
+  'a fallback': [z.object({ id: z.uuid().catch(() => randomUUID()) }), { id: 'bad', password }, { id: anyId }],
+  'a default time': [z.object({ at: z.date().default(() => new Date()) }), { password }, { at: expect.any(Date) }],
+};
+
+async function storedInputs(scheduler: TestScheduler): Promise<string> {
+  const inputs: unknown[] = [];
+  for await (const { input } of scheduler.runs()) inputs.push(input);
+  return JSON.stringify(inputs);
+}
+
+describe.each(['by its task', 'by name', 'by a schedule', 'by a parent'])('a run that is submitted %s', (how) => {
+  test.each(Object.entries(CASES))('keeps %s', async (_, [schema, input, output]) => {
+    const { scheduler } = await startedScheduler();
+    const seen: unknown[] = [];
+    const pay = scheduler.handle('pay', (given) => seen.push(given) < 3 && fail('socket hang up'), { schema });
+    const parent = scheduler.durable('parent', (_input: null, run) => run.call('pay', pay, input));
+    if (how === 'by a schedule') await pay.schedule('soon', { cron: '@at 2030-01-01T00:00:05' }, input);
+    else if (how === 'by a parent') await parent.submit(null);
+    else await (how === 'by name' ? scheduler.task('pay') : pay).submit(input);
+    await scheduler.advance('1m');
+    expect(seen).toEqual([output, seen[0], seen[0]]);
+    expect(await storedInputs(scheduler)).not.toContain(password);
+  });
+});
+
+test('each tick draws its own default', async () => {
+  const { scheduler } = await startedScheduler();
+  const ids = new Set<string>();
+  const pay = scheduler.handle('pay', (given) => void ids.add(given.id), { schema: z.object({ id }) });
+  await pay.schedule('often', { cron: '* * * * *' }, {});
+  await scheduler.advance('3m30s');
+  expect(ids.size).toBe(3);
+});
+
+test('the steps of a workflow share a default, so a schedule cannot have a random one', async () => {
+  const { scheduler } = await startedScheduler();
+  const flow = scheduler
+    .workflow('order', { schema: z.object({ id }) })
+    .step('a', [], (given) => given.id)
+    .step('b', [], (given) => given.id);
+  const { a, b } = await (await flow.submit({})).result();
+  expect(a).toBe(b);
+  await expect(flow.schedule('daily', { cron: '@daily' }, {})).rejects.toThrow('has a random default');
+});
+
+test('a transform that draws a random value is refused before the first call', async () => {
+  const { scheduler } = await startedScheduler();
+  const schema = z.object({}).transform(() => ({ id: randomUUID() }));
+  const pay = scheduler.handle('pay', () => fail('was called'), { schema });
+  await expect(pay.submit({})).rejects.toThrow('another output each time');
+  await expect((await scheduler.task('pay').submit({})).result()).rejects.toThrow('another output each time');
+});
+
+test('a field that only private state holds is kept', async () => {
+  const { scheduler } = await startedScheduler();
+  const schema = z
+    .object({ cents: z.number(), currency: z.string().optional() })
+    .transform(({ cents, currency }) => ({ price: new Money(cents, currency) }));
+  const pay = scheduler.handle('pay', ({ price }) => String(price), { schema });
+  expect(await (await pay.submit({ cents: 9, currency: 'USD' })).result()).toBe('9 USD');
+});
