@@ -53,12 +53,15 @@ class SequentialSearch<State> {
   verdict: Verdict = 'unknown';
   steps = 0;
 
+  /** The completed operations of each process, in the order in which it invoked them. */
   private readonly processes: readonly (readonly Operation[])[];
+  /** The operations with an unknown outcome. Each must follow the first `after` completed operations of its process. */
   private readonly open: readonly { readonly operation: Operation; readonly process: number; readonly after: number }[];
   private readonly completedCount: number;
   private readonly seen = new Set<string>();
   private readonly numbers = new Map<Operation, number>();
   private readonly stack: Frame[] = [];
+  /** The longest valid order so far, and the frame at its end. */
   private best: readonly Operation[] = [];
   private bestFrame: Frame;
 
@@ -71,10 +74,10 @@ class SequentialSearch<State> {
     const open: { readonly operation: Operation; readonly process: ProcessName; readonly after: number }[] = [];
     for (const operation of inOrder) {
       this.numbers.set(operation, this.numbers.size);
-      const line = own.get(operation.process) ?? [];
-      own.set(operation.process, line);
-      if (isOpen(operation)) open.push({ operation, process: operation.process, after: line.length });
-      else line.push(operation);
+      const ownOrder = own.get(operation.process) ?? [];
+      own.set(operation.process, ownOrder);
+      if (isOpen(operation)) open.push({ operation, process: operation.process, after: ownOrder.length });
+      else ownOrder.push(operation);
     }
     const names = [...own.keys()];
     this.processes = [...own.values()];
@@ -111,6 +114,7 @@ class SequentialSearch<State> {
     const after = this.model.step(state, operation);
     if (after === undefined) return;
     const isSame = this.model.stateKey(after) === this.model.stateKey(state);
+    // An open operation may never take effect, so one that changes nothing can be left out.
     if (isSame && isOpen(operation)) return;
     // Delaying a valid read never helps, so skip the alternatives.
     if (this.model.isRead?.(operation) === true) frame.next = frame.candidates.length;
@@ -135,16 +139,17 @@ class SequentialSearch<State> {
     const positions = [...frame.positions];
     const openTaken = isOpen(operation) ? new Set([...frame.openTaken, operation]) : frame.openTaken;
     if (!isOpen(operation)) {
-      const process = this.processes.findIndex((line, index) => line[positions[index] ?? 0] === operation);
+      const process = this.processes.findIndex((ownOrder, index) => ownOrder[positions[index] ?? 0] === operation);
       positions[process] = (positions[process] ?? 0) + 1;
     }
     const entered = this.frame(positions, new Map([...frame.states, [key, after]]), openTaken, operation);
-    const name = this.nameOf(entered);
+    const name = this.keyOfFrame(entered);
     if (this.seen.has(name)) return;
     this.seen.add(name);
     this.stack.push(entered);
     if (positions.reduce((sum, position) => sum + position, 0) === this.completedCount) this.verdict = 'legal';
-    if (this.verdict !== 'legal' && this.stack.length - 1 <= this.best.length) return;
+    const orderLength = this.stack.length - 1;
+    if (this.verdict !== 'legal' && orderLength <= this.best.length) return;
     this.best = this.stack.flatMap(({ by }) => (by === undefined ? [] : [by]));
     this.bestFrame = entered;
   }
@@ -155,7 +160,7 @@ class SequentialSearch<State> {
     openTaken: ReadonlySet<Operation>,
     by: Operation | undefined,
   ): Frame {
-    const next = this.processes.flatMap((line, process) => line[positions[process] ?? 0] ?? []);
+    const next = this.processes.flatMap((ownOrder, process) => ownOrder[positions[process] ?? 0] ?? []);
     const reads = next.filter((operation) => this.model.isRead?.(operation) === true);
     const others = next.filter((operation) => this.model.isRead?.(operation) !== true);
     const open = this.open
@@ -172,7 +177,7 @@ class SequentialSearch<State> {
     return frame.states.has(key) ? (frame.states.get(key) as State) : this.model.initial(key);
   }
 
-  private nameOf({ positions, states, openTaken }: Frame): string {
+  private keyOfFrame({ positions, states, openTaken }: Frame): string {
     const held = [...states].map(([key, state]) => `${String(key)}=${this.model.stateKey(state as State)}`).sort();
     const open = [...openTaken]
       .map((operation) => this.numbers.get(operation) ?? 0)

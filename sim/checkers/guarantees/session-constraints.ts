@@ -8,6 +8,7 @@ export interface Constraint {
   readonly before: string;
   readonly after: string;
   readonly guarantee: SessionGuarantee;
+  /** The operation that gave rise to the constraint. */
   readonly because: Operation;
 }
 
@@ -38,10 +39,7 @@ export class Constraints {
     this.all.push({ before, after, guarantee, because });
   }
 
-  /**
-   * Creates a helper node (see `isMark`) that is ordered after the write of `value` and after the previous marker,
-   * `former`. Returns the new marker's name.
-   */
+  /** Creates a marker that follows the write of `value` and the previous marker, `former`. Returns its name. */
   mark(guarantee: SessionGuarantee, value: string, former: string | undefined, because: Operation): string {
     this.marks += 1;
     const mark = `${MARK}${this.marks}`;
@@ -58,12 +56,11 @@ export class Constraints {
 export class SessionConstraints {
   private lastWrite: string | undefined;
   private lastRead: string | undefined;
+  /** The marker that follows every write that this session has read. */
   private readMark: string | undefined;
-  /**
-   * The values that this session has written, in order. `mark` names a helper node in the constraint graph that is
-   * ordered after this write and all of the session's earlier writes.
-   */
+  /** The values that this session has written, in order. Each one's marker follows it and the earlier ones. */
   private readonly own: { readonly value: string; readonly mark: string }[] = [];
+  /** The index in `own` of each value. */
   private readonly placeOf = new Map<string, number>();
   /**
    * The last time this session read one of its own values. `count` is the number of writes that the session had made by
@@ -105,7 +102,9 @@ export class SessionConstraints {
     // The session wrote `value` and later read `ownRead.value`, so `value` is the older of the two. Reading `value` now
     // requires the opposite order. That is already a violation, so no further constraints are needed.
     if (ownRead !== undefined && !isRepeated && place < ownRead.count) return requireBefore(ownRead.value);
+    // No marker follows the later writes without also following `value`, so each of them needs its own constraint.
     requireBefore(this.own[place - 1]?.mark);
+    // An earlier read of the same value has already covered the writes up to `ownRead.count`.
     const from = isRepeated ? ownRead.count : place + 1;
     for (const later of this.own.slice(from)) requireBefore(later.value);
     this.ownRead = { value, count: this.own.length };

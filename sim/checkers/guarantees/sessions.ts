@@ -27,7 +27,8 @@ export interface SessionViolation {
 const READS: ReadonlySet<string> = new Set(['read', 'get']);
 const WRITES: ReadonlySet<string> = new Set(['write', 'put']);
 const INITIAL = 'the initial value';
-const AFTER_FIRST = { before: INITIAL, guarantee: 'monotonic-writes' } as const;
+/** Every write follows the initial value. Messages do not show this constraint's guarantee, so any will do. */
+const AFTER_INITIAL = { before: INITIAL, guarantee: 'monotonic-writes' } as const;
 
 /**
  * Checks session guarantees, treating each process as a session. The writes to each key must have one order that
@@ -93,8 +94,8 @@ function checkKey(
       session.read(operation, value);
     }
   }
-  const fromFirst = [...writes].map(([after, because]) => ({ ...AFTER_FIRST, after, because }));
-  return contradiction(key, [...ordering.all, ...fromFirst]);
+  const afterInitial = [...writes].map(([after, because]) => ({ ...AFTER_INITIAL, after, because }));
+  return findContradiction(key, [...ordering.all, ...afterInitial]);
 }
 
 function writesOf(operations: readonly Operation[], initial: Plain, file: string): ReadonlyMap<string, Operation> {
@@ -126,7 +127,7 @@ function nameOfRead(value: Plain, initial: Plain): string {
 }
 
 /** Looks for a cycle in the ordering constraints. */
-function contradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
+function findContradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
   const from = new Map<string, Constraint[]>();
   for (const constraint of ordering) {
     const known = from.get(constraint.before);
@@ -167,6 +168,7 @@ function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   return constraints;
 }
 
+/** A depth-first search along `from`, which lists each node's constraints. `done` collects nodes that reach no cycle. */
 function findCycle(
   start: string,
   from: ReadonlyMap<string, readonly Constraint[]>,

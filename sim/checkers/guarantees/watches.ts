@@ -52,9 +52,11 @@ export function findWatchViolations(
 
 class WatchChecker {
   private readonly found = new Map<WatchGuarantee, WatchViolation>();
+  /** The store's events that the watch asked for. */
   private readonly wanted: readonly StoreEvent[];
   private readonly delivered = new Set<string>();
   private latestRevision = 0;
+  /** The highest revision that a progress notification has covered. */
   private bookmark = 0;
   /** The index in `wanted` of the next expected event. Undefined until the first event is delivered. */
   private due: number | undefined;
@@ -106,6 +108,7 @@ class WatchChecker {
     const at = this.wanted.findIndex((candidate) => nameOf(candidate) === name);
     if (at < 0) return this.note('reliable', response, `${name} is not an event that the watch requested`);
     const isFirst = this.due === undefined;
+    // A watch without a start revision may start at any event.
     const due = this.due ?? (this.asked.fromRevision > 0 ? 0 : at);
     const missed = this.wanted[due];
     if (at > due && missed !== undefined) {
@@ -119,6 +122,7 @@ class WatchChecker {
   }
 
   private takeProgress(revision: number, response: number): void {
+    // A watch without a start revision is owed nothing until its first event shows where it started.
     const start = this.due ?? (this.asked.fromRevision > 0 ? 0 : this.wanted.length);
     const missing = this.wanted[start];
     if (missing !== undefined && missing.revision <= revision) {

@@ -4,6 +4,7 @@
  * from the file, with the colon or the quotes.
  */
 export class DistinctStrings {
+  /** Maps each string that is taken to its value, as written in the file. */
   private readonly owners = new Map<string, string>();
 
   /**
@@ -20,6 +21,7 @@ export class DistinctStrings {
         this.owners.set(text, written);
         return text;
       }
+      // The string is taken. Try the notation from the file, and after that prepend apostrophes until one is free.
       text = text === expected && written !== expected ? written : `'${text}`;
     }
   }

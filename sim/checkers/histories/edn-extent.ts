@@ -1,3 +1,8 @@
+// Finds where EDN *forms* end, without parsing them. A form is one value, such as `:a`, `"b"` or `[1 2]`.
+
+const SPACE = 32;
+const COMMA = 44;
+const SEMICOLON = 59;
 const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
 /**
  * Pushed on the stack of expected closing brackets after `^` (metadata) or `#_` (discard). In `^:foo [1 2]`, for
@@ -42,11 +47,11 @@ export function endOfForm(text: string, from: number): number | undefined {
 export function endOfSpace(text: string, from: number): number {
   for (let at = from; ; at++) {
     const code = text.charCodeAt(at);
-    if (code === 59) {
+    if (code === SEMICOLON) {
       const end = text.indexOf('\n', at);
       if (end < 0) return text.length;
       at = end;
-    } else if (!(code <= 32 || code === 44)) return at;
+    } else if (!(code <= SPACE || code === COMMA)) return at;
   }
 }
 
@@ -94,7 +99,7 @@ function endOfAtom(text: string, at: number): number {
 }
 
 function isDelimiter(code: number): boolean {
-  if (code <= 32) return true;
+  if (code <= SPACE) return true;
   switch (code) {
     case 34: // "
     case 40: // (

@@ -14,6 +14,7 @@ export interface EdnMeaning {
   set(items: readonly Plain[]): Plain;
   map(entries: readonly (readonly [Plain, Plain])[]): Plain;
   tagged(tag: string, value: Plain): Plain;
+  /** A tagged string, such as `#inst "2026-01-01"`. */
   taggedText(tag: string, text: string): Plain;
 }
 
@@ -29,10 +30,12 @@ export const NEAREST_PLAIN: EdnMeaning = {
   number(written) {
     const value = Number(written.replace(/[NM]$/, ''));
     const isExact = Number.isSafeInteger(value) || (Number.isFinite(value) && /[.eEM]/.test(written));
+    // Adding 0 turns -0 into 0.
     return isExact ? value + 0 : written;
   },
   ratio: (written) => written,
   set: (items) => items,
+  // Plain data must not have the key `__proto__`.
   map: (entries) =>
     Object.fromEntries(entries.map(([key, value]) => [keyText(key), value]).filter(([key]) => key !== '__proto__')),
   tagged: (_, value) => value,

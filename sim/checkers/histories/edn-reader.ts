@@ -4,13 +4,14 @@ import { keyText, NEAREST_PLAIN, type EdnMeaning } from './edn-meaning.js';
 import { HistoryError } from './history-error.js';
 
 const DEPTH_MAX = 64;
+const UNICODE_ESCAPE_LENGTH = 'u0061'.length;
 const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
 const NUMBER = /^[-+]?\d+(\.\d*)?([eE][-+]?\d+)?[NM]?$/;
 const RATIO = /^[-+]?\d+\/0*[1-9]\d*$/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b: '\b', f: '\f', '"': '"', '\\': '\\' };
 const CHARACTERS: Readonly<Record<string, string>> = {
   newline: '\n',
-  space: ' ',
+  namespace: ' ',
   tab: '\t',
   return: '\r',
   backspace: '\b',
@@ -34,7 +35,7 @@ export class EdnReader {
     // then the count has to restart.
     if (this.position < this.countedTo) this.countedLine = this.countedTo = 0;
     let line = this.countedLine;
-    for (let i = this.countedTo; i < this.position; i++) if (this.text.charCodeAt(i) === 10) line++;
+    for (let i = this.countedTo; i < this.position; i++) if (this.text[i] === '\n') line++;
     this.countedTo = this.position;
     this.countedLine = line;
     return line + this.firstLine;
@@ -88,10 +89,10 @@ export class EdnReader {
 
   /** Parses a form that was skipped earlier, without changing the current position. */
   readAt(position: number): Plain {
-    const behind = this.position;
+    const current = this.position;
     this.position = position;
     const value = this.read();
-    this.position = behind;
+    this.position = current;
     return value;
   }
 
@@ -118,10 +119,11 @@ export class EdnReader {
     return this.atom();
   }
 
+  /** Skips whitespace, comments and forms that `#_` discards. */
   private skipSpace(depth: number): void {
     for (;;) {
       this.position = endOfSpace(this.text, this.position);
-      if (this.text.charCodeAt(this.position) !== 35 || this.text[this.position + 1] !== '_') return;
+      if (!this.text.startsWith('#_', this.position)) return;
       this.position += 2;
       this.read(depth + 1);
     }
@@ -137,12 +139,12 @@ export class EdnReader {
     return items;
   }
 
-  /** @param space The namespace of the map's keys, as in `#:person{:name "…"}`. */
-  private map(depth: number, space?: string): Plain {
+  /** @param namespace The namespace of the map's keys, as in `#:person{:name "…"}`. */
+  private map(depth: number, namespace?: string): Plain {
     this.take('{');
     const entries: [Plain, Plain][] = [];
     while (this.hasNext('}')) {
-      const key = space === undefined ? this.read(depth + 1) : this.keyWithin(space, depth);
+      const key = namespace === undefined ? this.read(depth + 1) : this.keyWithin(namespace, depth);
       if (!this.hasNext('}')) throw this.syntaxError(`the map has no value for the key ${keyText(key)}`);
       entries.push([key, this.read(depth + 1)]);
     }
@@ -150,13 +152,15 @@ export class EdnReader {
     return this.meaning.map(entries);
   }
 
-  private keyWithin(space: string, depth: number): Plain {
+  /** Reads a key of a namespaced map. `:name` gets the namespace, `:other/name` keeps its own, and `:_/name` has none. */
+  private keyWithin(namespace: string, depth: number): Plain {
     if (this.peek() !== ':') return this.read(depth + 1);
     const name = this.word().slice(1);
     if (name.startsWith('_/')) return this.meaning.keyword(name.slice(2));
-    return this.meaning.keyword(name.includes('/') ? name : `${space}/${name}`);
+    return this.meaning.keyword(name.includes('/') ? name : `${namespace}/${name}`);
   }
 
+  /** Parses a form that starts with `#`: a set, a regex, `##Inf`, `#<object>`, a namespaced map or a tagged value. */
   private dispatched(depth: number): Plain {
     const start = this.position++;
     const next = this.peek();
@@ -208,10 +212,10 @@ export class EdnReader {
 
   private escaped(): string {
     const kind = this.text[this.position + 1] ?? '';
-    const code = codeOf(this.text.slice(this.position + 1, this.position + 6));
-    if (code !== undefined) {
-      this.position += 1 + code.length;
-      return code.character;
+    const unicode = unicodeEscapeOf(this.text.slice(this.position + 1, this.position + 1 + UNICODE_ESCAPE_LENGTH));
+    if (unicode !== undefined) {
+      this.position += 1 + UNICODE_ESCAPE_LENGTH;
+      return unicode;
     }
     this.position += 2;
     return ESCAPES[kind] ?? kind;
@@ -223,8 +227,7 @@ export class EdnReader {
     this.position += 1 + first.length;
     const name = first + (/\w/.test(first) ? this.word() : '');
     if (/^o[0-7]{1,3}$/.test(name)) return String.fromCharCode(parseInt(name.slice(1), 8));
-    const code = name.length === 5 ? codeOf(name) : undefined;
-    return code?.character ?? CHARACTERS[name] ?? name;
+    return unicodeEscapeOf(name) ?? CHARACTERS[name] ?? name;
   }
 
   private word(): string {
@@ -248,8 +251,7 @@ export class EdnReader {
   }
 }
 
-/** Decodes an escape such as `u0061` at the start of a string. */
-function codeOf(text: string): { readonly character: string; readonly length: number } | undefined {
-  const hex = /^u([0-9a-fA-F]{4})/.exec(text)?.[1];
-  return hex === undefined ? undefined : { character: String.fromCharCode(parseInt(hex, 16)), length: 5 };
+/** Decodes an escape such as `u0061`. Returns undefined for any other string. */
+function unicodeEscapeOf(text: string): string | undefined {
+  return /^u[0-9a-fA-F]{4}$/.test(text) ? String.fromCharCode(parseInt(text.slice(1), 16)) : undefined;
 }

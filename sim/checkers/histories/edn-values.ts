@@ -19,7 +19,7 @@ const STEP_WORDS: ReadonlySet<string> = new Set(['r', 'w', 'read', 'write', 'app
  */
 export class EdnValues implements EdnMeaning {
   private readonly texts = new DistinctStrings();
-  private readonly names = new DistinctStrings();
+  private readonly propertyNames = new DistinctStrings();
 
   keyword(text: string): string {
     return STEP_WORDS.has(text) ? text : this.texts.stringFor(text, `:${text}`);
@@ -75,8 +75,9 @@ export class EdnValues implements EdnMeaning {
    */
   private nameOf(key: Plain): string {
     const written = canonical(key);
+    // A name that starts with `#` would look like a tag (see `tagged`).
     const isReserved = key === '__proto__' || (typeof key === 'string' && key.startsWith('#'));
-    return this.names.stringFor(typeof key === 'string' && !isReserved ? key : written, written);
+    return this.propertyNames.stringFor(typeof key === 'string' && !isReserved ? key : written, written);
   }
 }
 

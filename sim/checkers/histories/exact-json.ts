@@ -1,9 +1,11 @@
+// Reads the JSON of history files: `jsonParts` splits a file into events, and `parseExactJson` parses one of them.
 import type { DistinctStrings } from './distinct-strings.js';
 import { exactNumber } from './exact-number.js';
 
-/** Matches numbers that a double might not represent exactly. It can also match inside strings, which is harmless. */
+/** Matches a number of 16 or more characters, an exponent or -0. It can also match inside strings, which is harmless. */
 const MAY_BE_INEXACT = /\d[\d.]{15}|\d[eE][-+]?\d|-0/;
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** Matches a JSON string that could be mistaken for the digits of a long number. To match a little more is harmless. */
 const LOOKS_LIKE_NUMBER = /^-?\d[\d.]{14,}(?:e-?\d+)?$/;
 
 /**
@@ -14,21 +16,22 @@ const LOOKS_LIKE_NUMBER = /^-?\d[\d.]{14,}(?:e-?\d+)?$/;
 export function parseExactJson(text: string, texts: DistinctStrings): unknown {
   const rounded: unknown = JSON.parse(text);
   if (!MAY_BE_INEXACT.test(text)) return rounded;
-  const mark = markOutside(JSON.stringify(rounded));
-  const marked = text.replace(TOKEN, (token) => (token.startsWith('"') ? token : `"${mark}${token}"`));
-  return JSON.parse(marked, (_, field: unknown) => {
+  // `JSON.parse` rounds a number before a reviver sees it. So turn `12` into `"number:12"`, and parse again.
+  const prefix = prefixAbsentFrom(JSON.stringify(rounded));
+  const quoted = text.replace(STRING_OR_NUMBER, (token) => (token.startsWith('"') ? token : `"${prefix}${token}"`));
+  return JSON.parse(quoted, (_, field: unknown) => {
     if (typeof field !== 'string') return field;
-    if (!field.startsWith(mark)) return LOOKS_LIKE_NUMBER.test(field) ? texts.stringFor(field, `"${field}"`) : field;
-    const value = exactNumber(field.slice(mark.length));
+    const wasNumber = field.startsWith(prefix);
+    if (!wasNumber) return LOOKS_LIKE_NUMBER.test(field) ? texts.stringFor(field, `"${field}"`) : field;
+    const value = exactNumber(field.slice(prefix.length));
     return typeof value === 'number' ? value : texts.stringFor(value, value);
   });
 }
 
-/** Returns a marker string that does not occur in the document. */
-function markOutside(document: string): string {
-  let mark = 'number:';
-  while (document.includes(mark)) mark = `${mark.length}${mark}`;
-  return mark;
+function prefixAbsentFrom(document: string): string {
+  let prefix = 'number:';
+  while (document.includes(prefix)) prefix = `${prefix.length}${prefix}`;
+  return prefix;
 }
 
 /** The source text of one value in a document with several values. */
@@ -45,10 +48,10 @@ export function* jsonParts(text: string): Generator<JsonPart> {
   let line = 1;
   let at = 0;
   const skipTo = (end: number): void => {
-    for (; at < end; at++) if (text.charCodeAt(at) === 10) line++;
+    for (; at < end; at++) if (text[at] === '\n') line++;
   };
   const skipSpace = (): void => {
-    while (' \t\r\n'.includes(text[at] ?? '!')) skipTo(at + 1);
+    while (at < text.length && ' \t\r\n'.includes(text.charAt(at))) skipTo(at + 1);
   };
   skipSpace();
   const isList = text[at] === '[';
@@ -66,7 +69,7 @@ export function* jsonParts(text: string): Generator<JsonPart> {
     yield { line, text: text.slice(at, end) };
     skipTo(end);
   }
-  at++;
+  at++; // Past the closing bracket. Any input after it is an error.
   skipSpace();
   if (at < text.length) yield { line, text: text.slice(at) };
 }
@@ -79,7 +82,11 @@ function endOfValue(text: string, from: number): number {
   for (let found = bracketOrText.exec(text); found !== null; found = bracketOrText.exec(text)) {
     const [token] = found;
     if (token === '[' || token === '{') depth++;
-    if ((token === ']' || token === '}') && --depth <= 0) return depth < 0 ? found.index : bracketOrText.lastIndex;
+    if (token !== ']' && token !== '}') continue;
+    depth--;
+    if (depth === 0) return bracketOrText.lastIndex;
+    // This bracket closes the surrounding array, so it is not part of the value.
+    if (depth < 0) return found.index;
   }
   return text.length;
 }

@@ -19,18 +19,14 @@ interface Decimal {
  */
 export function exactNumber(written: string): number | string {
   const value = Number(written);
+  // Adding 0 turns -0 into 0.
   if (written.length <= DIGITS_SAFE && !/[eE]/.test(written)) return value + 0;
   const decimal = decimalOf(written);
   if (decimal.digits === '') return 0;
-  const isWhole = Number.isInteger(value) && Math.abs(value) < PLAIN_DIGITS_BELOW;
-  if (
-    Number.isFinite(value) &&
-    (!isWhole || Number.isSafeInteger(value)) &&
-    isSame(decimalOf(String(value)), decimal)
-  ) {
-    return value;
-  }
-  return textOfDecimal(decimal);
+  const isLargeInteger =
+    Number.isInteger(value) && !Number.isSafeInteger(value) && Math.abs(value) < PLAIN_DIGITS_BELOW;
+  const survivesRoundTrip = Number.isFinite(value) && isSame(decimalOf(String(value)), decimal);
+  return survivesRoundTrip && !isLargeInteger ? value : textOfDecimal(decimal);
 }
 
 /**
@@ -49,7 +45,7 @@ function decimalOf(written: string): Decimal {
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = WRITTEN.exec(written) ?? [];
   const digits = (whole + fraction).replace(/^0+/, '');
   let end = digits.length;
-  while (end > 0 && digits.charCodeAt(end - 1) === 48) end--;
+  while (digits[end - 1] === '0') end--;
   return {
     sign: sign === '-' ? '-' : '',
     digits: digits.slice(0, end),

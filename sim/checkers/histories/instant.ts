@@ -1,17 +1,18 @@
 const MINUTES_PER_DAY = 1440;
 const DAYS_PER_400_YEARS = 146_097;
-const WRITTEN =
+const RFC_3339 =
   /^(\d{4})(?:-(\d\d))?(?:-(\d\d))?(?:T(\d\d)(?::(\d\d))?(?::(\d\d))?(?:\.(\d+))?)?(?:Z|([-+])(\d\d):(\d\d))?$/;
 
 /**
  * Normalises an RFC 3339 timestamp to UTC, so that equal instants give equal strings. Any other input is returned
- * unchanged.
+ * unchanged. It does its own calendar arithmetic, because pure code cannot use `Date`.
  */
 export function instantText(written: string): string {
-  const match = WRITTEN.exec(written);
+  const match = RFC_3339.exec(written);
   if (match === null) return written;
-  const [, year = '', month = '01', day = '01', hour = '00', minute = '00', second = '00', fraction = ''] = match;
-  const [sign, offsetHours = '00', offsetMinutes = '00'] = match.slice(8);
+  const [, year = '', month = '01', day = '01', hour = '00', minute = '00', second = '00', fraction = '', ...zone] =
+    match;
+  const [sign, offsetHours = '00', offsetMinutes = '00'] = zone;
   const offset = (Number(offsetHours) * 60 + Number(offsetMinutes)) * (sign === '-' ? -1 : 1);
   const days = dayNumber(Number(year), Number(month), Number(day));
   const minutes = days * MINUTES_PER_DAY + Number(hour) * 60 + Number(minute) - offset;
@@ -28,20 +29,21 @@ function dayNumber(year: number, month: number, day: number): number {
   return marchYear * 365 + leapDays + daysBefore((month + 9) % 12) + day - 1;
 }
 
+/** The inverse of `dayNumber`, as `YYYY-MM-DD`. */
 function dateOfDay(day: number): string {
-  let year = Math.floor((day * 400) / DAYS_PER_400_YEARS) + 1;
-  while (dayNumber(year, 3, 1) > day) year--;
-  const ofYear = day - dayNumber(year, 3, 1);
-  let month = 11;
-  while (daysBefore(month) > ofYear) month--;
-  const date = [month < 10 ? month + 3 : month - 9, ofYear - daysBefore(month) + 1];
-  return [
-    String(month < 10 ? year : year + 1).padStart(4, '0'),
-    ...date.map((part) => String(part).padStart(2, '0')),
-  ].join('-');
+  // Both loops start from an estimate that is too high.
+  let marchYear = Math.floor((day * 400) / DAYS_PER_400_YEARS) + 1;
+  while (dayNumber(marchYear, 3, 1) > day) marchYear--;
+  const ofYear = day - dayNumber(marchYear, 3, 1);
+  let sinceMarch = 11;
+  while (daysBefore(sinceMarch) > ofYear) sinceMarch--;
+  const month = ((sinceMarch + 2) % 12) + 1;
+  const year = month > 2 ? marchYear : marchYear + 1;
+  const padded = (part: number, digits: number): string => String(part).padStart(digits, '0');
+  return `${padded(year, 4)}-${padded(month, 2)}-${padded(ofYear - daysBefore(sinceMarch) + 1, 2)}`;
 }
 
-/** The number of days from 1 March to the first day of `month`, where March is month 0. */
+/** The days from 1 March to the first day of `month`, where March is 0. Month lengths repeat every 5 months, or 153 days. */
 function daysBefore(month: number): number {
   return Math.floor((153 * month + 2) / 5);
 }

@@ -8,14 +8,12 @@ import { pairOutcomes } from './pair-events.js';
 
 const TYPES: ReadonlySet<string> = new Set([':invoke', ':ok', ':fail', ':info']);
 const EXPECTED = 'expected a map such as {:process 0, :type :invoke, :f :read, :value nil}';
+/** The operations whose nil result means "unknown" by default. */
 const READS: ReadonlySet<string> = new Set(['read', 'get', 'dequeue', 'holder', 'acquire']);
 /** Only these fields are parsed. Others, such as `:error` and `:clj-ex`, may contain unreadable objects. */
 const FIELDS: ReadonlySet<string> = new Set([':process', ':type', ':f', ':key', ':value', ':time']);
 
-/**
- * Maps each field name of an event, such as `:value`, to the offset of its value in the file, so that values can be
- * parsed lazily.
- */
+/** Maps each field of an event, such as `:value`, to the offset of its value in the file. */
 type Places = ReadonlyMap<string, number>;
 
 /**
@@ -69,6 +67,7 @@ function placesOf(reader: EdnReader, line: number, { file }: ReadOptions): Place
   return places;
 }
 
+/** Two readers of one file. `fields` keeps the colon of a keyword, and `values` keeps different values distinct. */
 interface Readers {
   readonly fields: EdnReader;
   readonly values: EdnReader;
@@ -127,7 +126,7 @@ function keyAndValue(
   const [key, value] = isIndependent ? splitPair(raw, file, line) : [keyOf(valueOf(':key')), raw];
   if (type !== ':ok' || nil === 'value') return { key, value };
   if (f === 'txn' && Array.isArray(value)) {
-    return { key, value: withoutUnknownReads(value as readonly Plain[], nil === 'unknown' ? true : undefined) };
+    return { key, value: withoutUnknownReads(value as readonly Plain[], nil) };
   }
   return { key, value: value === null && READS.has(f) ? undefined : value };
 }

@@ -14,6 +14,7 @@ const EVENT = /(?:^|\s)(:?[\w.-]+)\s+:(invoke|ok|fail|info)\s+(\S+)(?:\s+(\S.*))
  * 0] jepsen.util: `.
  */
 const LOGGER = /(?:^|\s)(jepsen\.[\w.$-]+)(?::|\s+-)$/;
+/** Old versions of Jepsen log only events with this prefix, so any other such line is an error. */
 const OLD_JEPSEN_PREFIX = /\bjepsen\.util\s+-\s/;
 /** Matches the start of Knossos's final report, which repeats operations. */
 const REPORT = /^\s*(?:not linearizable|linearizable prefix|world with|final paths)/i;
@@ -49,10 +50,7 @@ export function readJepsenLog(text: string, options: ReadOptions): History {
 function* eventsOf(text: string, options: ReadOptions): Generator<HistoryEvent> {
   const values = new EdnValues();
   let line = 0;
-  /**
-   * A log may print each event through several loggers. Only the logger of the first event is read, to avoid
-   * duplicates.
-   */
+  /** A log may print each event through several loggers, so only the logger of the first event is read. */
   let logger: string | undefined;
   for (const written of linesOf(text)) {
     line++;
@@ -93,7 +91,8 @@ function rowOf(line: string): Row | undefined {
   const before = line.slice(0, match.index).trimEnd();
   const logger = before === '' ? '' : LOGGER.exec(before)?.[1];
   const [, process = '', type = '', f = '', rest = ''] = match;
-  if (logger === undefined || (process !== ':nemesis' && !f.startsWith(':'))) return undefined;
+  const isEvent = process === ':nemesis' || f.startsWith(':');
+  if (logger === undefined || !isEvent) return undefined;
   return { logger, process, type: type as HistoryEvent['type'], f: bareWord(f), rest };
 }
 
@@ -114,7 +113,6 @@ function isOneVector(text: string): boolean {
 
 function resultOf(f: string, value: Plain, { nil }: ReadOptions): Plain | undefined {
   if (nil !== 'unknown') return value;
-  return f === 'txn' && Array.isArray(value)
-    ? withoutUnknownReads(value as readonly Plain[], true)
-    : (value ?? undefined);
+  const isTransaction = f === 'txn' && Array.isArray(value);
+  return isTransaction ? withoutUnknownReads(value as readonly Plain[], 'unknown') : (value ?? undefined);
 }

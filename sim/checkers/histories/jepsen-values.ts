@@ -24,19 +24,20 @@ export function splitPair(raw: Plain, file: string, line: number): readonly [str
       `the value is ${JSON.stringify(value).slice(0, 80)}; --independent expects a [key value] pair`,
     );
   }
-  const [key, proper] = value as readonly Plain[];
-  return [keyOf(key), proper ?? null];
+  const [key, inner] = value as readonly Plain[];
+  return [keyOf(key), inner ?? null];
 }
 
 /**
  * A nil in a transaction's read step is ambiguous. In Knossos, `[:read :x nil]` means that the result is unknown. In
  * Elle, `[:r :x nil]` means that the key had no value. This function drops the nil where it means unknown, which leaves
- * `[:read :x]`. `isNilUnknown`, if set, decides for both spellings.
+ * `[:read :x]`. If `nil` is `unknown`, it does so for both spellings.
  */
-export function withoutUnknownReads(steps: readonly Plain[], isNilUnknown: boolean | undefined): readonly Plain[] {
+export function withoutUnknownReads(steps: readonly Plain[], nil: 'unknown' | undefined): readonly Plain[] {
   return steps.map((step) => {
-    if (!Array.isArray(step) || step.length !== 3 || step[2] !== null) return step;
-    const isUnknown = isNilUnknown ?? step[0] !== 'r';
-    return isUnknown && (step[0] === 'r' || step[0] === 'read') ? (step.slice(0, 2) as readonly Plain[]) : step;
+    if (!Array.isArray(step) || step.length !== 3) return step;
+    const [kind, key = null, value] = step as readonly Plain[];
+    const isUnknown = value === null && (kind === 'read' || (kind === 'r' && nil === 'unknown'));
+    return isUnknown ? [kind, key] : step;
   });
 }

@@ -13,6 +13,7 @@ const FIELDS: ReadonlySet<string> = new Set(['process', 'type', 'f', 'key', 'val
 const JEPSEN_FIELDS: ReadonlySet<string> = new Set([...FIELDS, 'index', 'time', 'error', 'exception', 'clj-ex']);
 const HEADER_FIELDS: ReadonlySet<string> = new Set(['history', 'model', 'initial', 'note']);
 const VERSION = 1;
+const DOUBLE_DIGITS = 15;
 const EXPECTED = 'expected an event such as {"process":0,"type":"invoke","f":"write","key":"x","value":3}';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -33,7 +34,7 @@ interface Header {
  * @throws HistoryError
  */
 export function readJsonLines(text: string, options: ReadOptions): History {
-  return { format: 'json-lines', ...readParts(partsOfLines(text), options) };
+  return { format: 'json-lines', ...readParts(partsOfLines(text), options, 'reject') };
 }
 
 /**
@@ -42,7 +43,7 @@ export function readJsonLines(text: string, options: ReadOptions): History {
  * @throws HistoryError
  */
 export function readJsonArray(text: string, options: ReadOptions): History {
-  return { format: 'json-array', ...readParts(jsonParts(text), options, true) };
+  return { format: 'json-array', ...readParts(jsonParts(text), options, 'ignore') };
 }
 
 function* partsOfLines(text: string): Generator<JsonPart> {
@@ -53,7 +54,11 @@ function* partsOfLines(text: string): Generator<JsonPart> {
   }
 }
 
-function readParts(parts: Iterable<JsonPart>, options: ReadOptions, isForeign = false): Omit<History, 'format'> {
+function readParts(
+  parts: Iterable<JsonPart>,
+  options: ReadOptions,
+  unknownFields: 'reject' | 'ignore',
+): Omit<History, 'format'> {
   const { file } = options;
   const texts = new DistinctStrings();
   let header: Header = {};
@@ -63,7 +68,7 @@ function readParts(parts: Iterable<JsonPart>, options: ReadOptions, isForeign = 
       const fields = parsePart(part, file, texts);
       if (isFirst && 'history' in fields) header = headerOf(fields, part.line, file);
       else if (fields['process'] !== 'nemesis') {
-        if (!isForeign) requireKnown(fields, FIELDS, part.line, file, JEPSEN_FIELDS);
+        if (unknownFields === 'reject') requireKnown(fields, FIELDS, part.line, file, JEPSEN_FIELDS);
         yield eventOf(fields, part.line, options);
       }
       isFirst = false;
@@ -116,24 +121,25 @@ function eventOf(fields: Fields, line: number, { file, nil, isIndependent = fals
   const event = { process, f, line, type: type as HistoryEvent['type'], timeMs: timeOf(fields, line, file) };
   // A `fail` or `info` event has no result, so its `value` field is ignored.
   if (type === 'fail' || type === 'info') return { ...event, key: keyOf(fields['key'], line, file), value: null };
-  const value = valueOf(fields['value'], type === 'ok' && nil === 'unknown', line, file);
+  const isNilUnknown = type === 'ok' && nil === 'unknown';
+  const value = valueOf(fields['value'], isNilUnknown, line, file);
   if (!isIndependent) return { ...event, key: keyOf(fields['key'], line, file), value };
-  const [key, proper] = splitPair(value ?? null, file, line);
-  return { ...event, key, value: valueOf(proper, type === 'ok' && nil === 'unknown', line, file) };
+  const [key, inner] = splitPair(value ?? null, file, line);
+  return { ...event, key, value: valueOf(inner, isNilUnknown, line, file) };
 }
 
 /** Reads `timeMs`, or Jepsen's `time` in nanoseconds. */
 function timeOf({ timeMs, time }: Fields, line: number, file: string): number | undefined {
   if (timeMs === undefined) return typeof time === 'number' ? time / 1_000_000 : undefined;
   // A number with too many digits for a double was parsed as a string.
-  const rounded = typeof timeMs === 'string' && timeMs.length > LONG_TIME ? Number(timeMs) : timeMs;
+  const rounded = typeof timeMs === 'string' && timeMs.length > DOUBLE_DIGITS ? Number(timeMs) : timeMs;
   if (typeof rounded !== 'number' || Number.isNaN(rounded)) {
     throw new HistoryError(file, line, '"timeMs" must be a number');
   }
   return rounded;
 }
-const LONG_TIME = 15;
 
+/** Throws unless every field is in `known`. The message suggests only the `documented` ones. */
 function requireKnown(
   fields: Fields,
   documented: ReadonlySet<string>,
@@ -163,7 +169,7 @@ function keyOf(value: unknown, line: number, file: string): string | null {
 function valueOf(value: unknown, isNilUnknown: boolean, line: number, file: string): Plain | undefined {
   if (value === undefined || (isNilUnknown && value === null)) return undefined;
   const plain = plainOf(value, 'value', line, file);
-  return isNilUnknown && Array.isArray(plain) ? withoutUnknownReads(plain as readonly Plain[], true) : plain;
+  return isNilUnknown && Array.isArray(plain) ? withoutUnknownReads(plain as readonly Plain[], 'unknown') : plain;
 }
 
 function plainOf(value: unknown, name: string, line: number, file: string): Plain {

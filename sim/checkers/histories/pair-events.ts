@@ -55,16 +55,16 @@ export function pairOutcomes(
     if (event.process === 'nemesis') continue;
     const invoked = inFlight.get(event.process);
     if (event.type === 'invoke') {
-      if (invoked !== undefined) throw twice(file, event, invoked.event);
+      if (invoked !== undefined) throw invokedTwice(file, event, invoked.event);
       inFlight.set(event.process, { event, position });
       continue;
     }
     // A process may log an info event without a preceding invocation.
     if (invoked === undefined && event.type === 'info') continue;
     if (invoked === undefined) throw notInvoked(file, event);
-    if (invoked.event.f !== event.f) throw another(file, event, invoked.event);
+    if (invoked.event.f !== event.f) throw otherOperation(file, event, invoked.event);
     if (invoked.event.key !== null && event.key !== null && invoked.event.key !== event.key) {
-      throw anotherKey(file, event, invoked.event);
+      throw otherKey(file, event, invoked.event);
     }
     inFlight.delete(event.process);
     if (event.type === 'ok') operations.push(completed(invoked, event, position));
@@ -107,7 +107,7 @@ function open({ event, position }: Invocation): Operation {
   };
 }
 
-function twice(file: string, event: HistoryEvent, invoked: HistoryEvent): HistoryError {
+function invokedTwice(file: string, event: HistoryEvent, invoked: HistoryEvent): HistoryError {
   return new HistoryError(
     file,
     event.line,
@@ -124,7 +124,7 @@ function notInvoked(file: string, { process, type, f, line }: HistoryEvent): His
   );
 }
 
-function another(file: string, event: HistoryEvent, invoked: HistoryEvent): HistoryError {
+function otherOperation(file: string, event: HistoryEvent, invoked: HistoryEvent): HistoryError {
   const { process, type, f, line } = event;
   return new HistoryError(
     file,
@@ -133,7 +133,7 @@ function another(file: string, event: HistoryEvent, invoked: HistoryEvent): Hist
   );
 }
 
-function anotherKey(file: string, { process, type, f, key, line }: HistoryEvent, invoked: HistoryEvent): HistoryError {
+function otherKey(file: string, { process, type, f, key, line }: HistoryEvent, invoked: HistoryEvent): HistoryError {
   return new HistoryError(
     file,
     line,

@@ -35,10 +35,12 @@ export function recogniseFormat(text: string, file: string): HistoryFormat {
     if (first !== '') break;
   }
   if (first === '') throw new HistoryError(file, 0, 'the file is empty; expected a history');
-  if (/^\{\s*("|$)/.test(first)) return 'json-lines';
+  const looksLikeJson = /^\{\s*("|$)/.test(first);
+  if (looksLikeJson) return 'json-lines';
   const looksLikeEdn = /^([[(^]|\{\s*:|#)/.test(first);
-  // A log can have many unrelated lines before its first operation. Such a line may start with a bracket, like EDN.
-  if (looksLikeEdn && !/^\[\w/.test(first)) return 'jepsen-edn';
+  // A log can have many unrelated lines before its first operation. One such as `[main] INFO` starts like EDN.
+  const mayBeLogLine = /^\[\w/.test(first);
+  if (looksLikeEdn && !mayBeLogLine) return 'jepsen-edn';
   for (const line of linesOf(text)) if (isJepsenLogLine(line)) return 'jepsen-log';
   if (looksLikeEdn) return 'jepsen-edn';
   throw new HistoryError(

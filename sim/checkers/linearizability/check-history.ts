@@ -56,11 +56,10 @@ export interface CheckResult {
   readonly unknownBecause?: 'steps' | 'time' | 'memory';
 }
 
+/** Each round gives every partition a *slice* of steps, which doubles from round to round. */
 const FIRST_SLICE_STEPS = 4096;
 const SLICE_STEPS_MAX = 65_536;
-/**
- * The number of steps between calls to `goesOn`. It is small because one step may copy a state of several megabytes.
- */
+/** The steps between calls to `goesOn`. It is small because one step may copy a state of several megabytes. */
 const ASK_EVERY_STEPS = 1024;
 
 /**
@@ -107,10 +106,7 @@ export function partition<State>(
   return parts;
 }
 
-/**
- * Checks the partitions round-robin until all have a verdict or one is illegal. If a limit is reached first, returns
- * the name of that limit.
- */
+/** Checks the partitions until all have a verdict, one is illegal, or the limit `unknownBecause` is reached. */
 function checkRoundRobin<State>(
   parts: readonly PartitionCheck<State>[],
   { stepsMax = Infinity, goesOn = () => true }: CheckOptions,

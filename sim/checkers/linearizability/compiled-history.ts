@@ -20,10 +20,7 @@ const REMEMBERED_MAX = 2_000_000;
 export class CompiledHistory<State> {
   readonly operations: readonly Operation[];
   readonly count: number;
-  /**
-   * The number of completed operations. They have the lowest operation numbers, and all higher numbers belong to
-   * operations with an unknown outcome.
-   */
+  /** The number of completed operations, which is also the number of the first operation with an unknown outcome. */
   readonly completedCount: number;
   /** Indexed by operation: 1 if the operation is read-only. */
   readonly isRead: Uint8Array;
@@ -44,6 +41,7 @@ export class CompiledHistory<State> {
   private readonly classCount: number;
   private readonly states: State[] = [];
   private readonly stateNumbers = new Map<string | number, number>();
+  /** The memoised transitions, as `rows[state][class]`. With too many classes for that, `remembered` holds them. */
   private readonly rows: Int32Array[] = [];
   private readonly remembered = new Map<number, number>();
 
@@ -95,21 +93,21 @@ export class CompiledHistory<State> {
 
   /** The state after the operation, or IMPOSSIBLE. */
   next(state: number, operation: number): number {
-    const kind = this.classes[operation] ?? 0;
-    if (this.classCount > ROW_CLASSES_MAX) return this.nextRemembered(state, kind, operation);
+    const classNumber = this.classes[operation] ?? 0;
+    if (this.classCount > ROW_CLASSES_MAX) return this.nextRemembered(state, classNumber, operation);
     const row = this.rows[state] ?? this.newRow(state);
-    const known = row[kind] ?? UNKNOWN_YET;
+    const known = row[classNumber] ?? UNKNOWN_YET;
     if (known !== UNKNOWN_YET) return known;
-    const found = this.ask(state, operation);
-    row[kind] = found;
+    const found = this.stepModel(state, operation);
+    row[classNumber] = found;
     return found;
   }
 
-  private nextRemembered(state: number, kind: number, operation: number): number {
-    const pair = state * this.classCount + kind;
+  private nextRemembered(state: number, classNumber: number, operation: number): number {
+    const pair = state * this.classCount + classNumber;
     const known = this.remembered.get(pair);
     if (known !== undefined) return known;
-    const found = this.ask(state, operation);
+    const found = this.stepModel(state, operation);
     if (this.remembered.size >= REMEMBERED_MAX) this.remembered.clear();
     this.remembered.set(pair, found);
     return found;
@@ -121,7 +119,7 @@ export class CompiledHistory<State> {
     return row;
   }
 
-  private ask(state: number, operation: number): number {
+  private stepModel(state: number, operation: number): number {
     const before = this.stateOf(state);
     const after = this.model.step(before, this.operationOf(operation));
     if (after === undefined) return IMPOSSIBLE;
@@ -146,9 +144,9 @@ export class CompiledHistory<State> {
     const last = new Map<number, number>();
     const twins = new Int32Array(this.count).fill(NONE);
     for (let operation = this.completedCount; operation < this.count; operation++) {
-      const kind = this.classes[operation] ?? 0;
-      twins[operation] = last.get(kind) ?? NONE;
-      last.set(kind, operation);
+      const classNumber = this.classes[operation] ?? 0;
+      twins[operation] = last.get(classNumber) ?? NONE;
+      last.set(classNumber, operation);
     }
     return twins;
   }

@@ -29,9 +29,10 @@ export interface Configuration {
  * are not stored. A full cache stops adding entries, which slows the search but does not affect the result.
  */
 export class ConfigurationCache {
+  /** A hash table with linear probing. A slot is EMPTY, or holds the position of a record in `arena`. */
   private slots = new Int32Array(64);
   private arena = new Int32Array(256);
-  /** The next free position. It starts at 1, because position 0 marks an empty slot. */
+  /** The next free position in `arena`. It starts at 1, because 0 is EMPTY. */
   private end = 1;
   private records = 0;
 

@@ -57,9 +57,8 @@ export function counterexampleOf<State>(
     reached = history.next(reached, operation);
     path.push(reached);
   }
-  const prefixStates = path
-    .slice(1)
-    .map((at, index) => (index < prefix.length - STATES_DESCRIBED_MAX ? '…' : stateText(at)));
+  const firstDescribed = prefix.length - STATES_DESCRIBED_MAX;
+  const prefixStates = path.slice(1).map((at, index) => (index < firstDescribed ? '…' : stateText(at)));
   const index = conflictIndexOf(history, culprit, path);
   const conflicting = prefix[index];
   const stateAfter = path[index + 1];
@@ -84,10 +83,7 @@ export function counterexampleOf<State>(
   };
 }
 
-/**
- * A counterexample describes the model's state after only the last 1,000 operations. Describing every state could take
- * quadratic time, for example with a queue that keeps growing.
- */
+/** Only the last states are described. Describing all could take quadratic time, as with a queue that keeps growing. */
 const STATES_DESCRIBED_MAX = 1000;
 
 /** Builds a counterexample from the result of the model's `decide`. */

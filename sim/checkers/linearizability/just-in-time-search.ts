@@ -54,14 +54,17 @@ export class JustInTimeSearch<State> implements Search {
     return this.end;
   }
 
+  /** The whole search. It yields whenever `advance` has used up its steps. */
   private *run(): Generator<undefined, void> {
     const inFlight: number[] = [];
     for (const event of this.history.events) {
-      if (event >= 0) inFlight.push(event);
+      const isInvocation = event >= 0;
+      if (isInvocation) inFlight.push(event);
       else {
-        yield* this.passReturn(~event, inFlight);
+        const returning = ~event;
+        yield* this.passReturn(returning, inFlight);
         if (this.status !== 'searching') return;
-        inFlight.splice(inFlight.indexOf(~event), 1);
+        inFlight.splice(inFlight.indexOf(returning), 1);
       }
     }
     this.status = 'legal';
@@ -100,9 +103,9 @@ export class JustInTimeSearch<State> implements Search {
   private withReads(candidate: Candidate, inFlight: readonly number[]): Candidate {
     let { early } = candidate;
     for (const operation of inFlight) {
-      const isPossible =
+      const isWaitingRead =
         this.history.isRead[operation] === 1 && !this.history.isOpen(operation) && !early.includes(operation);
-      if (!isPossible || this.history.next(candidate.state, operation) === IMPOSSIBLE) continue;
+      if (!isWaitingRead || this.history.next(candidate.state, operation) === IMPOSSIBLE) continue;
       early = inserted(early, operation);
       candidate = { state: candidate.state, early, last: operation, before: candidate };
     }
@@ -128,15 +131,18 @@ export class JustInTimeSearch<State> implements Search {
     }
   }
 
+  /** Appends the operation to the order. Returns undefined if that is impossible, or another order does as well. */
   private extend(candidate: Candidate, operation: number): Candidate | undefined {
     const { history } = this;
     if (candidate.early.includes(operation)) return undefined;
+    // Interchangeable open operations are tried only in invocation order.
     const twin = history.twinBefore[operation] ?? NONE;
     if (twin !== NONE && !candidate.early.includes(twin)) return undefined;
     const state = history.next(candidate.state, operation);
     if (state === IMPOSSIBLE || (state === candidate.state && history.isOpen(operation))) return undefined;
-    const isLastIdle = candidate.last !== NONE && history.isOpen(candidate.last) && candidate.before !== undefined;
-    if (isLastIdle && history.next(candidate.before.state, operation) === state) return undefined;
+    // An open operation is pointless if the next one leads to the same state without it.
+    const followsOpen = candidate.last !== NONE && history.isOpen(candidate.last) && candidate.before !== undefined;
+    if (followsOpen && history.next(candidate.before.state, operation) === state) return undefined;
     return { state, early: inserted(candidate.early, operation), last: operation, before: candidate };
   }
 

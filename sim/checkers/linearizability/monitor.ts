@@ -61,6 +61,7 @@ export function linearizableHistory<State>(
         ...placeAt(isOpen(failing) ? failing.calledAt : failing.returnedAt),
         operations: relatedOperations(model, counterexample).map(([operation, role]) => ({
           role,
+          // Only a witness shows its result. Any finite `returnedAt` hides the "→ ?" of an open operation too.
           description: describeOperation(
             role === 'witness' ? operation : { ...operation, result: undefined, returnedAt: 0 },
           ),

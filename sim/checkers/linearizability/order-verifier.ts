@@ -18,7 +18,7 @@ export class OrderVerifier<State> {
     private readonly order: readonly Operation[],
   ) {
     this.state = model.initial(key);
-    this.status = hasAllOnce(operations, order) && keepsTime(order) ? 'checking' : 'wrong';
+    this.status = hasAllOnce(operations, order) && respectsRealTime(order) ? 'checking' : 'wrong';
   }
 
   advance(steps: number): void {
@@ -40,7 +40,8 @@ function hasAllOnce(operations: readonly Operation[], order: readonly Operation[
   return operations.every((operation) => isOpen(operation) || inOrder.has(operation));
 }
 
-function keepsTime(order: readonly Operation[]): boolean {
+/** No operation may have completed before an earlier one of the order was invoked. */
+function respectsRealTime(order: readonly Operation[]): boolean {
   let firstReturn = Infinity;
   for (let place = order.length - 1; place >= 0; place--) {
     const { calledAt = 0, returnedAt = 0 } = order[place] ?? {};

@@ -19,9 +19,10 @@ export class PartitionCheck<State> {
   status: SearchStatus = 'searching';
   private history: CompiledHistory<State> | undefined;
   private search: Search | undefined;
-  private proof: OrderVerifier<State> | undefined;
+  private verifier: OrderVerifier<State> | undefined;
   private refutation: Refutation | undefined;
   private foundOrder: readonly Operation[] | undefined;
+  /** The steps of searches that have been discarded. */
   private stepsBefore = 0;
   /** Whether the search uses the model's optional hints, `classOf` and `isRead`. */
   private trustsHints = true;
@@ -46,7 +47,7 @@ export class PartitionCheck<State> {
   /** @param goesOn Polled during stages that can take a long time. */
   advance(steps: number, goesOn: () => boolean): SearchStatus {
     if (this.search === undefined) this.start(goesOn);
-    else if (this.proof !== undefined) this.verify(this.proof, steps);
+    else if (this.verifier !== undefined) this.verify(this.verifier, steps);
     else this.continueSearch(this.search, steps);
     return this.status;
   }
@@ -80,14 +81,11 @@ export class PartitionCheck<State> {
     else this.startSearch(this.model);
   }
 
-  /**
-   * Also frees the search's data structures. A history can have 100,000 partitions, which would otherwise all stay in
-   * memory.
-   */
+  /** Also frees the search's memory, because a history can have 100,000 partitions. */
   private markLegal(): void {
     this.stepsBefore = this.steps;
     this.status = 'legal';
-    this.search = this.history = this.proof = undefined;
+    this.search = this.history = this.verifier = undefined;
   }
 
   private startSearch(model: Model<State>): void {
@@ -104,20 +102,19 @@ export class PartitionCheck<State> {
       return;
     }
     const { history } = this;
-    this.foundOrder = search
-      .order()
-      .map((operation) => history?.operationOf(operation))
-      .filter((one) => one !== undefined);
-    this.proof = new OrderVerifier(this.model, this.key, this.operations, this.foundOrder);
+    assert(history !== undefined, 'a search has a history');
+    this.foundOrder = search.order().map((operation) => history.operationOf(operation));
+    this.verifier = new OrderVerifier(this.model, this.key, this.operations, this.foundOrder);
   }
 
-  private verify(proof: OrderVerifier<State>, steps: number): void {
-    proof.advance(steps);
-    if (proof.status === 'right') this.markLegal();
-    if (proof.status !== 'wrong') return;
+  private verify(verifier: OrderVerifier<State>, steps: number): void {
+    verifier.advance(steps);
+    if (verifier.status === 'right') this.markLegal();
+    if (verifier.status !== 'wrong') return;
+    // A wrong hint can cause a wrong order, so search again without hints. After that, only `step` can be at fault.
     if (!this.trustsHints) throw new ImpureModel(this.model.name);
     this.trustsHints = false;
-    this.proof = undefined;
+    this.verifier = undefined;
     this.startSearch(withoutHints(this.model));
   }
 }

@@ -11,14 +11,12 @@ const WITNESSES_MAX = 2;
 /** The operations that a reader needs in order to understand a counterexample, most important first. */
 export function relatedOperations<State>(model: Model<State>, counterexample: Counterexample): readonly Related[] {
   const { culprit, prefix, isArgued } = counterexample;
-  const roleOf = (operation: Operation): Related => [
-    operation,
-    model.isRead?.(operation) === true ? 'witness' : 'write',
-  ];
+  const isRead = (operation: Operation): boolean => model.isRead?.(operation) === true;
+  const withRole = (operation: Operation): Related => [operation, isRead(operation) ? 'witness' : 'write'];
   // A proof about a sum names no single write. The latest acknowledged writes are then the most likely to be lost.
-  const isEarlierWrite = (one: Operation): boolean => one.returnedAt < culprit.calledAt && roleOf(one)[1] === 'write';
+  const isEarlierWrite = (one: Operation): boolean => one.returnedAt < culprit.calledAt && !isRead(one);
   const witnesses = prefix.length > 0 ? prefix : counterexample.operations.filter(isEarlierWrite);
-  const others = isArgued ? witnesses.slice(-WITNESSES_MAX).toReversed().map(roleOf) : aroundConflict(counterexample);
+  const others = isArgued ? witnesses.slice(-WITNESSES_MAX).toReversed().map(withRole) : aroundConflict(counterexample);
   return [[culprit, 'failing'], ...others];
 }
 

@@ -3,6 +3,7 @@ import { IMPOSSIBLE, NONE, type CompiledHistory } from './compiled-history.js';
 import { STATES_MAX, STATES_SHOWN_MAX, type DeadEnd, type Search, type SearchStatus } from './search.js';
 
 const HEAD = 0;
+const ALL_BITS_SET = -1;
 
 /**
  * The linearizability search by Wing and Gong (1993), with Lowe's cache of visited states (2017). It is a backtracking
@@ -30,10 +31,12 @@ export class WglSearch<State> implements Search {
   private readonly returnEntry: Int32Array;
   /** A copy of `history.events` that starts at index 1, because index 0 is the head of the linked list. */
   private readonly events: Int32Array;
+  /** A hash for each operation. A set's hash is the XOR of its members', so adding or removing one is cheap. */
   private readonly hashes: Int32Array;
   private readonly cache = new ConfigurationCache();
   private readonly configuration: Configuration;
   private completedLeft: number;
+  /** The position in `events` of the next candidate to try. */
   private entry: number;
   /**
    * The position in `events` of the first completion whose operation is not linearized yet. Real-time order forbids
@@ -54,6 +57,7 @@ export class WglSearch<State> implements Search {
   private readonly windowsBefore: Int32Array;
   private depth = 0;
 
+  /** The highest `barrier` of any dead end, and the length of the longest order that reached it. */
   private furthest = 0;
   private furthestDepth = -1;
   /** The partial linearization that got furthest through the history. It is reported in the counterexample. */
@@ -71,6 +75,7 @@ export class WglSearch<State> implements Search {
     this.openHead = entries;
     this.next = new Int32Array(entries + 1);
     this.previous = new Int32Array(entries + 1);
+    // Completions are negative, so they go to the first list.
     this.chain(HEAD, (event) => event < completedCount);
     this.chain(this.openHead, (event) => event >= completedCount);
     this.callEntry = new Int32Array(count);
@@ -135,12 +140,16 @@ export class WglSearch<State> implements Search {
     if (this.isNew && this.takeRead()) return;
     this.isNew = false;
     const operation = this.events[this.entry] ?? NONE;
-    if (this.entry !== this.openHead && operation < 0) {
+    const isAtCompletion = this.entry !== this.openHead && operation < 0;
+    if (isAtCompletion) {
+      // Every completed candidate has been tried. Go on with the open ones.
       this.barrier = this.entry;
       this.entry = this.next[this.openHead] ?? HEAD;
       return;
     }
-    if (this.entry === this.openHead || (this.history.isOpen(operation) && this.entry > this.barrier)) {
+    const isOutOfCandidates =
+      this.entry === this.openHead || (this.history.isOpen(operation) && this.entry > this.barrier);
+    if (isOutOfCandidates) {
       this.noteDeadEnd();
       this.goBack();
       return;
@@ -184,7 +193,7 @@ export class WglSearch<State> implements Search {
     const twin = this.history.twinBefore[operation] ?? NONE;
     if (twin === NONE) return true;
     const bit = twin - this.history.completedCount;
-    return ((this.configuration.openWords[bit >> 5] ?? 0) & (1 << (bit & 31))) !== 0;
+    return hasBit(this.configuration.openWords, bit);
   }
 
   /**
@@ -202,6 +211,7 @@ export class WglSearch<State> implements Search {
     return history.next(this.statesBefore[depth - 1] ?? 0, operation) === after ? IMPOSSIBLE : after;
   }
 
+  /** Linearizes the operation, and takes its events out of their list. `putBack` is the inverse. */
   private lift(operation: number, after: number): void {
     const { configuration, depth, history } = this;
     this.lifted[depth] = operation;
@@ -215,20 +225,21 @@ export class WglSearch<State> implements Search {
     this.unlink(this.callEntry[operation] ?? HEAD);
     if (history.isOpen(operation)) {
       const bit = operation - history.completedCount;
-      configuration.openWords[bit >> 5] = (configuration.openWords[bit >> 5] ?? 0) | (1 << (bit & 31));
+      flipBit(configuration.openWords, bit);
       configuration.openHigh = Math.max(configuration.openHigh, (bit >> 5) + 1);
     } else {
       this.unlink(this.returnEntry[operation] ?? HEAD);
-      configuration.words[operation >> 5] = (configuration.words[operation >> 5] ?? 0) | (1 << (operation & 31));
+      flipBit(configuration.words, operation);
       this.completedLeft--;
       this.moveWindow(operation);
     }
   }
 
+  /** Keeps `low` and `high` around the words that are neither all ones nor all zeros. */
   private moveWindow(operation: number): void {
     const { configuration } = this;
     let { low } = configuration;
-    while (configuration.words[low] === -1) low++;
+    while (configuration.words[low] === ALL_BITS_SET) low++;
     configuration.low = low;
     configuration.high = Math.max(configuration.high, (operation >> 5) + 1, low);
   }
@@ -269,11 +280,10 @@ export class WglSearch<State> implements Search {
     configuration.openHigh = this.windowsBefore[3 * depth + 2] ?? 0;
     configuration.hash ^= this.hashes[operation] ?? 0;
     if (history.isOpen(operation)) {
-      const bit = operation - history.completedCount;
-      configuration.openWords[bit >> 5] = (configuration.openWords[bit >> 5] ?? 0) & ~(1 << (bit & 31));
+      flipBit(configuration.openWords, operation - history.completedCount);
     } else {
       this.relink(this.returnEntry[operation] ?? HEAD);
-      configuration.words[operation >> 5] = (configuration.words[operation >> 5] ?? 0) & ~(1 << (operation & 31));
+      flipBit(configuration.words, operation);
       this.completedLeft++;
     }
     this.relink(this.callEntry[operation] ?? HEAD);
@@ -292,10 +302,7 @@ export class WglSearch<State> implements Search {
     this.previous[this.next[entry] ?? HEAD] = entry;
   }
 
-  /**
-   * Called before backtracking. If this attempt got further through the history than any earlier one, saves it for the
-   * counterexample.
-   */
+  /** Saves the current order for the counterexample, if it got further through the history than any earlier one. */
   private noteDeadEnd(): void {
     if (this.barrier < this.furthest) return;
     if (this.barrier > this.furthest) {
@@ -311,4 +318,13 @@ export class WglSearch<State> implements Search {
     this.sameOrder = this.depth;
     this.furthestState = this.configuration.state;
   }
+}
+
+/** The bit sets have 32 bits per word, so `bit >> 5` is the word and `bit & 31` is the place in it. */
+function hasBit(words: Int32Array, bit: number): boolean {
+  return ((words[bit >> 5] ?? 0) & (1 << (bit & 31))) !== 0;
+}
+
+function flipBit(words: Int32Array, bit: number): void {
+  words[bit >> 5] = (words[bit >> 5] ?? 0) ^ (1 << (bit & 31));
 }

@@ -9,7 +9,7 @@ import { Findings } from './anomalies/findings.js';
 import { GraphBuilder, type Graph } from './graph/graph.js';
 import { ListDependencies } from './list-append/list-dependencies.js';
 import { findListOrders } from './list-append/list-orders.js';
-import { findLostUpdates } from './anomalies/lost-updates.js';
+import { findLostUpdates, type VersionOf } from './anomalies/lost-updates.js';
 import { RegisterDependencies, type KeyOrder } from './rw-register/register-dependencies.js';
 import { findVersions } from './rw-register/register-versions.js';
 import { reportAnomalies, type Anomaly } from './anomalies/report-anomalies.js';
@@ -78,6 +78,7 @@ export function checkTransactions(
       const graph = graphOf(history, evidence, isCommitted, budget);
       findCycles(graph, timesOf(history.transactions), budget, cycles);
     } finally {
+      // If time runs out, the anomalies found so far are still reported.
       anomalies = reportAnomalies(history, evidence, findings, cycles, consistency);
     }
   } catch (error) {
@@ -96,6 +97,7 @@ export function checkTransactions(
   };
 }
 
+/** Infers the dependencies from the reads. Anomalies that are not cycles go into `findings`. */
 function findEvidence(
   history: TransactionHistory,
   findings: Findings,
@@ -107,11 +109,9 @@ function findEvidence(
   if (history.workload === 'list-append') {
     const orders = findListOrders(history, writes, findings, budget);
     const strays = new Set<unknown>(orders.flatMap((order) => order.strays.map(({ list }) => list)));
-    findLostUpdates(
-      history,
-      ({ value }) => (Array.isArray(value) && !strays.has(value) ? value.length : undefined),
-      findings,
-    );
+    // Reads that agree on the order of a list saw the same version if they have the same length.
+    const versionOf: VersionOf = ({ value }) => (Array.isArray(value) && !strays.has(value) ? value.length : undefined);
+    findLostUpdates(history, versionOf, findings);
     checkInternalConsistency(history, writes, findings);
     const isCommitted = findCommitted(history.transactions, writes);
     return { evidence: new ListDependencies(history, writes, orders, isCommitted), isCommitted };

@@ -1,14 +1,9 @@
 import type { Operation } from '../../histories/index.js';
 import { eventsOf } from './events.js';
 
-/**
- * Tracks the `add` operations on a counter that only increases. Some have definitely taken effect, and others only may
- * have.
- */
+/** Tracks which `add` operations on an increasing counter have taken effect. It is told of each `call` and `return`. */
 export interface AddTracker {
-  /**
-   * The sum of the adds that definitely took effect. Each has either completed or been observed by a linearized read.
-   */
+  /** The sum of the adds that definitely took effect, because they completed or a linearized read observed them. */
   readonly certain: number;
   amountOf(add: Operation): number;
   call(add: Operation): void;
@@ -36,7 +31,7 @@ export function findUnplaced(
 ): Operation | undefined {
   /** In-flight reads that are not linearized yet. */
   const waiting = new Map<Operation, number>();
-  const takeEffect = (upTo: number): Operation | undefined => {
+  const placeReadsUpTo = (upTo: number): Operation | undefined => {
     const due = [...waiting].filter(([, sum]) => sum <= upTo).sort(([, left], [, right]) => left - right);
     for (const [read, sum] of due) {
       waiting.delete(read);
@@ -49,10 +44,12 @@ export function findUnplaced(
     let unplaced: Operation | undefined;
     if (sum !== undefined) {
       if (isCall) waiting.set(operation, sum);
-      else if (waiting.has(operation)) unplaced = takeEffect(sum);
+      else if (waiting.has(operation)) unplaced = placeReadsUpTo(sum);
     } else if (isCall) tracker.call(operation);
     else {
-      if (!tracker.isSeen(operation)) unplaced = takeEffect(tracker.certain + tracker.amountOf(operation) - 1);
+      // Unless a read has counted it already, the add takes effect now. Reads of a lower sum must come before it.
+      const sumAfter = tracker.certain + tracker.amountOf(operation);
+      if (!tracker.isSeen(operation)) unplaced = placeReadsUpTo(sumAfter - 1);
       tracker.return(operation);
     }
     if (unplaced !== undefined) return unplaced;

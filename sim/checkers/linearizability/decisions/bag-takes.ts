@@ -9,6 +9,7 @@ interface ValueHistory {
   readonly value: Plain;
   /** The enqueue operations for this value, in invocation order. */
   readonly enqueued: Operation[];
+  /** The dequeues and drains that returned it. */
   readonly taken: Operation[];
 }
 
@@ -62,6 +63,7 @@ const INITIAL_ENQUEUE: Operation = {
   returnedAt: -Infinity,
 };
 
+/** Finds a dequeue that returned the value too early or too often. The nth dequeue needs the nth enqueue to have started. */
 function findUnexpected({ value, enqueued, taken }: ValueHistory): Refutation | undefined {
   taken.sort((left, right) => left.returnedAt - right.returnedAt);
   const at = taken.findIndex((take, index) => (enqueued[index]?.calledAt ?? Infinity) > take.returnedAt);
@@ -85,14 +87,15 @@ function findLost(entries: readonly ValueHistory[], operations: readonly Operati
   const drains = operations.filter((operation) => operation.f === 'drain' && !isOpen(operation));
   const [drain] = drains;
   if (drain === undefined) return undefined;
-  const last = drains.reduce((latest, one) => (one.calledAt > latest.calledAt ? one : latest), drain);
+  const lastDrain = drains.reduce((latest, one) => (one.calledAt > latest.calledAt ? one : latest), drain);
   const unknown = operations.filter(
-    ({ f, result, calledAt }) => f !== 'enqueue' && result === undefined && calledAt < last.returnedAt,
+    ({ f, result, calledAt }) => f !== 'enqueue' && result === undefined && calledAt < lastDrain.returnedAt,
   );
+  // A drain with an unknown result may have removed everything.
   if (unknown.some(({ f }) => f === 'drain')) return undefined;
   const lost = entries.flatMap(({ value, enqueued, taken }) => {
-    const there = enqueued.filter(({ returnedAt }) => returnedAt < last.calledAt);
-    const gone = taken.filter(({ calledAt }) => calledAt < last.returnedAt);
+    const there = enqueued.filter(({ returnedAt }) => returnedAt < lastDrain.calledAt);
+    const gone = taken.filter(({ calledAt }) => calledAt < lastDrain.returnedAt);
     return there.slice(gone.length).map((enqueue) => ({ value, enqueue }));
   });
   // Each dequeue with an unknown result may have removed one of the missing values.
@@ -101,7 +104,7 @@ function findLost(entries: readonly ValueHistory[], operations: readonly Operati
   const shown = lost.slice(0, SHOWN_MAX).map(({ value }) => textOf(value));
   const names = `${shown.join(', ')}${lost.length > SHOWN_MAX ? ` and ${lost.length - SHOWN_MAX} more` : ''}`;
   return refuted(
-    last,
+    lastDrain,
     first === undefined ? [] : [first.enqueue],
     `lost: ${names} had been enqueued but never dequeued`,
   );

@@ -7,7 +7,7 @@ import { EqualAdds } from './equal-adds.js';
 
 type AmountOf = (add: Operation) => bigint;
 
-/** Running totals of the invoked and the completed adds, split into positive and negative amounts. */
+/** Running totals of the adds that have been invoked and that have completed, split into positive and negative ones. */
 interface Sums {
   raisedByCall: bigint;
   loweredByCall: bigint;
@@ -55,6 +55,7 @@ function findOutOfBounds(
       atCall.set(operation, { ...sums });
     } else {
       const before = atCall.get(operation) ?? sums;
+      // The adds that completed before the read started are certain. Any other add invoked by now is concurrent.
       const known = initial + before.raisedByReturn + before.loweredByReturn;
       const least = known + sums.loweredByCall - before.loweredByReturn;
       const most = known + sums.raisedByCall - before.raisedByReturn;
@@ -78,7 +79,8 @@ function placeReads(
   const unit = first === undefined ? 1n : amountOf(first);
   const areAlike = adds.every((add) => amountOf(add) === unit);
   const isRising = unit > 0n;
-  if (!areAlike && adds.some((add) => amountOf(add) > 0n !== isRising)) return undefined;
+  const goesBothWays = !areAlike && adds.some((add) => amountOf(add) > 0n !== isRising);
+  if (goesBothWays) return undefined;
   // Normalise the amounts so that the counter only increases. If every add is -5, for example, dividing by -5 turns
   // each add into +1.
   const divisor = areAlike ? unit : isRising ? 1n : -1n;

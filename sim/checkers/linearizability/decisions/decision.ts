@@ -32,6 +32,7 @@ export function decideFirst(decide: Decide, operations: readonly Operation[], go
     operations.filter((operation) => !isOpen(operation)).map(({ returnedAt }) => returnedAt),
   );
   ends.sort();
+  // Indexes into `ends`: the history is accepted up to `legal`, and rejected up to `illegal`.
   let legal = -1;
   let illegal = ends.length - 1;
   while (illegal - legal > 1 && goesOn()) {

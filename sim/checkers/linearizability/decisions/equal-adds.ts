@@ -10,18 +10,19 @@ const isLess = (left: number, right: number): boolean => left < right;
  * take effect soonest anyway, so this choice never rules out a valid linearization.
  */
 export class EqualAdds implements AddTracker {
+  /** The number of adds that have taken effect. The caller has scaled the counter so that each add counts as 1. */
   certain = 0;
+  /** An add's *rank* is its position in completion order. */
   private readonly rankOf = new Map<Operation, number>();
-  private readonly isCertain: Uint8Array;
-  /**
-   * A min-heap of the in-flight adds. Each add is represented by its rank, which is its position in completion order.
-   */
-  private readonly inFlight: number[] = [];
+  /** Indexed by rank: whether the add is included in `certain`. */
+  private readonly isCounted: boolean[];
+  /** A min-heap of the ranks of the invoked adds. Completed adds stay in it, and `see` pops them without effect. */
+  private readonly invoked: number[] = [];
 
   constructor(adds: readonly Operation[]) {
     const byReturn = [...adds].sort((left, right) => compare(left.returnedAt, right.returnedAt));
     byReturn.forEach((add, rank) => this.rankOf.set(add, rank));
-    this.isCertain = new Uint8Array(adds.length);
+    this.isCounted = adds.map(() => false);
   }
 
   amountOf(): number {
@@ -29,23 +30,24 @@ export class EqualAdds implements AddTracker {
   }
 
   call(add: Operation): void {
-    pushOnHeap(this.inFlight, this.rank(add), isLess);
+    pushOnHeap(this.invoked, this.rank(add), isLess);
   }
 
   isSeen(add: Operation): boolean {
-    return this.isCertain[this.rank(add)] === 1;
+    return this.isCounted[this.rank(add)] === true;
   }
 
   return(add: Operation): void {
-    this.count(this.rank(add));
+    this.countOnce(this.rank(add));
   }
 
-  see(count: number): boolean {
-    if (count < this.certain) return false;
-    while (this.certain < count) {
-      const next = popFromHeap(this.inFlight, isLess);
+  /** Counts in-flight adds until the counter reaches `sum`. Returns false if it is past `sum`, or there are too few. */
+  see(sum: number): boolean {
+    if (sum < this.certain) return false;
+    while (this.certain < sum) {
+      const next = popFromHeap(this.invoked, isLess);
       if (next === undefined) return false;
-      this.count(next);
+      this.countOnce(next);
     }
     return true;
   }
@@ -54,9 +56,9 @@ export class EqualAdds implements AddTracker {
     return this.rankOf.get(add) ?? 0;
   }
 
-  private count(rank: number): void {
-    this.certain += 1 - (this.isCertain[rank] ?? 0);
-    this.isCertain[rank] = 1;
+  private countOnce(rank: number): void {
+    if (!this.isCounted[rank]) this.certain++;
+    this.isCounted[rank] = true;
   }
 }
 

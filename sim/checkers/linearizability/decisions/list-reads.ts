@@ -19,6 +19,7 @@ export function decideList(operations: readonly Operation[], initial: readonly P
     appends.set(key, append);
   }
   if (initial.some((value) => appends.has(plainKey(value)))) return undefined;
+  // `reads` is sorted by length, and `keys` identifies the values of the longest read, in order.
   const reads = operations
     .filter(({ f, result }) => f !== 'append' && result !== undefined)
     .sort((left, right) => listOf(left).length - listOf(right).length);
@@ -83,21 +84,24 @@ function placeInTime(
   initialLength: number,
 ): Refutation | undefined {
   let lastInvoked: Operation | undefined;
-  const take = (operation: Operation): Refutation | undefined => {
+  const placeNext = (operation: Operation): Refutation | undefined => {
     if (lastInvoked === undefined || operation.calledAt > lastInvoked.calledAt) lastInvoked = operation;
     return lastInvoked.calledAt > operation.returnedAt ? contradiction(operation, lastInvoked) : undefined;
   };
+  // For each length, first the reads of that length, and then the append that makes the list longer.
   let next = 0;
   for (let length = initialLength; length <= keys.length; length++) {
     for (let read = reads[next]; read !== undefined && listOf(read).length <= length; read = reads[++next]) {
       const refutation =
-        listOf(read).length < length ? refuted(read, [], 'the initial elements are missing') : take(read);
+        listOf(read).length < length ? refuted(read, [], 'the initial elements are missing') : placeNext(read);
       if (refutation !== undefined) return refutation;
     }
-    const append = appends.get(keys[length] ?? '');
-    const refutation = append === undefined || length === keys.length ? undefined : take(append);
+    const key = keys[length];
+    const append = key === undefined ? undefined : appends.get(key);
+    const refutation = append === undefined ? undefined : placeNext(append);
     if (refutation !== undefined) return refutation;
   }
+  // An append that no read shows must come after all of the above.
   const seen = new Set(keys);
   for (const [key, append] of appends) {
     if (!seen.has(key) && lastInvoked !== undefined && lastInvoked.calledAt > append.returnedAt)

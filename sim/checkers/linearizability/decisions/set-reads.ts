@@ -36,6 +36,7 @@ export function decideSet(operations: readonly Operation[], initial: readonly Pl
 
 class SetReads {
   private readonly elements: Element[] = [];
+  /** Maps a value's key to its index in `elements`. */
   private readonly numbers = new Map<string | number, number>();
   private readonly reads: SetRead[] = [];
   /** Indexed by element: the last read that returned it. */
@@ -63,10 +64,7 @@ class SetReads {
     return this.checkChain(firstSeen) ?? this.placeInTime(firstSeen) ?? 'legal';
   }
 
-  /**
-   * Records an added element. If the same value is added more than once, keeps the earliest invocation time and the
-   * earliest completion time.
-   */
+  /** Records an element. If a value is added more than once, keeps its earliest invocation and its earliest completion. */
   private note(element: Element): void {
     const key = plainKey(element.value);
     const number = this.numbers.get(key);
@@ -108,6 +106,7 @@ class SetReads {
       }
       const before = this.reads[place - 1];
       if (before === undefined || known === before.seen.length) continue;
+      // Each of the two reads has an element that the other lacks. Blame the read that completed later.
       const missing = before.seen.find((element) => lastSeen[element] !== place) ?? 0;
       const extra = seen.find((element) => firstSeen[element] === place) ?? 0;
       const [early, late] = before.read.returnedAt < read.returnedAt ? [before.read, read] : [read, before.read];
@@ -130,6 +129,7 @@ class SetReads {
     for (const [place, { read, seen }] of this.reads.entries()) {
       const isNewSize = place === 0 || seen.length > (this.reads[place - 1]?.seen.length ?? 0);
       if (isNewSize) boundOfSize = later(boundOfLarger, latestCall[place]);
+      // The read takes effect no earlier than the invocation of `since`.
       const since = later(boundOfSize, read) ?? read;
       boundOfLarger = later(boundOfLarger, since);
       if (since.calledAt > read.returnedAt) return this.tooLate(read, since, seen);
@@ -164,10 +164,12 @@ class SetReads {
     return { latestCall, nextReturn };
   }
 
+  /** The element's add, with the invocation time of the first add of that value. */
   private firstCallOf({ add, calledAt }: Element): Operation | undefined {
     return add === undefined || add.calledAt === calledAt ? add : { ...add, calledAt };
   }
 
+  /** Explains that `read` must follow `since`, but completed before `since` was invoked. */
   private tooLate(read: Operation, since: Operation, seen: Int32Array): Refutation {
     if (since.f === 'add')
       return refuted(read, [], `${textOf(since.argument)} was not added until after the read completed`);

@@ -1,21 +1,19 @@
 import { isOpen, type Operation } from '../../histories/index.js';
 import type { AddTracker } from './add-tracker.js';
 
-/**
- * `see` solves a subset-sum problem whose cost grows with the target sum. It gives up if the target is larger than
- * this.
- */
+/** `see` solves a subset-sum problem, whose cost grows with the target sum. It gives up on a larger target. */
 const SUMS_MAX = 20_000;
 
 /**
  * Decides which in-flight `add` operations a counter read has observed, when the adds have different positive amounts.
  * If the counter is known to be 10 and a read returns 15, some in-flight adds that sum to 5 must have taken effect. The
- * class prefers adds that complete later in the history, because they must take effect anyway. It then uses adds with
+ * class prefers adds that will complete, soonest first, because they must take effect anyway. It then uses adds with
  * an unknown outcome, largest first. This is a heuristic, so it occasionally misses a valid linearization.
  */
 export class UnequalAdds implements AddTracker {
   certain = 0;
   private readonly isCertain = new Set<Operation>();
+  /** In-flight adds that will complete, and that no read has observed. */
   private readonly returning = new Set<Operation>();
   /** Adds that have an unknown outcome and have not been observed by any read. The key is the amount. */
   private readonly open = new Map<number, Operation[]>();
@@ -51,10 +49,9 @@ export class UnequalAdds implements AddTracker {
     if (missing > SUMS_MAX) return false;
     const soon = [...this.returning].sort((left, right) => left.returnedAt - right.returnedAt);
     const ofReturning = this.sumsOf(soon, missing);
-    const ofOpen = this.sumsOf(
-      [...this.open].sort(([left], [right]) => right - left).flatMap(([, alike]) => alike),
-      missing,
-    );
+    const largestFirst = [...this.open].sort(([left], [right]) => right - left).flatMap(([, alike]) => alike);
+    const ofOpen = this.sumsOf(largestFirst, missing);
+    // Take as large a part as possible from the adds that will complete, and the rest from the open ones.
     for (let part = missing; part >= 0; part--) {
       const first = ofReturning.get(part);
       const second = ofOpen.get(missing - part);
@@ -90,6 +87,7 @@ export class UnequalAdds implements AddTracker {
   }
 }
 
+/** A subset of adds, as a linked list. The empty subset is null. */
 interface Choice {
   readonly add: Operation;
   readonly before: Choice | null;

@@ -22,6 +22,7 @@ export class Effects<State> {
 
   constructor(private readonly history: CompiledHistory<State>) {
     const byName = new Map<string, { effect: Effect }>();
+    // A model with `isRead` has named its reads, so no other operation is assumed to be one.
     const strongest: Effect = history.model.isRead === undefined ? 'read' : 'overwrite';
     this.assumed = history.operations.map(({ f, result }, operation) => {
       const isRead = history.isRead[operation] === 1;
@@ -49,10 +50,11 @@ export class Effects<State> {
     const effect = this.of(operation);
     if (effect === 'update') return after;
     if (effect === 'read') {
-      if (after !== state && after !== IMPOSSIBLE)
-        this.weaken(operation, this.isAssumed(operation) ? 'overwrite' : 'update');
-    } else if (after === IMPOSSIBLE || after !== (this.overwritten[operation] ??= after)) {
-      this.weaken(operation, 'update');
+      const hasChangedState = after !== state && after !== IMPOSSIBLE;
+      if (hasChangedState) this.weaken(operation, this.isAssumed(operation) ? 'overwrite' : 'update');
+    } else {
+      const isAsBefore = after !== IMPOSSIBLE && after === (this.overwritten[operation] ??= after);
+      if (!isAsBefore) this.weaken(operation, 'update');
     }
     return after;
   }

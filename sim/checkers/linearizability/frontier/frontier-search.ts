@@ -52,6 +52,7 @@ export class FrontierSearch<State> implements Search {
     while (this.status === 'searching' && this.steps < until) {
       const before = this.steps;
       this.step();
+      // Count work that tried no transition too, so that this loop ends.
       if (this.steps === before) this.effects.steps++;
     }
     return this.status;
@@ -70,12 +71,14 @@ export class FrontierSearch<State> implements Search {
   private step(): void {
     const { guided, relaxed, effects } = this;
     const { level } = guided.furthest;
+    // While the guided search is stuck, the two alternate every TURN_STEPS steps.
     const isTurnOfRelaxed = guided.status !== 'searching' || Math.floor(this.stuckFor / TURN_STEPS) % 2 === 1;
     if (isTurnOfRelaxed && relaxed.status === 'searching') relaxed.step();
     else if (guided.status === 'searching') guided.step();
     if (guided.furthest.level > level) this.progressedAt = this.steps;
     if (relaxed.status === 'stuck') this.provedAt = Math.min(this.provedAt, this.steps);
     const status = this.statusOfSearches();
+    // A verdict counts only if replaying its order contradicts no guess about the effects.
     if (status === 'legal' || status === 'illegal') guided.replay();
     if (effects.revision === this.effectsRevision) this.status = status;
     else [this.guided, this.relaxed] = this.newSearches();

@@ -17,10 +17,13 @@ interface Visit {
 }
 
 interface LevelVisits {
-  /** The visits that have moves left, indexed by cost above that of the level's first visit. */
+  /** The visits that have moves left, indexed by their cost minus `base`. */
   readonly waiting: (Visit[] | undefined)[];
+  /** The cost at index 0 of `waiting`. */
   readonly base: number;
+  /** No index of `waiting` below this one has a visit. */
   lowest: number;
+  /** The visits that are not dominated, by `keyOf` their position. */
   readonly known: Map<string, readonly Visit[]>;
 }
 
@@ -59,7 +62,9 @@ export class GuidedSearch<State> {
   step(): void {
     if (this.level > this.furthest.level) {
       this.sweeps++;
-      this.level = Math.max(0, this.furthest.level + 1 - (this.sweeps & -this.sweeps));
+      // The lowest set bit of 1, 2, 3, 4… gives the sequence 1, 2, 1, 4…
+      const levelsBack = this.sweeps & -this.sweeps;
+      this.level = Math.max(0, this.furthest.level + 1 - levelsBack);
     }
     const visit = this.takeCheapest(this.levels[this.level]);
     const hasAdvanced = visit !== undefined && !visit.isDominated && this.continue(visit);
@@ -96,6 +101,7 @@ export class GuidedSearch<State> {
       hasAdvanced ||= isNew && next.level > position.level;
     };
     const choices = moves.choicesAt(position);
+    // A visit has three stages: the completed operations, the pending ones in batches, and a last check of the effects.
     if (visit.choice >= choices.length) {
       moves.checkPending(position.state);
       return false;
@@ -116,6 +122,7 @@ export class GuidedSearch<State> {
     return hasAdvanced;
   }
 
+  /** Queues a visit to the position. Returns false if a known position dominates it. */
   private add(position: Position, pathCost: number): boolean {
     this.noteProgress(position);
     if (this.status === 'legal') return true;
@@ -127,7 +134,7 @@ export class GuidedSearch<State> {
     });
     const key = keyOf(position);
     const similar = known.get(key) ?? [];
-    this.moves.effects.steps += similar.length >> 3;
+    this.moves.chargeComparisons(similar.length);
     if (similar.some((other) => dominates(other.position, position))) return false;
     for (const other of similar) other.isDominated = dominates(position, other.position);
     const kept = similar.filter(({ isDominated }) => !isDominated);

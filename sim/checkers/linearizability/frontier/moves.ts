@@ -8,6 +8,7 @@ import type { Timeline } from './timeline.js';
 export type Reach = (position: Position, isDetour: boolean) => void;
 
 const REMEMBERED_MAX = 1_000_000;
+const COMPARISONS_PER_STEP = 8;
 
 /**
  * Lists the ways to continue an order. As in Lowe's just-in-time search, an operation is linearized only when a
@@ -53,6 +54,11 @@ export class Moves<State> {
     return this.timeline.at(level).returning;
   }
 
+  /** Counts comparisons of positions as steps, so that a limit on steps also limits the time. */
+  chargeComparisons(count: number): void {
+    this.effects.steps += Math.floor(count / COMPARISONS_PER_STEP);
+  }
+
   /** Continues with each completed operation that is in flight. */
   byCompleted(from: Position, reach: Reach): void {
     const { timeline } = this;
@@ -60,6 +66,7 @@ export class Moves<State> {
     const done = from.early | from.reads;
     const isHiding = from.stateBeforeHiding !== NONE;
     if (this.includesReturning(from) && !from.isProbe) {
+      // The completion needs nothing more. Stop hiding, or else go on to the next level.
       const others = ~timeline.bitOf(returning);
       const next = isHiding
         ? { state: from.stateBeforeHiding, stateBeforeHiding: NONE }
@@ -95,6 +102,7 @@ export class Moves<State> {
     const hideable = unused & timeline.pendingAt(from.horizon);
     const take = (among: bigint, startsHiding: boolean): void => {
       if (among === 0n) return;
+      // The lowest bit stands for the twin that was invoked first.
       const bit = among & -among;
       const operation = history.completedCount + bit.toString(2).length - 1;
       const taken = { ...from, used: from.used | bit, usedCount: from.usedCount + 1, isProbe: this.startsProbe(from) };
@@ -107,7 +115,7 @@ export class Moves<State> {
     return true;
   }
 
-  /** Applies each pending operation to the state, as `Effects` requires. */
+  /** Applies each pending operation to the state, as `Effects` requires. Returns the state's entry in `firstUpdates`. */
   checkPending(state: number): number {
     const known = this.firstUpdates.get(state);
     if (known !== undefined) return known;
@@ -157,6 +165,7 @@ export class Moves<State> {
     return ((early | reads) & this.timeline.bitOf(this.returningAt(level))) !== 0n;
   }
 
+  /** The order could already pass the next completion, so a further operation only serves to test `Effects`. */
   private startsProbe(from: Position): boolean {
     return from.stateBeforeHiding === NONE && this.includesReturning(from);
   }

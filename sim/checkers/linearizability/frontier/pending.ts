@@ -25,16 +25,20 @@ export class Pending<State> {
   constructor(private readonly history: CompiledHistory<State>) {
     const { operations, completedCount, twinBefore, isRead, model } = history;
     const isNeedless = needlessAmong(model, operations);
-    const results = new Set<Plain>();
+    // Collect the values that completed operations mention: in a result, or in a list argument such as that of `cas`.
+    const mentioned = new Set<Plain>();
     for (const { result, argument } of operations.slice(0, completedCount)) {
       if (result === undefined) continue;
-      for (const value of scalarsOf([result, Array.isArray(argument) ? argument : null])) results.add(value);
+      for (const value of scalarsOf([result, Array.isArray(argument) ? argument : null])) mentioned.add(value);
     }
-    const texts = [...results].filter((value) => typeof value === 'string');
+    const texts = [...mentioned].filter((value) => typeof value === 'string');
     const isSeen = (value: Plain): boolean =>
-      value === null || results.has(value) || (typeof value === 'string' && texts.some((text) => text.includes(value)));
+      value === null ||
+      mentioned.has(value) ||
+      (typeof value === 'string' && texts.some((text) => text.includes(value)));
     for (let operation = completedCount; operation < operations.length; operation++) {
       if (isRead[operation] === 1 || isNeedless(history.operationOf(operation))) continue;
+      // An operation joins the group of its twin, or starts a new one.
       const before = twinBefore[operation] ?? NONE;
       const twins = this.twinsOf[before] ?? { first: operation, members: 0n };
       twins.members |= 1n << BigInt(operation - completedCount);

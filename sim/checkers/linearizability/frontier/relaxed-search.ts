@@ -28,6 +28,7 @@ export class RelaxedSearch<State> {
   /** If the search is stuck, no order gets past this level. */
   level: number;
   private readonly levels = new Map<number, LevelVisits>();
+  /** The index of the current visit in its level's queue. */
   private next = 0;
 
   constructor(private readonly moves: Moves<State>) {
@@ -69,11 +70,12 @@ export class RelaxedSearch<State> {
     }
     const key = keyOf(reached);
     const similar = level.known.get(key) ?? [];
-    this.moves.effects.steps += similar.length >> 3;
+    this.moves.chargeComparisons(similar.length);
     if (similar.some((other) => dominates(other.position, reached))) return;
-    const { used, usedCount } =
-      similar.find(({ position }) => position.reads === reached.reads && position.horizon === reached.horizon)
-        ?.position ?? reached;
+    const mergeable = similar.find(
+      ({ position }) => position.reads === reached.reads && position.horizon === reached.horizon,
+    );
+    const { used, usedCount } = mergeable?.position ?? reached;
     const position: Position = {
       ...reached,
       used: used & reached.used,

@@ -45,6 +45,7 @@ export class Timeline<State> {
     return level < 0 ? 0n : (1n << BigInt(this.at(level).pendingEnd - this.history.completedCount)) - 1n;
   }
 
+  /** Takes one of `CompiledHistory.events`: `n` is the invocation of operation n, and `~n` is its completion. */
   private pass(event: number): void {
     if (event < 0) {
       const { inFlight, completedEnd, pendingEnd } = this;

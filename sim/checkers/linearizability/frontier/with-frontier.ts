@@ -49,6 +49,7 @@ export class WithFrontier<State> implements Search {
     if (first.status !== 'searching') return frontier;
     if (frontier.status === 'exhausted') return first;
     // From here on, the frontier search gets two steps for each step of the first.
-    return first.steps - aloneSteps + TURN_STEPS < frontier.steps / 2 ? first : frontier;
+    const firstStepsSince = first.steps - aloneSteps;
+    return firstStepsSince + TURN_STEPS < frontier.steps / 2 ? first : frontier;
   }
 }

@@ -17,6 +17,7 @@ interface List {
 }
 
 type Lists = ReadonlyMap<string, List>;
+/** `[kind, list name, value]`, such as `["append", "x", 1]`. A read with an unknown result has no value. */
 type Step = readonly Plain[];
 
 const FUNCTIONS = ['append', 'read', 'txn'] as const;
@@ -32,7 +33,7 @@ const OWN = '';
 export function appendOnly(initial: Plain = []): Model<Lists> {
   const lists = new KnownLists();
   const initialValue = initial as readonly Plain[];
-  const first = initialValue.reduce<List>((list, value) => lists.append(list, value), lists.empty);
+  const initialList = initialValue.reduce<List>((list, value) => lists.append(list, value), lists.empty);
   const stepsOf = ({ f, argument, result }: Operation): readonly Step[] => {
     if (f === 'txn') return stepsWithResults(argument, result);
     return [f === 'append' ? ['append', OWN, argument] : ['r', OWN, ...(result === undefined ? [] : [result])]];
@@ -44,9 +45,9 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
       (state, operation) => {
         let after: Lists = state;
         for (const [kind, name, value] of stepsOf(operation)) {
-          const list = after.get(String(name)) ?? first;
+          const list = after.get(String(name)) ?? initialList;
           if (!READS.has(kind)) after = new Map([...after, [String(name), lists.append(list, value ?? null)]]);
-          else if (value !== undefined && !isList(list, value)) return undefined;
+          else if (value !== undefined && !hasItems(list, value)) return undefined;
         }
         return after;
       },
@@ -67,7 +68,7 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
   };
 }
 
-/** If an append that no read shows took effect, its list was never read again. */
+/** A pending append that no read shows is needless: if it took effect, its list was never read again. */
 function unseenAppends(
   operations: readonly Operation[],
   stepsOf: (operation: Operation) => readonly Step[],
@@ -104,7 +105,7 @@ class KnownLists {
   }
 }
 
-function isList(list: List, given: Plain): boolean {
+function hasItems(list: List, given: Plain): boolean {
   const values = (given ?? []) as readonly Plain[];
   if (values.length !== list.length) return false;
   let at: List | undefined = list;
@@ -124,10 +125,10 @@ function validateAppend({ f, argument, result }: Operation): string | undefined 
   if (f === 'read' && !(result === undefined || result === null || Array.isArray(result)))
     return `read must return the whole list, got ${textOf(result)}`;
   if (f !== 'txn') return undefined;
-  const odd = [argument, ...(result === undefined ? [] : [result])].find((steps) => !isSteps(steps));
-  return odd === undefined
+  const invalid = [argument, ...(result === undefined ? [] : [result])].find((steps) => !isSteps(steps));
+  return invalid === undefined
     ? undefined
-    : `txn takes steps such as [["append", "x", 1], ["r", "x", null]], not ${textOf(odd)}`;
+    : `txn takes steps such as [["append", "x", 1], ["r", "x", null]], not ${textOf(invalid)}`;
 }
 
 function isSteps(steps: Plain): boolean {

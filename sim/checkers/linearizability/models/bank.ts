@@ -9,6 +9,7 @@ import { validateName } from './values.js';
  * A model of Jepsen's bank test. `transfer({from, to, amount})` moves money, and `read` returns an object with the
  * balance of every account. Every read must show the same total and no negative balance. This requires a consistent
  * snapshot, not the latest one, so stale reads are allowed.
+ * The state is the total, or null until it is known.
  * @param initial The total, or the initial balances. By default the first read determines the total.
  */
 export function bank(initial: Plain = null): Model<bigint | null> {
@@ -23,6 +24,7 @@ export function bank(initial: Plain = null): Model<bigint | null> {
     },
     stateKey: String,
     partition: ({ key }) => key,
+    // A transfer never changes the total, whereas the first read sets it.
     isRead: ({ f }) => f === 'transfer',
     decide: (operations) => decideBank(operations, total),
     fault: (operation) => validateName(operation, ['transfer', 'read']) ?? validateBankRead(operation),

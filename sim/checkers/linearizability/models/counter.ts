@@ -42,8 +42,10 @@ function amountOf({ f, argument }: Operation): bigint {
 
 function validateCounterOperation(operation: Operation): string | undefined {
   const { f, argument, result } = operation;
-  const given = isReading(operation) ? (result ?? null) : argument;
-  if (given === null ? !isReading(operation) || result === undefined : wholeNumberOf(given) !== undefined)
-    return undefined;
-  return `${f} ${isReading(operation) ? 'must return' : 'takes'} an integer, got ${textOf(given)}`;
+  if (isReading(operation)) {
+    const isValid = result === undefined || wholeNumberOf(result) !== undefined;
+    return isValid ? undefined : `${f} must return an integer, got ${textOf(result)}`;
+  }
+  const isValid = argument === null || wholeNumberOf(argument) !== undefined;
+  return isValid ? undefined : `${f} takes an integer, got ${textOf(argument)}`;
 }

@@ -36,56 +36,56 @@ export const MODELS: Readonly<
   'cas-register': {
     summary: 'a register: read, write(v), cas([expected, v]); initially nil',
     hasInitial: true,
-    make: (initial) => casRegister(initial),
+    make: casRegister,
   },
   kv: {
     summary: 'a key-value store: get, put(v), append(string), delete; initially the empty string',
     hasInitial: true,
-    make: (initial) => keyValue(initial),
+    make: keyValue,
   },
   'multi-register': {
     summary: 'transactions on registers: txn([["read", "x", nil], ["write", "y", v]]); initially nil',
     hasInitial: true,
-    make: (initial) => multiRegister(initial),
+    make: multiRegister,
   },
   mutex: {
     summary: 'a lock with fencing tokens: acquire → token, release, use(token)',
     hasInitial: false,
-    make: () => mutex(),
+    make: mutex,
   },
   lease: {
     summary: 'a lease: acquire(ttlMs) → token, renew(token), release(token), holder → token',
     hasInitial: false,
-    make: () => lease(),
+    make: lease,
   },
   queue: {
     summary: 'a FIFO queue: enqueue(v), dequeue → v or nil; initially empty',
     hasInitial: true,
-    make: (initial) => queue(initial),
+    make: queue,
   },
   'unordered-queue': {
     summary: 'an unordered queue: enqueue(v), dequeue → v or nil, drain → [v, …]; initially empty',
     hasInitial: true,
-    make: (initial) => unorderedQueue(initial),
+    make: unorderedQueue,
   },
   set: {
     summary: 'a grow-only set: add(v), read → all; detects lost, stale and duplicated elements',
     hasInitial: true,
-    make: (initial) => growingSet(initial),
+    make: growingSet,
   },
   counter: {
     summary: 'add(n), increment, decrement, read → n; initially 0',
     hasInitial: true,
-    make: (initial) => counter(initial),
+    make: counter,
   },
   append: {
     summary: 'append-only lists: append(v), read → all, or txn([["append", "x", 1], ["r", "x", nil]])',
     hasInitial: true,
-    make: (initial) => appendOnly(initial),
+    make: appendOnly,
   },
   bank: {
     summary: 'transfer({from, to, amount}), read → balances; constant total, no negative balances',
     hasInitial: true,
-    make: (initial) => bank(initial),
+    make: bank,
   },
 };

@@ -39,7 +39,7 @@ function stepKey(initial: Plain, value: Plain, { f, argument, result }: Operatio
   }
 }
 
-/** If an append that no `get` shows took effect, the value was replaced before anyone read it. */
+/** A pending append that no `get` shows is needless: if it took effect, the value was replaced before anyone read it. */
 function unseenAppends(operations: readonly Operation[]): (pending: Operation) => boolean {
   const reads = operations.filter(({ f }) => f === 'get');
   return ({ f, argument, calledAt }) =>

@@ -9,7 +9,7 @@ interface Lease {
   /** The highest token issued so far. If `isHeld` is true, this is the holder's token. */
   readonly token: number;
   /** True if the last `acquire` returned an unknown token. `token` is then only a lower bound on the real token. */
-  readonly isTokenLeast: boolean;
+  readonly isLowerBound: boolean;
   readonly ttlMs: number;
   /** A lower bound on the current time, derived from the operations linearized so far. */
   readonly nowMs: number;
@@ -31,10 +31,10 @@ const FUNCTIONS = ['acquire', 'renew', 'release', 'holder'] as const;
 export function lease(): Model<Lease> {
   return {
     name: 'lease',
-    initial: () => ({ isHeld: false, token: -1, isTokenLeast: false, ttlMs: 0, nowMs: -Infinity, endsMs: -Infinity }),
+    initial: () => ({ isHeld: false, token: -1, isLowerBound: false, ttlMs: 0, nowMs: -Infinity, endsMs: -Infinity }),
     step: stepLease,
-    stateKey: ({ isHeld, token, isTokenLeast, ttlMs, nowMs, endsMs }) =>
-      `${isHeld} ${token} ${isTokenLeast} ${ttlMs} ${nowMs} ${endsMs}`,
+    stateKey: ({ isHeld, token, isLowerBound, ttlMs, nowMs, endsMs }) =>
+      `${isHeld} ${token} ${isLowerBound} ${ttlMs} ${nowMs} ${endsMs}`,
     partition: ({ key }) => key,
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateLeaseOperation(operation),
     describeState: describeLease,
@@ -45,11 +45,13 @@ function stepLease(before: Lease, operation: Operation): Lease | undefined {
   const { calledMs = -Infinity, returnedMs = Infinity, f, result } = operation;
   const state = { ...before, nowMs: Math.max(before.nowMs, calledMs) };
   if (state.nowMs > returnedMs) return undefined;
-  if (f === 'acquire')
-    return result === false ? (state.isHeld ? state : undefined) : granted(state, operation, returnedMs);
-  if (f === 'holder') return held(state, result, returnedMs);
+  const isRejected = result === false;
+  if (f === 'acquire' && isRejected) return state.isHeld ? state : undefined;
+  if (f === 'acquire') return granted(state, operation, returnedMs);
+  if (f === 'holder') return afterHolderRead(state, result, returnedMs);
+  // The rest is `renew` and `release`. If the token certainly held the lease, only expiry explains a rejection.
   const own = ofToken(state, operation.argument);
-  if (result === false) return own === undefined || state.isTokenLeast ? state : runOut(state, returnedMs);
+  if (isRejected) return own === undefined || state.isLowerBound ? state : expired(state, returnedMs);
   if (own === undefined) return undefined;
   return f === 'release' ? { ...own, isHeld: false } : { ...own, endsMs: own.nowMs + own.ttlMs };
 }
@@ -58,27 +60,27 @@ function stepLease(before: Lease, operation: Operation): Lease | undefined {
 function ofToken(state: Lease, token: Plain): Lease | undefined {
   if (!state.isHeld || typeof token !== 'number') return undefined;
   if (token === state.token) return state;
-  return state.isTokenLeast && token > state.token ? { ...state, token, isTokenLeast: false } : undefined;
+  return state.isLowerBound && token > state.token ? { ...state, token, isLowerBound: false } : undefined;
 }
 
 function granted(state: Lease, { argument, result }: Operation, returnedMs: number): Lease | undefined {
-  const free = state.isHeld ? runOut(state, returnedMs) : state;
+  const free = state.isHeld ? expired(state, returnedMs) : state;
   if (free === undefined) return undefined;
-  const isTokenLeast = typeof result !== 'number';
-  const token = isTokenLeast ? free.token + 1 : result;
+  const isLowerBound = typeof result !== 'number';
+  const token = isLowerBound ? free.token + 1 : result;
   if (token <= free.token) return undefined;
   const ttlMs = Number(argument);
-  return { isHeld: true, token, isTokenLeast, ttlMs, nowMs: free.nowMs, endsMs: free.nowMs + ttlMs };
+  return { isHeld: true, token, isLowerBound, ttlMs, nowMs: free.nowMs, endsMs: free.nowMs + ttlMs };
 }
 
-function held(state: Lease, result: Operation['result'], returnedMs: number): Lease | undefined {
+function afterHolderRead(state: Lease, result: Operation['result'], returnedMs: number): Lease | undefined {
   if (result === undefined) return state;
   if (result !== null) return ofToken(state, result);
-  return state.isHeld ? runOut(state, returnedMs) : state;
+  return state.isHeld ? expired(state, returnedMs) : state;
 }
 
 /** Returns the state after the lease expires, or undefined if it cannot have expired by `returnedMs`. */
-function runOut(state: Lease, returnedMs: number): Lease | undefined {
+function expired(state: Lease, returnedMs: number): Lease | undefined {
   if (returnedMs < state.endsMs) return undefined;
   return { ...state, isHeld: false, nowMs: Math.max(state.nowMs, state.endsMs) };
 }
@@ -93,6 +95,7 @@ function validateLeaseOperation({ f, argument, result }: Operation): string | un
 
 function describeLease({ isHeld, token, endsMs, nowMs }: Lease): string {
   if (!isHeld) return token < 0 ? 'never granted' : `free, last token ${token}`;
-  const until = Number.isFinite(endsMs) ? ` no earlier than ${endsMs} ms` : '';
-  return `held with token ${token}${until === '' ? '' : `, expiring${until}`}${Number.isFinite(nowMs) ? ` (now at least ${nowMs} ms)` : ''}`;
+  const expiry = Number.isFinite(endsMs) ? `, expiring no earlier than ${endsMs} ms` : '';
+  const now = Number.isFinite(nowMs) ? ` (now at least ${nowMs} ms)` : '';
+  return `held with token ${token}${expiry}${now}`;
 }

@@ -38,7 +38,7 @@ function stepTransaction(registers: Registers, { argument, result }: Operation):
     if (WRITES.has(kind)) {
       after = { ...after, [register]: value ?? null };
     } else {
-      const returned = returnedSteps?.[index]?.[2];
+      const [, , returned] = returnedSteps?.[index] ?? [];
       const held = Object.hasOwn(after, register) ? (after[register] ?? null) : null;
       if (returned !== undefined && !samePlain(held, returned)) return undefined;
     }
@@ -59,11 +59,11 @@ function stepsOf(value: Plain): readonly Step[] {
 }
 
 function validateTransaction({ argument, result }: Operation): string | undefined {
-  const isListed = (value: Plain): boolean => Array.isArray(value) && (value as readonly Plain[]).every(isStep);
-  if (!isListed(argument))
+  const isStepList = (value: Plain): boolean => Array.isArray(value) && (value as readonly Plain[]).every(isStep);
+  if (!isStepList(argument))
     return `txn takes steps such as [["read", "x", null], ["write", "y", 2]], not ${textOf(argument)}`;
   if (result === undefined) return undefined;
-  if (!isListed(result) || stepsOf(result).length !== stepsOf(argument).length) {
+  if (!isStepList(result) || stepsOf(result).length !== stepsOf(argument).length) {
     return `txn must return its steps with the values read, got ${textOf(result)}`;
   }
   const asked = stepsOf(argument);
@@ -73,10 +73,7 @@ function validateTransaction({ argument, result }: Operation): string | undefine
     : `txn result ${textOf(stepsOf(result)[other] ?? null)} does not match the step ${textOf(asked[other] ?? null)}`;
 }
 
-/**
- * Returns true if a step in a transaction's result corresponds to the step that was requested. Both must have the same
- * kind and register, and for a write also the same value.
- */
+/** Whether a step of the result has the kind and register of the requested step, and for a write also its value. */
 function matchesStep([kind, name, value]: Step, returned: Step): boolean {
   if (READS.has(kind) !== READS.has(returned[0]) || String(name) !== String(returned[1])) return false;
   return READS.has(kind) || samePlain(value ?? null, returned[2] ?? null);

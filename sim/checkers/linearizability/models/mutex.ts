@@ -6,7 +6,7 @@ interface Mutex {
   readonly holder: ProcessName | null;
   /** The highest token issued so far. */
   readonly token: number;
-  /** The highest token that the guarded resource has seen. */
+  /** The highest token that the guarded resource has seen. Both tokens are -1 until there is one. */
   readonly used: number;
 }
 

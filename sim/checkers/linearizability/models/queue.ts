@@ -32,8 +32,9 @@ function stepQueue(items: Items, { f, argument, result }: Operation): Items | un
 }
 
 /**
- * If an enqueue whose value nobody received took effect, the value is still in the queue, or a dequeue with an unknown
- * result removed it. A pending dequeue can be left out together with the enqueue, but a completed one cannot.
+ * A pending enqueue whose value nobody received is needless. If it took effect, the value is still in the queue, or a
+ * dequeue with an unknown result removed it. If that dequeue is pending, the two can be left out together. A completed one
+ * cannot be left out, so the rule does not apply to a history that has one.
  */
 function unseenEnqueues(operations: readonly Operation[]): (pending: Operation) => boolean {
   const results = operations.filter((one) => one.f !== 'enqueue' && !isOpen(one)).map(({ result }) => result);

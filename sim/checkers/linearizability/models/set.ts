@@ -40,8 +40,9 @@ function stepSet(
   }
   if (result === undefined) return elements;
   const read = untagged(result) as readonly Plain[];
-  const isAll = read.length === elements.size && new Set(read.map(plainKey)).size === read.length;
-  return isAll && read.every((element) => elements.has(plainKey(element))) ? elements : undefined;
+  const distinct = new Set(read.map(plainKey));
+  const isExact = read.length === elements.size && [...elements].every((element) => distinct.has(element));
+  return isExact ? elements : undefined;
 }
 
 function validateSetRead({ f, result }: Operation): string | undefined {

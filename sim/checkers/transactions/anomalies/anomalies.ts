@@ -55,14 +55,12 @@ const SERIALIZABLE = [...SNAPSHOT_ISOLATION, 'G2-item'] as const;
 
 interface ConsistencyModel {
   readonly forbids: readonly (DirectAnomaly | CycleAnomaly)[];
-  /**
-   * Which cycles count as violations: those with only data dependencies (`''`), and possibly those that also rely on
-   * per-process or real-time order.
-   */
+  /** Which cycles count as violations. See `ORDERS`. */
   readonly orders: readonly Order[];
 }
 
-const [DATA, PROCESS] = [[''], ['', '-process']] as const;
+const DATA: readonly Order[] = [''];
+const PROCESS: readonly Order[] = ['', '-process'];
 
 /**
  * Consistency models by name. These workloads have no predicate reads, so repeatable read and serializability forbid
@@ -98,9 +96,7 @@ export function weakestRuledOut(anomalies: readonly AnomalyName[]): readonly Con
   return ruledOut.filter((model) => !ruledOut.some((other) => isWeaker(other, model)));
 }
 
-/**
- * Returns true if `one` forbids a subset of what `other` forbids. On a tie, the model listed first counts as weaker.
- */
+/** Returns true if `one` forbids a subset of what `other` forbids. On a tie, the model listed first counts as weaker. */
 function isWeaker(one: Consistency, other: Consistency): boolean {
   const weak: ConsistencyModel = CONSISTENCY_MODELS[one];
   const strong: ConsistencyModel = CONSISTENCY_MODELS[other];

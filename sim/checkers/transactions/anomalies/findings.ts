@@ -11,6 +11,7 @@ export interface Finding {
 /** The maximum number of instances reported per anomaly. Further instances are only counted. */
 export const SHOWN_MAX = 8;
 
+/** Collects findings. An explanation is built only for those that are shown. */
 export class Findings {
   private readonly counts = new Map<DirectAnomaly, number>();
   private readonly reported: Finding[] = [];

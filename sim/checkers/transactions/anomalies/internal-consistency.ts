@@ -24,11 +24,11 @@ export function checkInternalConsistency(
   const check = history.workload === 'list-append' ? checkLists : checkRegisters;
   history.transactions.forEach((transaction, number) => {
     if (transaction.outcome !== 'committed' || transaction.steps.length < 2) return;
-    const writeOf = ({ key, value = null }: Step): Write | undefined => {
+    const ownWriteOf = ({ key, value = null }: Step): Write | undefined => {
       const write = writes[key]?.get(plainKey(value));
       return write?.transaction === number ? write : undefined;
     };
-    const invalidRead = check(transaction, writeOf);
+    const invalidRead = check(transaction, ownWriteOf);
     if (invalidRead === undefined) return;
     const { name, read, explain } = invalidRead;
     const what = `T1 read ${history.keyNames[read.key] ?? ''} = ${formatValue(read.value)}`;
@@ -42,17 +42,16 @@ interface KnownList {
   readonly appended: Plain[];
 }
 
-function checkLists({ steps }: Transaction, writeOf: (step: Step) => Write | undefined): InvalidRead | undefined {
+function checkLists({ steps }: Transaction, ownWriteOf: (step: Step) => Write | undefined): InvalidRead | undefined {
   const known = new Map<number, KnownList>();
   for (const step of steps) {
     const { key, isWrite, value } = step;
     const before = known.get(key);
     if (isWrite) {
       const { read, appended }: KnownList = before ?? { read: undefined, appended: [] };
-      const place = writeOf(step)?.place ?? NOT_IN_ORDER;
-      if (read !== undefined && place !== NOT_IN_ORDER && place < asList(read.value).length) {
-        return futureRead(read, step);
-      }
+      const place = ownWriteOf(step)?.place ?? NOT_IN_ORDER;
+      const wasAlreadyRead = read !== undefined && place !== NOT_IN_ORDER && place < asList(read.value).length;
+      if (wasAlreadyRead) return futureRead(read, step);
       appended.push(value ?? null);
       known.set(key, { read, appended });
     } else if (value !== undefined) {
@@ -71,6 +70,7 @@ function checkLists({ steps }: Transaction, writeOf: (step: Step) => Write | und
   return undefined;
 }
 
+/** Whether `list` is the last read followed by the appended elements. Without a read, it must only end with those. */
 function isContinued({ read, appended }: KnownList, list: readonly Plain[]): boolean {
   const before = asList(read?.value);
   const start = list.length - appended.length;
@@ -81,13 +81,16 @@ function isContinued({ read, appended }: KnownList, list: readonly Plain[]): boo
   );
 }
 
-function checkRegisters({ steps }: Transaction, writeOf: (step: Step) => Write | undefined): InvalidRead | undefined {
+function checkRegisters(
+  { steps }: Transaction,
+  ownWriteOf: (step: Step) => Write | undefined,
+): InvalidRead | undefined {
   const known = new Map<number, Step>();
   for (const [index, step] of steps.entries()) {
     const { key, isWrite, value } = step;
     if (value === undefined) continue;
     if (!isWrite) {
-      const write = writeOf(step);
+      const write = ownWriteOf(step);
       if (write !== undefined && write.step > index) return futureRead(step, steps[write.step] as Step);
       const before = known.get(key);
       if (before !== undefined && !isSame(before.value, value)) {

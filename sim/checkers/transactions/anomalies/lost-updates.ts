@@ -11,6 +11,7 @@ export type VersionOf = (read: Step) => string | number | undefined;
  */
 export function findLostUpdates(history: TransactionHistory, versionOf: VersionOf, findings: Findings): void {
   const { transactions, keyNames } = history;
+  /** For each key and version, the first transaction that read it and then wrote. */
   const updaters = keyNames.map(() => new Map<string | number, number>());
   transactions.forEach((transaction, number) => {
     if (transaction.outcome !== 'committed') return;

@@ -40,6 +40,7 @@ export class Fan {
 
   /** Like `link`, for a range that is known not to contain `source`. */
   linkRange(source: number, kind: Kind, from: number, to: number): void {
+    // Climb the tree from both ends. An end whose sibling is outside the range needs an edge of its own.
     let left = from + this.size;
     let right = to + this.size;
     while (left < right) {

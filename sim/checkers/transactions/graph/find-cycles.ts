@@ -1,7 +1,7 @@
 import { ORDERS, type CycleAnomaly, type Order } from '../anomalies/anomalies.js';
 import type { Budget } from '../budget.js';
-import { componentsOf, follow, NOWHERE, cyclicSubgraphOf, type Walk } from './components.js';
-import { at, isAntiDependency, KIND, kindSet, type Graph, type Kind } from './graph.js';
+import { componentsOf, follow, NOWHERE, cyclicSubgraphOf, stateOf, type Walk } from './components.js';
+import { at, hasKind, isAntiDependency, KIND, kindSet, type Graph, type Kind } from './graph.js';
 import { SmallestCycleSearch, type Cycle, type Times, type Wanted } from './smallest-cycle.js';
 
 /** A cycle and the anomaly that it represents. */
@@ -11,17 +11,23 @@ export interface FoundCycle {
 }
 
 const ANTI_DEPENDENCIES = kindSet(KIND.rw, KIND.rwByProcess, KIND.rwByTime);
+const DATA_KINDS = kindSet(KIND.pass, KIND.ww, KIND.wr, KIND.rw);
+const ANY_WALK: Walk = { kinds: kindSet(...Object.values(KIND)), isNonadjacent: false };
 
 /**
  * The edge kinds that define each anomaly. Some kinds are allowed in the cycle, and some are required. For example, a
  * G1c cycle consists of ww and wr edges and has at least one wr edge.
  */
 const SHAPES: Readonly<Record<CycleAnomaly, Wanted>> = {
-  G0: shape([KIND.ww], 0),
-  G1c: shape([KIND.ww, KIND.wr], kindSet(KIND.wr)),
-  'G-single': { ...shape([KIND.ww, KIND.wr, KIND.rw], ANTI_DEPENDENCIES, true), isOnce: true },
-  'G-nonadjacent': shape([KIND.ww, KIND.wr, KIND.rw], ANTI_DEPENDENCIES, true),
-  'G2-item': shape([KIND.ww, KIND.wr, KIND.rw], ANTI_DEPENDENCIES),
+  G0: { walk: { kinds: kindSet(KIND.pass, KIND.ww), isNonadjacent: false }, needed: kindSet(), isOnce: false },
+  G1c: {
+    walk: { kinds: kindSet(KIND.pass, KIND.ww, KIND.wr), isNonadjacent: false },
+    needed: kindSet(KIND.wr),
+    isOnce: false,
+  },
+  'G-single': { walk: { kinds: DATA_KINDS, isNonadjacent: true }, needed: ANTI_DEPENDENCIES, isOnce: true },
+  'G-nonadjacent': { walk: { kinds: DATA_KINDS, isNonadjacent: true }, needed: ANTI_DEPENDENCIES, isOnce: false },
+  'G2-item': { walk: { kinds: DATA_KINDS, isNonadjacent: false }, needed: ANTI_DEPENDENCIES, isOnce: false },
 };
 
 /**
@@ -46,10 +52,6 @@ const IMPLIED: Readonly<Record<CycleAnomaly, readonly CycleAnomaly[]>> = {
   'G2-item': ['G2-item'],
 };
 
-function shape(kinds: readonly Kind[], needed: number, isNonadjacent = false): Wanted {
-  return { walk: { kinds: kindSet(KIND.pass, ...kinds), isNonadjacent }, needed, isOnce: false };
-}
-
 /**
  * Finds the smallest cycle of each anomaly in each strongly connected component, and adds the cycles to `found`, most
  * severe first. Anomalies that are implied by one already found are skipped. Computing the components is enough to know
@@ -57,13 +59,13 @@ function shape(kinds: readonly Kind[], needed: number, isNonadjacent = false): W
  * @throws OutOfTime
  */
 export function findCycles(whole: Graph, wholeTimes: Times, budget: Budget, found: FoundCycle[]): void {
-  const everything = { kinds: -1, isNonadjacent: false };
-  const { graph, originals } = cyclicSubgraphOf(whole, componentsOf(whole, everything, budget));
+  // Usually few transactions are in any cycle, so the searches run on a subgraph with its own vertex numbers.
+  const { graph, originals } = cyclicSubgraphOf(whole, componentsOf(whole, ANY_WALK, budget));
   if (graph.vertexCount === 0) return;
-  const [called, returned] = [wholeTimes.called, wholeTimes.returned].map((times) =>
-    Float64Array.from(originals.subarray(0, graph.transactionCount), (original) => times[original] ?? 0),
-  ) as [Float64Array, Float64Array];
-  const finder = new CycleFinder(graph, { called, returned }, budget, ({ name, cycle }) => {
+  const renumbered = (times: Float64Array): Float64Array =>
+    Float64Array.from(originals.subarray(0, graph.transactionCount), (original) => times[original] ?? 0);
+  const times = { called: renumbered(wholeTimes.called), returned: renumbered(wholeTimes.returned) };
+  const finder = new CycleFinder(graph, times, budget, ({ name, cycle }) => {
     const original = (vertex: number): number => at(originals, vertex);
     found.push({ name, cycle: cycle.map(({ from, to, kind }) => ({ from: original(from), to: original(to), kind })) });
   });
@@ -89,7 +91,7 @@ class CycleFinder {
   /**
    * Searches for cycles of one anomaly. Overlapping cycles usually have the same cause, so at most one is reported per
    * strongly connected component.
-   * @param widest The strongly connected components of the graph with all dependency kinds (ww, wr and rw) included.
+   * @param widest The components of the graph with all dependency kinds (ww, wr and rw). Each of them is a *group*.
    */
   private find(anomaly: CycleAnomaly, order: Order, widest: Int32Array): void {
     const walk = walkOf(anomaly, order);
@@ -98,19 +100,19 @@ class CycleFinder {
     const members = new Map<number, number[]>();
     // Start with the latest transactions, which are the most likely to have stale reads.
     for (let vertex = this.graph.transactionCount - 1; vertex >= 0; vertex--) {
-      const component = at(components, vertex * 2);
+      const component = at(components, stateOf(vertex));
       if (component === NOWHERE || covered.has(component)) continue;
-      const group = at(widest, vertex * 2);
+      const group = at(widest, stateOf(vertex));
       const known = members.get(group);
       if (known === undefined) members.set(group, [vertex]);
       else known.push(vertex);
     }
     if (members.size === 0) return;
     const wanted = { ...SHAPES[anomaly], walk };
-    const fit = this.groupsWith(wanted, components, widest);
+    const promising = this.groupsWith(wanted, components, widest);
     const search = new SmallestCycleSearch(this.graph, components, this.times, this.budget);
     for (const [group, transactions] of members) {
-      if (!fit.has(group)) continue;
+      if (!promising.has(group)) continue;
       const cycle = search.find(transactions, wanted);
       if (cycle === undefined) continue;
       const simple = fromItsFirst(withoutRepetition(cycle, wanted.needed));
@@ -122,20 +124,19 @@ class CycleFinder {
 
   /**
    * A quick filter before the expensive cycle search. A G1c cycle needs a wr edge, for example, so a component can be
-   * skipped if none of its wr edges lies on a cycle. Returns the ids of the components in `widest` that pass this
-   * filter.
+   * skipped if none of its wr edges lies on a cycle. Returns the groups that pass this filter.
    */
   private groupsWith({ walk, needed }: Wanted, components: Int32Array, widest: Int32Array): ReadonlySet<number> {
     const { first, targets, kinds, transactionCount } = this.graph;
     const groups = new Set<number>();
     for (let vertex = 0; vertex < transactionCount; vertex++) {
-      const component = at(components, vertex * 2);
+      const component = at(components, stateOf(vertex));
       if (component === NOWHERE) continue;
       for (let edge = at(first, vertex); edge < at(first, vertex + 1); edge++) {
         const kind = kinds[edge] as Kind;
-        if (needed !== 0 && ((needed >> kind) & 1) === 0) continue;
-        const after = follow(walk, vertex * 2, kind, at(targets, edge));
-        if (after !== NOWHERE && at(components, after) === component) groups.add(at(widest, vertex * 2));
+        if (needed !== 0 && !hasKind(needed, kind)) continue;
+        const after = follow(walk, stateOf(vertex), kind, at(targets, edge));
+        if (after !== NOWHERE && at(components, after) === component) groups.add(at(widest, stateOf(vertex)));
       }
     }
     return groups;
@@ -150,7 +151,7 @@ class CycleFinder {
     for (const { name, cycle } of this.found) {
       const base = name.replace(/-(process|realtime)$/, '') as CycleAnomaly;
       if (!IMPLIED[base].includes(anomaly)) continue;
-      for (const { from } of cycle) covered.add(at(components, from * 2));
+      for (const { from } of cycle) covered.add(at(components, stateOf(from)));
     }
     return covered;
   }
@@ -163,7 +164,7 @@ function walkOf(anomaly: CycleAnomaly, order: Order): Walk {
   return { ...walk, kinds: walk.kinds | always | (hasAntiDependencies ? antiDependencies : 0) };
 }
 
-/** Reduces a cycle that visits a transaction twice to a simple cycle. */
+/** Reduces a cycle that visits a transaction twice to a simple cycle. Of its two loops, keeps one with a `needed` edge. */
 function withoutRepetition(cycle: Cycle, needed: number): Cycle {
   const places = new Map<number, number>();
   for (const [place, { from }] of cycle.entries()) {
@@ -171,8 +172,8 @@ function withoutRepetition(cycle: Cycle, needed: number): Cycle {
     places.set(from, place);
     if (before === undefined) continue;
     const inner = cycle.slice(before, place);
-    const isFit = inner.some(({ kind }) => ((needed >> kind) & 1) === 1);
-    return withoutRepetition(isFit ? inner : [...cycle.slice(0, before), ...cycle.slice(place)], needed);
+    const outer = [...cycle.slice(0, before), ...cycle.slice(place)];
+    return withoutRepetition(inner.some(({ kind }) => hasKind(needed, kind)) ? inner : outer, needed);
   }
   return cycle;
 }

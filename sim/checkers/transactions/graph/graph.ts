@@ -21,13 +21,17 @@ export function kindSet(...kinds: readonly Kind[]): number {
   return kinds.reduce<number>((set, kind) => set | (1 << kind), 0);
 }
 
+export function hasKind(set: number, kind: Kind): boolean {
+  return ((set >> kind) & 1) === 1;
+}
+
 export function isAntiDependency(kind: Kind): boolean {
   return kind >= KIND.rw && kind <= KIND.rwByTime;
 }
 
 /**
  * A graph in compressed sparse row form. The edges from `v` are at indexes `first[v]` to `first[v + 1] - 1`. Vertices
- * below `transactionCount` are transactions, and the rest are auxiliary.
+ * below `transactionCount` are transactions, and the rest are helper vertices.
  */
 export interface Graph {
   readonly transactionCount: number;
@@ -37,12 +41,12 @@ export interface Graph {
   readonly kinds: Uint8Array;
 }
 
-const FIRST_ROOM = 1024;
+const INITIAL_CAPACITY = 1024;
 
 export class GraphBuilder {
-  private sources = new Int32Array(FIRST_ROOM);
-  private targets = new Int32Array(FIRST_ROOM);
-  private kinds = new Uint8Array(FIRST_ROOM);
+  private sources = new Int32Array(INITIAL_CAPACITY);
+  private targets = new Int32Array(INITIAL_CAPACITY);
+  private kinds = new Uint8Array(INITIAL_CAPACITY);
   private edgeCount = 0;
   private vertexCount: number;
 
@@ -65,6 +69,7 @@ export class GraphBuilder {
 
   build(): Graph {
     const { transactionCount, vertexCount, edgeCount } = this;
+    // A counting sort by source: count each vertex's edges, sum the counts into offsets, and then place the edges.
     const first = new Int32Array(vertexCount + 1);
     for (let edge = 0; edge < edgeCount; edge++) bump(first, (this.sources[edge] ?? 0) + 1);
     for (let vertex = 0; vertex < vertexCount; vertex++) first[vertex + 1] = at(first, vertex) + at(first, vertex + 1);
@@ -80,10 +85,10 @@ export class GraphBuilder {
   }
 
   private grow(): void {
-    const room = this.sources.length * 2;
-    this.sources = extended(this.sources, new Int32Array(room));
-    this.targets = extended(this.targets, new Int32Array(room));
-    this.kinds = extended(this.kinds, new Uint8Array(room));
+    const capacity = this.sources.length * 2;
+    this.sources = extended(this.sources, new Int32Array(capacity));
+    this.targets = extended(this.targets, new Int32Array(capacity));
+    this.kinds = extended(this.kinds, new Uint8Array(capacity));
   }
 }
 

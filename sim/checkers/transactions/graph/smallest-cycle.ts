@@ -1,6 +1,6 @@
 import type { Budget } from '../budget.js';
-import { follow, NOWHERE, type Walk } from './components.js';
-import { at, KIND, type Graph, type Kind } from './graph.js';
+import { follow, NOWHERE, stateOf, vertexOf, type Walk } from './components.js';
+import { at, hasKind, KIND, type Graph, type Kind } from './graph.js';
 
 /** An edge between two transactions. */
 export interface Dependency {
@@ -30,6 +30,13 @@ export interface Times {
 /** After visiting this many edges, settle for the smallest cycle found so far. This takes at most a second. */
 const STEPS_MAX = 10_000_000;
 
+/** A *place* is a search state (see `stateOf`), and whether the path to it already has an edge of `Wanted.needed`. */
+const placeOf = (state: number, hasNeeded: boolean): number => 2 * state + (hasNeeded ? 1 : 0);
+const stateAt = (place: number): number => place >> 1;
+const vertexAt = (place: number): number => vertexOf(stateAt(place));
+const hasNeededAt = (place: number): boolean => place % 2 === 1;
+const PLACES_PER_VERTEX = 4;
+
 /**
  * Finds the shortest cycle in a strongly connected component of the dependency graph. It runs a breadth-first search
  * from each transaction, and stops each search at the length of the shortest cycle found so far.
@@ -39,12 +46,7 @@ const STEPS_MAX = 10_000_000;
  * cycle.
  */
 export class SmallestCycleSearch {
-  /**
-   * Bookkeeping for the breadth-first search, indexed by `4 * vertex + flags`. Flag 2 means that the last edge was an
-   * anti-dependency (see `follow`), and flag 1 that the path already has an edge of a kind in `Wanted.needed`.
-   * `reached` holds the number of the last search that visited the index. `previous` and `edgeTo` are used to
-   * reconstruct the path.
-   */
+  /** Indexed by place: the number of the last search that reached it, and the place and edge that led there. */
   private readonly reached: Int32Array;
   private readonly previous: Int32Array;
   private readonly edgeTo: Int32Array;
@@ -59,15 +61,12 @@ export class SmallestCycleSearch {
     private readonly times: Times,
     private readonly budget: Budget,
   ) {
-    this.reached = new Int32Array(graph.vertexCount * 4);
-    this.previous = new Int32Array(graph.vertexCount * 4);
-    this.edgeTo = new Int32Array(graph.vertexCount * 4);
+    this.reached = new Int32Array(graph.vertexCount * PLACES_PER_VERTEX);
+    this.previous = new Int32Array(graph.vertexCount * PLACES_PER_VERTEX);
+    this.edgeTo = new Int32Array(graph.vertexCount * PLACES_PER_VERTEX);
   }
 
-  /**
-   * Returns the smallest cycle through any of the transactions, or undefined. The transactions must be in one
-   * component.
-   */
+  /** Returns the smallest cycle through any of the transactions, which must be in one component. */
   find(transactions: readonly number[], wanted: Wanted): Cycle | undefined {
     this.best = [];
     this.bestLength = Infinity;
@@ -82,7 +81,7 @@ export class SmallestCycleSearch {
 
   private searchFrom(start: number, wanted: Wanted): void {
     this.searches++;
-    const origin = start * 4 + (wanted.needed === 0 ? 1 : 0);
+    const origin = placeOf(stateOf(start), wanted.needed === 0);
     let places = [origin];
     for (let length = 1; places.length > 0 && length < this.bestLength; length++) {
       const next: number[] = [];
@@ -102,27 +101,26 @@ export class SmallestCycleSearch {
     next: number[],
   ): void {
     const { first, targets, kinds } = this.graph;
-    const state = place >> 1;
-    const component = at(this.components, origin >> 1);
-    const end = at(first, (state >> 1) + 1);
-    this.steps += end - at(first, state >> 1);
-    this.budget.spend(end - at(first, state >> 1));
-    for (let edge = at(first, state >> 1); edge < end; edge++) {
+    const component = at(this.components, stateAt(origin));
+    const start = at(first, vertexAt(place));
+    const end = at(first, vertexAt(place) + 1);
+    this.steps += end - start;
+    this.budget.spend(end - start);
+    for (let edge = start; edge < end; edge++) {
       const kind = kinds[edge] as Kind;
       if (kind === KIND.realtime) continue;
-      const isNeeded = ((wanted.needed >> kind) & 1) === 1;
-      if (isNeeded && wanted.isOnce && (place & 1) === 1) continue;
-      const after = follow(wanted.walk, state, kind, at(targets, edge));
+      const isNeeded = hasKind(wanted.needed, kind);
+      if (isNeeded && wanted.isOnce && hasNeededAt(place)) continue;
+      const after = follow(wanted.walk, stateAt(place), kind, at(targets, edge));
       if (after === NOWHERE || at(this.components, after) !== component) continue;
-      const reached = after * 2 + (isNeeded || (place & 1) === 1 ? 1 : 0);
-      // A `pass` edge leaves a helper vertex and is not a dependency, so it does not count towards the cycle's length.
+      const reached = placeOf(after, isNeeded || hasNeededAt(place));
       const lengthThere = kind === KIND.pass ? length - 1 : length;
       if (this.reached[reached] === this.searches) continue;
       this.reached[reached] = this.searches;
       this.previous[reached] = place;
       this.edgeTo[reached] = edge;
       (kind === KIND.pass ? places : next).push(reached);
-      if ((reached & 1) === 1) this.close(reached, origin, lengthThere, wanted);
+      if (hasNeededAt(reached)) this.close(reached, origin, lengthThere, wanted);
     }
   }
 
@@ -131,21 +129,22 @@ export class SmallestCycleSearch {
    * either end at its first transaction, or end at a transaction that completed before the first one started.
    */
   private close(reached: number, origin: number, length: number, { walk }: Wanted): void {
-    const vertex = reached >> 2;
-    const start = origin >> 2;
-    if (vertex === start && reached >> 1 === origin >> 1) {
+    const vertex = vertexAt(reached);
+    const start = vertexAt(origin);
+    if (stateAt(reached) === stateAt(origin)) {
       if (length >= this.bestLength) return;
       this.best = this.pathTo(reached, origin);
       this.bestLength = length;
       return;
     }
-    if (((walk.kinds >> KIND.realtime) & 1) === 0 || vertex >= this.graph.transactionCount) return;
-    const { called, returned } = this.times;
-    if (length + 1 >= this.bestLength || !((returned[vertex] ?? Infinity) < (called[start] ?? 0))) return;
+    if (!hasKind(walk.kinds, KIND.realtime) || vertex >= this.graph.transactionCount) return;
+    const endedBeforeStart = (this.times.returned[vertex] ?? Infinity) < (this.times.called[start] ?? 0);
+    if (!endedBeforeStart || length + 1 >= this.bestLength) return;
     this.best = [...this.pathTo(reached, origin), { from: vertex, to: start, kind: KIND.realtime }];
     this.bestLength = length + 1;
   }
 
+  /** Traces the path backwards. A dependency that runs through helper vertices ends at the next transaction. */
   private pathTo(reached: number, origin: number): Cycle {
     const { targets, kinds, transactionCount } = this.graph;
     const dependencies: Dependency[] = [];
@@ -157,7 +156,7 @@ export class SmallestCycleSearch {
       if (target < transactionCount) to = target;
       place = at(this.previous, place);
       const kind = kinds[edge] as Kind;
-      if (kind !== KIND.pass) dependencies.push({ from: place >> 2, to, kind });
+      if (kind !== KIND.pass) dependencies.push({ from: vertexAt(place), to, kind });
     } while (place !== origin);
     return dependencies.reverse();
   }

@@ -1,3 +1,5 @@
+// Adds the edges that come from when transactions ran. A transaction is its index in `transactions`. To link it to many
+// others would take many edges, so a `Fan` links it to a whole range of a list through a few helper vertices.
 import { countLeading } from '../../../../runtime/collections/binary-search.js';
 import type { ProcessName } from '../../histories/index.js';
 import { Fan } from './fan.js';
@@ -15,6 +17,7 @@ export function addRealTimeOrder(
 ): void {
   const byCall = [...committed].sort((left, right) => calledAt(transactions, left) - calledAt(transactions, right));
   const calls = byCall.map((transaction) => calledAt(transactions, transaction));
+  /** For each index of `byCall`, the earliest completion among the transactions from there on. */
   const firstReturns = calls.map(() => Infinity);
   let firstReturn = Infinity;
   for (let place = byCall.length - 1; place >= 0; place--) {
@@ -23,10 +26,12 @@ export function addRealTimeOrder(
   }
   const fan = new Fan(graph, byCall);
   for (const transaction of byCall) {
-    const from = firstAfter(calls, returnedAt(transactions, transaction));
-    if (from < byCall.length) {
-      fan.linkRange(transaction, KIND.realtime, from, firstAfter(calls, firstReturns[from] ?? Infinity));
-    }
+    const firstSuccessor = firstAfter(calls, returnedAt(transactions, transaction));
+    const successorReturnedAt = firstReturns[firstSuccessor];
+    if (successorReturnedAt === undefined) continue;
+    // A transaction that started after some successor completed is reached through that successor.
+    const firstIndirect = firstAfter(calls, successorReturnedAt);
+    fan.linkRange(transaction, KIND.realtime, firstSuccessor, firstIndirect);
   }
 }
 
@@ -52,6 +57,7 @@ export function addProcessOrder(
     for (const own of processes.values()) {
       const fan = new Fan(graph, own);
       own.forEach((transaction, place) => {
+        // A transaction with an unknown outcome may take effect after its process's later ones.
         const hasEnded = returnedAt(transactions, transaction) !== Infinity;
         if (hasEnded) fan.linkRange(transaction, KIND.process, place + 1, own.length);
       });

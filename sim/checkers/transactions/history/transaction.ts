@@ -93,29 +93,30 @@ class TransactionReader {
   }
 
   private stepOf(operation: Operation, asked: readonly Plain[], returned: readonly Plain[] | undefined): Step {
-    const [name, object] = asked;
-    const isWrite = WRITES[this.workload].has(name);
-    if (!isWrite && !READS.has(name)) throw this.invalidStep(operation, asked);
+    const [kind, object = null, written] = asked;
+    const isWrite = WRITES[this.workload].has(kind);
+    if (!isWrite && !READS.has(kind)) throw this.invalidStep(operation, asked);
     if (returned !== undefined && !matchesStep(asked, returned, isWrite)) {
       throw this.invalid(
         operation,
         `the result ${JSON.stringify(returned)} does not match the step ${JSON.stringify(asked)}`,
       );
     }
-    const key = this.keyOf(operation.key, object ?? null);
+    const key = this.keyOf(operation.key, object);
     if (!isWrite) return { isWrite, key, value: this.valueRead(operation, returned) };
-    if (asked[2] === undefined) throw this.invalidStep(operation, asked);
-    return { isWrite, key, value: asked[2] };
+    if (written === undefined) throw this.invalidStep(operation, asked);
+    return { isWrite, key, value: written };
   }
 
   /** An empty list may be written as nil. */
   private valueRead(operation: Operation, returned: readonly Plain[] | undefined): Plain | undefined {
-    const value = returned?.[2];
+    const [, , value] = returned ?? [];
     if (this.workload === 'rw-register' || value === undefined || Array.isArray(value)) return value;
     if (value === null) return [];
     throw this.invalid(operation, `a list read must return a list or nil, got ${JSON.stringify(value)}`);
   }
 
+  /** Numbers a list or register. `part` is the operation's own key, which separates independent histories. */
   private keyOf(part: string | null, object: Plain): number {
     const name = typeof object === 'string' ? object : formatValue(object);
     const identity = `${part === null ? '' : JSON.stringify(part)}${plainKey(object)}`;
@@ -148,7 +149,13 @@ function formatSteps(count: number): string {
   return count === 1 ? '1 step' : `${count} steps`;
 }
 
-function matchesStep(asked: readonly Plain[], returned: readonly Plain[], isWrite: boolean): boolean {
-  if (READS.has(returned[0]) === isWrite || plainKey(asked[1] ?? null) !== plainKey(returned[1] ?? null)) return false;
-  return !isWrite || plainKey(asked[2] ?? null) === plainKey(returned[2] ?? null);
+/** Whether a step of the result has the kind and key of the requested step, and for a write also its value. */
+function matchesStep(
+  [, key = null, value = null]: readonly Plain[],
+  returned: readonly Plain[],
+  isWrite: boolean,
+): boolean {
+  const [returnedKind, returnedKey = null, returnedValue = null] = returned;
+  if (READS.has(returnedKind) === isWrite || plainKey(key) !== plainKey(returnedKey)) return false;
+  return !isWrite || plainKey(value) === plainKey(returnedValue);
 }

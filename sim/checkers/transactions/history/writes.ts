@@ -40,6 +40,7 @@ export function collectWrites(history: TransactionHistory, file: string, budget:
       const identity = plainKey(value);
       const known = writes.get(identity);
       if (known !== undefined) {
+        // Aborted transactions come last, so `known` is the retry if there was one.
         if (outcome === 'aborted') continue;
         const what = `${formatValue(value)} to ${keyNames[key] ?? ''}`;
         throw writtenTwice(file, what, transactions, known.transaction, transaction);

@@ -24,11 +24,13 @@ export class ListDependencies implements Evidence {
       const { installed } = order;
       const unreadWriters = [...new Set(this.unreadOf(order).map(({ transaction }) => transaction))];
       const last = installed.at(-1)?.transaction;
+      // ww: each append precedes the next, and the last one that was read precedes those that nobody read.
       installed.forEach(({ transaction }, place) => {
         const after = installed[place + 1]?.transaction ?? transaction;
         if (after !== transaction) graph.add(transaction, after, KIND.ww);
       });
       if (last !== undefined) for (const one of unreadWriters) if (one !== last) graph.add(last, one, KIND.ww);
+      // wr and rw: a read follows the last append that it saw, and precedes the first that it missed.
       const fan = new Fan(graph, unreadWriters);
       const nextOfOthers = findNextOfOthers(installed);
       for (const read of order.reads) {
@@ -48,12 +50,10 @@ export class ListDependencies implements Evidence {
   explain(from: number, to: number, kind: Kind, nameOf: Namer): string {
     for (const key of keysOf(this.history.transactions[to])) {
       const order = this.orders[key] as ListOrder;
-      const reason =
-        kind === KIND.ww
-          ? this.explainWrite(order, from, to, nameOf)
-          : kind === KIND.wr
-            ? this.explainRead(order, from, to, nameOf)
-            : this.explainMissed(order, from, to, nameOf);
+      let reason: string | undefined;
+      if (kind === KIND.ww) reason = this.explainWrite(order, from, to, nameOf);
+      else if (kind === KIND.wr) reason = this.explainRead(order, from, to, nameOf);
+      else reason = this.explainMissed(order, from, to, nameOf);
       if (reason !== undefined) return reason;
     }
     return `${nameOf(from)} precedes ${nameOf(to)}`;
@@ -66,14 +66,14 @@ export class ListDependencies implements Evidence {
     );
     const before = installed[place];
     const after = installed[place + 1];
-    const shown = `the order is shown by ${nameOf(longest.transaction)}, which read ${this.nameOf(order)} = ${formatValue(longest.list)}`;
+    const shown = `the order is shown by ${nameOf(longest.transaction)}, which read ${this.listName(order)} = ${formatValue(longest.list)}`;
     if (before !== undefined && after !== undefined) {
-      return `${nameOf(to)} appended ${formatValue(after.element)} to ${this.nameOf(order)} after ${nameOf(from)} appended ${formatValue(before.element)}; ${shown}`;
+      return `${nameOf(to)} appended ${formatValue(after.element)} to ${this.listName(order)} after ${nameOf(from)} appended ${formatValue(before.element)}; ${shown}`;
     }
     const late = this.unreadOf(order).find(({ transaction }) => transaction === to);
     const last = installed.at(-1);
     if (late === undefined || last?.transaction !== from) return undefined;
-    return `${nameOf(to)} appended ${formatValue(late.element)} to ${this.nameOf(order)} after ${nameOf(from)} appended ${formatValue(last.element)}; ${shown}, without ${formatValue(late.element)}`;
+    return `${nameOf(to)} appended ${formatValue(late.element)} to ${this.listName(order)} after ${nameOf(from)} appended ${formatValue(last.element)}; ${shown}, without ${formatValue(late.element)}`;
   }
 
   private explainRead(order: ListOrder, from: number, to: number, nameOf: Namer): string | undefined {
@@ -83,9 +83,9 @@ export class ListDependencies implements Evidence {
     const stray = order.strays.find((one) => one.transaction === to && this.writerOfLast(order, one) === from);
     const found = read ?? stray;
     if (found === undefined) return undefined;
-    const own = order.installed[(order.installedWithin[found.list.length] ?? 0) - 1];
-    const element = read === undefined ? found.list.at(-1) : own?.element;
-    return `${nameOf(to)} read ${this.nameOf(order)} = ${formatValue(found.list)}, which includes ${nameOf(from)}'s append of ${formatValue(element)}`;
+    const installedCount = order.installedWithin[found.list.length] ?? 0;
+    const element = read === undefined ? found.list.at(-1) : order.installed[installedCount - 1]?.element;
+    return `${nameOf(to)} read ${this.listName(order)} = ${formatValue(found.list)}, which includes ${nameOf(from)}'s append of ${formatValue(element)}`;
   }
 
   private explainMissed(order: ListOrder, from: number, to: number, nameOf: Namer): string | undefined {
@@ -95,7 +95,7 @@ export class ListDependencies implements Evidence {
       const { next } = neighboursOf(order, read, nextOfOthers);
       const missed = next ?? this.unreadOf(order).find(({ transaction }) => transaction === to);
       if (missed?.transaction !== to) continue;
-      return `${nameOf(from)} read ${this.nameOf(order)} = ${formatValue(read.list)}, so it did not see ${nameOf(to)}'s append of ${formatValue(missed.element)}`;
+      return `${nameOf(from)} read ${this.listName(order)} = ${formatValue(read.list)}, so it did not see ${nameOf(to)}'s append of ${formatValue(missed.element)}`;
     }
     return undefined;
   }
@@ -124,7 +124,7 @@ export class ListDependencies implements Evidence {
     return writer !== undefined && this.isCommitted[writer] === true ? writer : undefined;
   }
 
-  private nameOf({ key }: ListOrder): string {
+  private listName({ key }: ListOrder): string {
     return this.history.keyNames[key] ?? '';
   }
 }

@@ -28,10 +28,7 @@ export interface ListOrder {
   readonly strays: readonly ListRead[];
   /** The elements of the longest read, except those appended by aborted transactions. */
   readonly installed: readonly Installed[];
-  /**
-   * `installedWithin[n]` counts the first n elements of the longest read, except those appended by aborted
-   * transactions.
-   */
+  /** `installedWithin[n]` is how many of the first n elements of the longest read are in `installed`. */
   readonly installedWithin: Int32Array;
 }
 
@@ -81,6 +78,7 @@ class ListReader {
     const installed: Installed[] = [];
     const installedWithin = new Int32Array(longest.list.length + 1);
     writers.forEach((write, place) => {
+      // A write that already has a place is a duplicate element. Only its first place counts.
       if (write !== undefined && write.place === NOT_IN_ORDER) {
         write.place = place;
         if (!this.isAborted(write)) {
@@ -115,8 +113,7 @@ class ListReader {
   ): void {
     const garbageAt = writers.indexOf(undefined);
     const abortedAt = writers.findIndex((write) => write !== undefined && this.isAborted(write));
-    const met = new Set<Write>();
-    const twiceAt = writers.findIndex((write) => write !== undefined && met.size === met.add(write).size);
+    const twiceAt = indexOfRepeated(writers);
     for (const read of reads) {
       const { length } = read.list;
       if (garbageAt >= 0 && garbageAt < length) this.reportGarbage(read, longest[garbageAt] ?? null);
@@ -192,6 +189,16 @@ class ListReader {
   private isAborted({ transaction }: Write): boolean {
     return this.history.transactions[transaction]?.outcome === 'aborted';
   }
+}
+
+function indexOfRepeated(writers: readonly (Write | undefined)[]): number {
+  const met = new Set<Write>();
+  return writers.findIndex((write) => {
+    if (write === undefined) return false;
+    const isRepeated = met.has(write);
+    met.add(write);
+    return isRepeated;
+  });
 }
 
 /** Returns the first index at which the lists differ, or the length of `list` if it is a prefix of `other`. */

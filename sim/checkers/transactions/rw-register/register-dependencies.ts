@@ -24,6 +24,7 @@ interface Links {
   readonly ofWriter: Kind;
 }
 
+// An order that rests on an assumption gets a kind of its own, so that the anomaly's name shows the assumption.
 const FOR_SURE: Links = { ofReaders: KIND.rw, ofWriter: KIND.ww };
 const BY_PROCESS: Links = { ofReaders: KIND.rwByProcess, ofWriter: KIND.rwByProcess };
 const BY_TIME: Links = { ofReaders: KIND.rwByTime, ofWriter: KIND.rwByTime };
@@ -47,11 +48,10 @@ export class RegisterDependencies implements Evidence {
     for (const versions of this.registers) {
       for (const { readers } of versions.values()) budget.spend(1 + readers.size);
       const times = new VersionTimes(this.history.transactions, versions, this.isCommitted);
-      const all = new Fan(
-        graph,
-        times.spans.map(({ version }) => version.writer),
-      );
+      const writersByTime = times.spans.map(({ version }) => version.writer);
+      const all = new Fan(graph, writersByTime);
       for (const version of versions.values()) addReads(graph, version);
+      // There are three more reasons why a version precedes another: it is the initial one, real time, and process order.
       const first = versions.get(NO_WRITER);
       if (first !== undefined) linkLater(graph, versions, first, all, 0, FOR_SURE);
       for (const span of times.spans) {
@@ -87,10 +87,11 @@ export class RegisterDependencies implements Evidence {
   ): string | undefined {
     const later = versions.get(to);
     if (later === undefined) return undefined;
-    const isOurs = ({ writer, readers }: Version): boolean =>
-      kind === KIND.ww ? writer === from : readers.has(from) || (kind !== KIND.rw && writer === from);
+    // A ww edge starts at a version's writer, and an rw edge at a reader. The other kinds start at either.
+    const startsAt = ({ writer, readers }: Version): boolean =>
+      (kind !== KIND.rw && writer === from) || (kind !== KIND.ww && readers.has(from));
     for (const version of versions.values()) {
-      if (!isOurs(version) || version === later) continue;
+      if (!startsAt(version) || version === later) continue;
       const why = this.whyLater(versions, version, later, kind, nameOf);
       if (why === undefined) continue;
       const did = version.writer === from ? 'wrote' : 'read';
@@ -168,6 +169,7 @@ function linkLater(
   links: Links,
 ): void {
   if (from >= fan.size) return;
+  // One helper vertex leads to all the later writers, so that most readers need only one edge.
   const hub = graph.addVertex();
   fan.link(hub, KIND.pass, from, fan.size, writer);
   if (writer !== NO_WRITER) graph.add(writer, hub, links.ofWriter);

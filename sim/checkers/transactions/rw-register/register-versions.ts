@@ -61,6 +61,7 @@ export function findVersions(
   });
   transactions.forEach(({ steps, outcome }, transaction) => {
     if (outcome !== 'committed') return;
+    /** The last version of each key that the transaction has read, and not yet overwritten. */
     const seen = new Map<number, Version>();
     for (const step of steps) {
       if (step.isWrite) {

@@ -80,6 +80,7 @@ export function nextByProcess(
     if (version.writer !== NO_WRITER) accesses.push({ transaction: version.writer, version, isWrite: true });
     for (const transaction of version.readers) accesses.push({ transaction, version, isWrite: false });
   }
+  // Transactions are numbered in invocation order. Within one, the reads of other writers' versions precede its write.
   accesses.sort((left, right) => left.transaction - right.transaction || Number(left.isWrite) - Number(right.isWrite));
   const next = new Map<Version, Set<number>>();
   const last = new Map<ProcessName, Access>();
@@ -90,6 +91,7 @@ export function nextByProcess(
     if (outcome === 'committed') last.set(operation.process, access);
     const { writer } = access.version;
     if (before === undefined || before.transaction === access.transaction || writer === NO_WRITER) continue;
+    // The initial version needs no entry, because it precedes all others anyway.
     if (before.version === access.version || before.version.writer === NO_WRITER) continue;
     const later = next.get(before.version) ?? new Set();
     next.set(before.version, later.add(writer));
