@@ -11,6 +11,7 @@ import { RedisDecoder } from './wire/redis-decoder.js';
 interface LockWait {
   /** How much the server had written when the wait started. */
   readonly written: number;
+  /** The session that held the lock. */
   holder?: string | undefined;
 }
 
@@ -38,6 +39,7 @@ export class Connection {
   readonly node: string;
   readonly database: string;
   ended: Moment | undefined;
+  /** The bytes from the client, and those from the server. */
   private readonly client = new Stream();
   private readonly server = new Stream();
   private waits: LockWait[] = [];
@@ -66,6 +68,7 @@ export class Connection {
     if (event === 'write' && stream.bytes.length < STREAM_BYTES_MAX) stream.bytes += latin1(bytes);
   }
 
+  /** Notes that the driver settled a promise while it handled its latest read. */
   settle(record: SettledRecord): void {
     this.server.reads.at(-1)?.settled.push(record);
   }
@@ -87,6 +90,7 @@ export class Connection {
     const waits = this.waits.toReversed();
     const calls = exchanges.filter(hasRequest).map((exchange) => this.callOf(exchange, waits));
     assignReplies(calls, server.reads, this.decoder instanceof RedisDecoder);
+    // Forget the bytes up to the last point at which the session was idle and the client had read everything.
     const receivedBytes = server.reads.at(-1)?.end ?? 0;
     const lastFinished = exchanges.findLast(({ idleAt }) => idleAt !== undefined && idleAt <= receivedBytes);
     client.drop(lastFinished?.request?.end ?? 0);
@@ -110,10 +114,11 @@ export class Connection {
       sent: required(markAt(server.writes, span.end - 1), 'the write of a reply').moment,
       ...(received && { received }),
     };
-    let started = markAt(client.reads, request.end - 1)?.moment;
-    // A server can fail or wait before it has read the whole request.
-    if ((reply ?? wait) && (started === undefined || started.order > (reply?.sent.order ?? Infinity)))
-      started = markAt(client.reads, request.start)?.moment;
+    // A call starts when the server has read all of it. But a server can fail or wait before that.
+    const readWhole = markAt(client.reads, request.end - 1)?.moment;
+    const hasReacted = reply !== undefined || wait !== undefined;
+    const reactedEarly = hasReacted && (readWhole === undefined || readWhole.order > (reply?.sent.order ?? Infinity));
+    const started = reactedEarly ? markAt(client.reads, request.start)?.moment : readWhole;
     const offset = client.droppedBytes + request.start;
     const { moment: sent, origin = {} } = write;
     return { connection: this, exchange, offset, write, sent, started, reply, wait, origin, replyIds: [] };

@@ -16,6 +16,8 @@ import { Numbering, Works, type Owned } from './works.js';
 
 const SECRET_PARAMETER = /([?&][\w-]{0,40}(?:token|key|secret|pass|auth|sig)[\w-]{0,40}=)[^&]*/gi;
 
+type FootprintOf = (call: Call, command: Command) => Footprint;
+
 interface Request {
   readonly work: Mutable<Work>;
   readonly isHttp: boolean;
@@ -29,6 +31,7 @@ interface Request {
 interface Inbound {
   /** The id of the client's first write since the last response. It becomes `Request.issued`. */
   issued?: number | undefined;
+  /** A request that is pipelined behind another gets the same value, because it has no such write of its own. */
   lastIssued?: number;
   /** The request that the server's writes respond to. */
   request?: Request | undefined;
@@ -42,7 +45,7 @@ export class AccessRecorder {
   private readonly sessionCounts = new Map<string, number>();
   private readonly inbound = new Map<string, Inbound>();
   private readonly batches: Batch[] = [];
-  // These four are keyed by `recordKey`.
+  // These four are keyed by `recordKey`. `Works` explains `settled` and `queued`.
   private readonly requests = new Map<string, Request>();
   private readonly settled = new Map<string, Origin>();
   private readonly queued = new Map<string, number>();
@@ -52,21 +55,12 @@ export class AccessRecorder {
   constructor(private readonly databases: ReadonlySet<string>) {}
 
   /** Takes the records since the last call, and returns their accesses. Ids start afresh with each call. */
-  take(records: readonly ObservedRecord[], footprintOf: (call: Call, command: Command) => Footprint): AccessLog {
+  take(records: readonly ObservedRecord[], footprintOf: FootprintOf): AccessLog {
     for (const record of withCorrectedOrigins(records)) this.add(record);
     const requests = this.numberRequests();
     const workOf = (key: string): Work => required(requests.get(key), 'the work of a request');
     const works = new Works(requests, this.settled, this.queued);
-    const calls = this.connections.flatMap((connection) => connection.take());
-    const statements: { owned: Owned; footprint: Footprint }[] = [];
-    for (const call of calls.sort((a, b) => a.sent.order - b.sent.order)) {
-      const { command, isRoutine } = call.exchange;
-      if (command === undefined || (isRoutine && !call.wait)) works.addRoutine(call);
-      else {
-        const footprint = footprintOf(call, command);
-        statements.push({ owned: works.add(call, command.shape, footprint.queue), footprint });
-      }
-    }
+    const statements = this.takeStatements(works, footprintOf);
     const sent = statements.map(({ owned }) => owned);
     const wrappers = findWrappers(sent);
     const responses = new Map([...this.requests].map(([key, { response }]) => [workOf(key), response]));
@@ -97,6 +91,21 @@ export class AccessRecorder {
     }));
     this.forgetFinished();
     return { accesses, works: [...all].sort((a, b) => a.started.order - b.started.order), sessions };
+  }
+
+  /** Decodes the traffic, and gives each statement an owner. A driver's routine counts only if it waited for a lock. */
+  private takeStatements(works: Works, footprintOf: FootprintOf): readonly { owned: Owned; footprint: Footprint }[] {
+    const calls = this.connections.flatMap((connection) => connection.take());
+    const statements: { owned: Owned; footprint: Footprint }[] = [];
+    for (const call of calls.sort((a, b) => a.sent.order - b.sent.order)) {
+      const { command, isRoutine } = call.exchange;
+      if (command === undefined || (isRoutine && !call.wait)) works.addRoutine(call);
+      else {
+        const footprint = footprintOf(call, command);
+        statements.push({ owned: works.add(call, command.shape, footprint.queue), footprint });
+      }
+    }
+    return statements;
   }
 
   private add({ node, step, atUs, observation }: ObservedRecord): void {
@@ -131,6 +140,7 @@ export class AccessRecorder {
   private addTraffic(node: string, record: SocketEvent, moment: Moment): void {
     const { event, side, connection: name } = record;
     const { open, sessionCounts } = this;
+    // The client reports `connect`. The server reports `open` when it accepts the connection.
     if (event === 'connect') {
       const number = (sessionCounts.get(node) ?? 0) + 1;
       sessionCounts.set(node, number);
@@ -143,6 +153,7 @@ export class AccessRecorder {
     } else open[side].get(name)?.add(record, moment);
   }
 
+  /** Follows the writes on a connection between processes, to learn when each request was issued and answered. */
   private addInbound({ event, side, connection, id, origin }: SocketEvent, moment: Moment): void {
     if (event === 'connect') this.inbound.set(connection, { issued: id });
     if (event === 'close' && side === 'server') this.inbound.delete(connection);

@@ -14,7 +14,7 @@ type Answered = Call & { readonly exchange: Required<Pick<Exchange, 'reply'>> };
 const EARLY_BYTES = 3;
 /** How many exchanges can come between an error and the driver's check of it. */
 const RETRY_DISTANCE = 100;
-/** If a read has fewer promises than replies, a PostgreSQL driver has kept some replies to itself. The lowest ranks get one. */
+/** If a read has fewer promises than replies, a PostgreSQL driver has kept some replies to itself. Lower ranks get a promise first. */
 const RANK = Object.freeze({ result: 0, error: 1, unfinished: 2, routine: 3 });
 
 /**
@@ -32,12 +32,13 @@ export function assignReplies(calls: readonly Call[], reads: readonly Transfer[]
     while ((answered[fromIndex]?.exchange.reply.lastEnd ?? Infinity) <= readStart) fromIndex++;
     while ((answered[untilIndex]?.exchange.reply.start ?? Infinity) < readEnd) untilIndex++;
     readStart = readEnd;
-    // A read without a reply is a notification, which continues nobody's work.
     const inRead = answered.slice(fromIndex, untilIndex);
     const completed = inRead.filter(({ exchange }) => exchange.reply.end - EARLY_BYTES <= readEnd);
+    // Code that this read wakes continues the last reply in it. A read without a reply is a notification.
     (completed.at(-1) ?? inRead[0])?.replyIds.push(readId);
     if (settled.length === 0) continue;
 
+    // The reply to a driver's check of an error stands for the failed statement (see `takeCheckedBy`).
     const unreported = answered
       .slice(Math.max(0, untilIndex - RETRY_DISTANCE), untilIndex)
       .filter((call) => call.exchange.reply.errorCode && !assigned.has(call));

@@ -34,6 +34,7 @@ export interface Entry {
 
 /** Takes the entries in the order of sending. */
 export function addTransactions(entries: readonly Entry[]): void {
+  /** By session: the members of its open transaction, and the keys of its Redis `WATCH`. */
   const open = new Map<string, Entry[]>();
   const watched = new Map<string, readonly Touch[]>();
   for (const entry of entries) {
@@ -52,6 +53,7 @@ export function addTransactions(entries: readonly Entry[]): void {
     if (control === 'watch') watched.set(session, [...(watched.get(session) ?? []), ...touches]);
     if (staysOpen || members.length > 0) members.push(entry);
     if (members.length > 0 && (!staysOpen || isEnd)) {
+      // `EXEC` reads the watched keys again.
       if (control === 'commit') access.touches = [...touches, ...(watched.get(session) ?? [])];
       complete(members.splice(0), entry);
     }
@@ -96,6 +98,7 @@ function completeSql(members: readonly Entry[], last: Entry | undefined): void {
   if (last === undefined) return;
   const isRollback = last.footprint.control === 'rollback';
   const isChecked = !isRollback && members.some(({ footprint }) => footprint.isCheckedAtCommit);
+  // The end repeats what was held until then: writes, locks, subscriptions, and reads that the commit checks again.
   const held = all.filter(({ mode, kind }) => isChecked || mode !== 'read' || kind === 'channel');
   last.access.touches = distinct([...last.access.touches, ...(isRollback ? held.flatMap(asLock) : held)]);
 }
@@ -110,7 +113,10 @@ function asLock(touch: Touch, _index: number, all: readonly Touch[]): readonly T
 
 function outcomeOf(last: Entry | undefined, { connection }: Call): Transaction['outcome'] {
   const reply = last?.call.exchange.reply;
-  if (reply === undefined) return connection.ended && !last?.access.started ? 'rolled-back' : 'open';
+  if (reply === undefined) {
+    // The server rolls back when it loses the session before it has read a commit.
+    return connection.ended && !last?.access.started ? 'rolled-back' : 'open';
+  }
   return last?.footprint.control === 'rollback' || reply.errorCode || reply.isAborted ? 'rolled-back' : 'committed';
 }
 
@@ -121,9 +127,10 @@ function findHolder(waiter: Mutable<Access>, entries: readonly Entry[]): void {
   const holders = new Map<string, 'transaction' | 'session'>();
   for (const { access, call, footprint } of entries) {
     const { session, database, transaction, reply, touches, id } = access;
-    if (session === waiter.session || database !== waiter.database || (reply?.sent.order ?? Infinity) >= waitEnd)
-      continue;
-    if ((call.connection.ended?.order ?? Infinity) < waiter.sent.order) continue;
+    const isOtherSession = session !== waiter.session && database === waiter.database;
+    const ranBeforeWaitEnded = (reply?.sent.order ?? Infinity) < waitEnd;
+    const wasClosedEarlier = (call.connection.ended?.order ?? Infinity) < waiter.sent.order;
+    if (!isOtherSession || !ranBeforeWaitEnded || wasClosedEarlier) continue;
     const locks = touches.filter(
       (one) => one.mode !== 'read' && waiter.touches.some((own) => touchesConflict(one, own)),
     );

@@ -6,7 +6,7 @@ import type { Work } from './access.js';
 import type { Origin } from './records.js';
 import type { Owned, Works } from './works.js';
 
-/** See the `process-batch` record. */
+/** The statements that led to the reply `after` have served several requests, from the reply `since` on. Both are ids. */
 export interface Batch {
   readonly node: string;
   readonly after: number;
@@ -37,8 +37,10 @@ export function findUncertain(
     const { work, call, isDelivered } = one;
     // A transaction does not change hands, even if a lost connection hides who awaited its statement.
     if (one.awaited?.call.exchange.isInTransaction && awaited.has(one.awaited)) awaited.add(one);
+    // If the origin of the response is unknown, assume that it awaited every statement that was sent before it.
     const isUnawaited = responses.get(work) ? !awaited.has(one) : call.sent.order > (work.ended?.order ?? Infinity);
-    if (isUnawaited && !isDelivered && call.sent.order > (aloneUntil.get(work) ?? Infinity)) uncertain.add(one);
+    const hasCompany = call.sent.order > (aloneUntil.get(work) ?? Infinity);
+    if (isUnawaited && !isDelivered && hasCompany) uncertain.add(one);
   }
   return uncertain;
 }
@@ -50,6 +52,7 @@ function findAloneUntil(requests: Iterable<Work>): ReadonlyMap<Work, number> {
   for (const work of requests) {
     const { node, started, ended } = work;
     const { last, busyUntil = 0 } = nodes.get(node) ?? {};
+    // The previous request is alone no longer. Nor is this one, if an earlier one is still running.
     if (last !== undefined && !orders.has(last)) orders.set(last, started.order);
     if (busyUntil > started.order) orders.set(work, started.order);
     nodes.set(node, { last: work, busyUntil: Math.max(busyUntil, ended?.order ?? Infinity) });

@@ -111,6 +111,7 @@ export class Works {
     return isIdle && wokenBy > after && waker?.queue !== undefined ? waker : awaited;
   }
 
+  /** In order of precedence: the request, the session's open transaction, a job, or background work. */
   private ownerOf({ connection, origin, sent }: Call, shape: string, queue: string | undefined): Work {
     const { node, session } = connection;
     const previous = this.previous(node, origin);
@@ -120,6 +121,7 @@ export class Works {
     const transaction = this.transactions.get(session);
     const newBackground = (): Work => this.start('background', 'background work', node, shape, sent);
     if (request !== undefined) {
+      // A statement is plainly the request's until the response, and until the end of the request's transaction.
       if (transaction === request || (request.ended?.order ?? Infinity) > sent.order) return request;
       // A request can start a worker or a periodic task that outlives it.
       const isLoop = queue !== undefined || this.afterResponse.has(`${request.id} ${shape}`);

@@ -10,11 +10,13 @@ import type { Table } from './table.js';
 const NEARBY_LINES = 8;
 const SAME_DATA_MAX = 6;
 const OTHER_WRITES_MAX = 4;
+const WRITES_BETWEEN_MAX = 2;
 const LAST_STATEMENTS = 6;
 
-/** @param showsWrites Also shows the works' writes to other data, which a fault may have left half done. */
-export function addContext(table: Table, order: Order, showsWrites = false): void {
+/** `showsWrites` also shows the works' writes to other data, which a fault may have left half done. */
+export function addContext(table: Table, order: Order, { showsWrites = false } = {}): void {
   const { accesses } = order.log;
+  // A key statement can come from a passing run, if the failing one never reached it.
   const keys = [...table.keys].filter((key) => order.find(key) === key);
   if (keys.length === 0) {
     const specific = accesses.filter((one) => !order.isRoutine(one));
@@ -34,13 +36,14 @@ export function addContext(table: Table, order: Order, showsWrites = false): voi
     (one) => !endsTransaction(one) && one.touches.some(({ name }) => dataNames.has(name)),
   );
   table.add(...sameData.slice(0, SAME_DATA_MAX));
+  // The commands that a key `EXEC` ran.
   const redisKeys = keys.filter(({ database }) => order.isRedis(database));
   table.add(...redisKeys.flatMap((key) => order.bodyOf(key).slice(0, SAME_DATA_MAX)));
   table.add(...dataKeys.filter((key) => !isWrite(key)).flatMap((read) => writeAfter(read, order) ?? []));
   const writesInBetween = ofOtherWorks.filter(
     (one) => isWrite(one) && timeOf(order.commitOf(one) ?? one) > raceStart && timeOf(one) < raceEnd,
   );
-  table.add(...writesInBetween.slice(-2));
+  table.add(...writesInBetween.slice(-WRITES_BETWEEN_MAX));
   for (const key of keys) if (key.transaction) table.add(order.commitOf(key) ?? key, firstOf(order.bodyOf(key)));
 
   const notRoutine = ofShownWorks.filter((one) => !order.isRoutine(one));

@@ -24,8 +24,9 @@ interface Unheard {
 const IN_FLIGHT_US = 50_000;
 /** These commands change a key, but leave its lifetime as it is. */
 const KEEPS_LIFETIME = /^([HZ]?INCR|DECR|APPEND|HM?SET|[LR]PUSH|[SZ]ADD)/i;
+const USES_NOW = /\b(now\(\)|current_timestamp)/i;
 const ERRORS_MAX = 2;
-/** These follow from an earlier error, or are part of a driver's routine. */
+/** 25P02 (the transaction is aborted) follows from an earlier error. NOSCRIPT is part of a driver's routine. */
 const ROUTINE_ERRORS: readonly (string | undefined)[] = ['25P02', 'NOSCRIPT'];
 
 /** The last errors that were not retried successfully, and that the passing run does not have. */
@@ -71,16 +72,11 @@ export function describeSharedWatch({ log: { accesses } }: Order, table: Table):
 
 /** Two transactions that used `now()` in the same write, and committed in the opposite order of those times. */
 export function describeTimestamps(order: Order, table: Table): readonly string[] {
+  const isInKeyTransaction = ({ transaction }: Access): boolean =>
+    transaction !== undefined && [...table.keys].some((key) => key.transaction?.first === transaction.first);
   const writes = table.works
     .flatMap((work) => order.accessesOf(work))
-    .filter(
-      (one) =>
-        one.transaction &&
-        hasCommitted(one) &&
-        isWrite(one) &&
-        /\b(now\(\)|current_timestamp)/i.test(one.text) &&
-        [...table.keys].some((key) => key.transaction?.first === one.transaction?.first),
-    );
+    .filter((one) => hasCommitted(one) && isWrite(one) && USES_NOW.test(one.text) && isInKeyTransaction(one));
   const startedBefore = (a: Access | undefined, b: Access | undefined): boolean =>
     a?.started !== undefined && b?.started !== undefined && a.started.order < b.started.order;
   for (const older of writes) {
@@ -100,37 +96,36 @@ export function describeTimestamps(order: Order, table: Table): readonly string[
 
 /** A key that expired while the work that set it was still running, or between two uses by one work. */
 export function describeExpiry(order: Order, table: Table): readonly string[] {
-  for (const access of order.log.accesses) {
-    const { expiry, started, work, reply, database } = access;
+  for (const setter of order.log.accesses) {
+    const { expiry, started, work, reply } = setter;
     if (!expiry || !started || reply?.isEmpty !== false) continue;
     const expiredUs = started.atUs + expiry.afterMs * 1000;
-    const uses = order.log.accesses
-      .filter(hasStarted)
-      .filter(
-        (one) =>
-          one.database === database &&
-          one.started.order > started.order &&
-          one.touches.some(({ name }) => name === expiry.key),
-      );
-    const endsLifetime = (one: Access): boolean =>
-      one.reply?.isEmpty === false &&
-      !KEEPS_LIFETIME.test(one.text) &&
-      one.touches.some(({ mode }) => mode === 'write');
+    const uses = laterUses(order, { ...setter, started }, expiry.key);
     const next = uses.find((one) => one.started.atUs >= expiredUs || endsLifetime(one));
     // The key did not expire if it was deleted or replaced in time.
     if (next === undefined || next.started.atUs < expiredUs) continue;
     const workEndUs = lastOf(order.accessesOf(work)).reply?.sent.atUs ?? Infinity;
-    if (!table.has(work) || next.started.atUs > workEndUs) {
-      const before = uses.findLast((one) => one.work.id === next.work.id && one.started.atUs < expiredUs);
-      if (before === undefined || (table.works.length > 0 && !table.has(next.work))) continue;
-      table.add(access);
-      return [`The key ${expiry.key} expired between ${table.mention(before)} and ${table.mention(next)}.`];
+    if (table.has(work) && next.started.atUs <= workEndUs) {
+      return [
+        `The key ${expiry.key} expired ${durationText(expiry.afterMs * 1000)} after ${table.mention(setter)}, while ${table.nameOf(work)} was still running and before ${table.mention(next)}.`,
+      ];
     }
-    return [
-      `The key ${expiry.key} expired ${durationText(expiry.afterMs * 1000)} after ${table.mention(access)}, while ${table.nameOf(work)} was still running and before ${table.mention(next)}.`,
-    ];
+    const before = uses.findLast((one) => one.work.id === next.work.id && one.started.atUs < expiredUs);
+    const isAboutOtherWork = table.works.length > 0 && !table.has(next.work);
+    if (before === undefined || isAboutOtherWork) continue;
+    table.add(setter);
+    return [`The key ${expiry.key} expired between ${table.mention(before)} and ${table.mention(next)}.`];
   }
   return [];
+}
+
+function laterUses({ log }: Order, { database, started }: Started, key: string): readonly Started[] {
+  const later = log.accesses.filter(hasStarted).filter((one) => one.started.order > started.order);
+  return later.filter((one) => one.database === database && one.touches.some(({ name }) => name === key));
+}
+
+function endsLifetime({ reply, text, touches }: Access): boolean {
+  return reply?.isEmpty === false && !KEEPS_LIFETIME.test(text) && touches.some(({ mode }) => mode === 'write');
 }
 
 /** The last notification that a listening node did not read, although it did in the passing run. */
@@ -167,8 +162,9 @@ function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
   const listening = accesses.filter(hasStarted).filter((access) => onChannels(access, 'read').touches.length > 0);
   return accesses.flatMap((notify) => {
     const sent = order.commitOf(notify)?.reply?.sent;
-    if (sent === undefined || sent.atUs + IN_FLIGHT_US > endUs || !hasCommitted(notify) || endsTransaction(notify))
-      return [];
+    const isInFlight = sent === undefined || sent.atUs + IN_FLIGHT_US > endUs;
+    // A COMMIT only repeats the notifications of its statements.
+    if (isInFlight || !hasCommitted(notify) || endsTransaction(notify)) return [];
     // A trigger does not fire for a statement that changes no row.
     if (notify.reply?.isEmpty && notify.touches.some(({ kind }) => kind === 'table')) return [];
     const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);

@@ -23,19 +23,23 @@ export function isDelay({ fault }: PlannedFault): boolean {
   return DELAY.test(fault);
 }
 
-/** The faults, other than delays, without each of which the run passes. Those that it does not need are removed first. */
+/** The faults, other than delays, that the failure needs: the run passes without any one of them. */
 export function findNeededFaults(trials: Trials, original: Trial): readonly PlannedFault[] {
   const outcomeWith = (faults: readonly PlannedFault[]): string | undefined =>
     trials.run({ ...original.plan, faults })?.outcome;
   if (outcomeWith([]) === 'fails') return [];
   let kept = original.plan.faults.filter(({ name }) => original.faults.has(name));
   const without = (fault: PlannedFault): PlannedFault[] => kept.filter((other) => other !== fault);
+  // Remove the faults that do not matter first. Otherwise two faults that could each cause it would both seem needless.
   for (const fault of kept) if (!isDelay(fault) && outcomeWith(without(fault)) === 'fails') kept = without(fault);
   const harmful = kept.filter((fault) => !isDelay(fault));
   return harmful.length > FAULTS_MAX ? [] : harmful.filter((fault) => outcomeWith(without(fault)) === 'passes');
 }
 
-/** Any fault shifts the timing, and can expose a race that way. Then it is not enough while requests take turns. */
+/**
+ * Whether the faults cause the failure by themselves. Any fault shifts the timing, and can expose a race that way. So the
+ * run must also fail with them, and pass without them, when requests take turns (`processes.order`).
+ */
 export function areSufficient(trials: Trials, faults: readonly PlannedFault[]): boolean {
   const { plan } = trials.original;
   const serial = { ...plan, processes: { order: 0, ...plan.processes } };
@@ -50,7 +54,8 @@ export function describeFault(planned: PlannedFault, trial: Trial): string {
   const { startUs, endUs } = periodOf(trial, name);
   const node = ('on' in at ? at.node : undefined) ?? 'a node';
   const when = 'ms' in at ? `at ${durationText(startUs)}` : `when ${node} ${describeTrigger(at)}`;
-  const lasting = planned.forMs === 1 ? '' : ` for ${durationText(endUs - startUs)}`;
+  const isInstant = planned.forMs === 1;
+  const lasting = isInstant ? '' : ` for ${durationText(endUs - startUs)}`;
   const target = describeTarget(planned, node);
   const effects: Readonly<Record<string, string>> = {
     'hold-message': `the connection stalled${lasting}`,
@@ -69,7 +74,7 @@ export function lostAccesses({ log }: Order): readonly Access[] {
   return log.accesses.filter(({ reply, session }) => reply?.received === undefined && ended.has(session));
 }
 
-/** Says what became of the statements that lost their connection, and whether their writes were repeated. */
+/** Says what became of the statements that lost their connection, writes first. */
 export function describeLosses(order: Order, table: Table): readonly string[] {
   const lost = lostAccesses(order).toSorted((a, b) => Number(isWrite(b)) - Number(isWrite(a)));
   return lost.slice(0, MENTIONS_MAX).map((access) => {
@@ -81,7 +86,10 @@ export function describeLosses(order: Order, table: Table): readonly string[] {
   });
 }
 
-/** The last access of each work that was running when a fault started, or whose response was in flight. */
+/**
+ * The accesses that lost their connection. If there are none, the last access of each work that was running when a fault
+ * started, or had ended less than `usualUs` before, so that its response was still in flight.
+ */
 export function interruptedAccesses(trial: Trial, needed: readonly PlannedFault[], usualUs: number): readonly Access[] {
   const { order } = trial;
   const lost = lostAccesses(order);
@@ -127,6 +135,7 @@ function findRepeatedWrites(
       );
       if (first === undefined || (failing.isRoutine(first) && !interrupted.includes(first))) return [];
       const later = writes.slice(writes.indexOf(first) + 1).filter(({ work }) => work.label === first.work.label);
+      // A retry may have other parameters, such as a new id. After a lost connection, any extra write counts as one.
       const again =
         later.find(({ text }) => text === first.text) ??
         later.find((write) => !passing.find(write) && lostAccesses(failing).length > 0);

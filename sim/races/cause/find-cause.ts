@@ -60,7 +60,7 @@ export function findCause(
   if (original?.outcome !== 'fails' || original.order.log.accesses.length === 0) return undefined;
   const table = new Table(original.order.log, trials.settleMs * 1000);
   const finding = investigate(trials, original, table);
-  addContext(table, original.order, finding.kind === 'fault');
+  addContext(table, original.order, { showsWrites: finding.kind === 'fault' });
   // Without a server, which cuts the experiments short, the schema is always unknown.
   const unread = trials.isCutShort ? [] : (original.order.log.unreadSchemas ?? []);
   const notes = [...finding.notes, ...unread.map((node) => `${describeUnreadSchema(node)}.`)];
@@ -90,19 +90,17 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
 
   const isFaultEnough = faults.length > 0 && areSufficient(trials, faults);
   const hasRequests = order.log.works.some(({ kind }) => kind === 'request');
+  // A race is unlikely if the requests fail even one at a time, or if the faults explain the failure.
   if ((passing === undefined && hasRequests) || isFaultEnough) trials.limitTo(FEW_RUNS);
   const search = new RaceSearch(trials, original);
   const proof = search.findProof();
   if (proof === undefined) {
-    if (faults.length > 0) {
-      const sentences = describeFaults(trials, faults, required(passing, 'the run without a needed fault'), table);
-      if (isFaultEnough)
-        return { kind: 'fault', summary: `Cause: an injected fault. ${firstOf(sentences)}`, notes: sentences.slice(1) };
-      const summary =
-        'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
-      return { kind: 'fault', summary, notes: sentences };
-    }
-    return unprovenFinding(trials, search.remainingPairs(), passing, table);
+    if (faults.length === 0) return unprovenFinding(trials, search.remainingPairs(), passing, table);
+    const sentences = describeFaults(trials, faults, required(passing, 'the run without a needed fault'), table);
+    if (isFaultEnough)
+      return { kind: 'fault', summary: `Cause: an injected fault. ${firstOf(sentences)}`, notes: sentences.slice(1) };
+    const summary = 'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
+    return { kind: 'fault', summary, notes: sentences };
   }
   const summary = describePair(order, proof.pair, table);
   const notes = [
@@ -225,7 +223,7 @@ function describeControls({ all }: Trials, original: Trial, table: Table): reado
   return has('passes') ? ["The run passes when the test's requests run one at a time."] : [];
 }
 
-/** The statement of a transaction that gives its end a conflict with another access. */
+/** If `access` ends a transaction, the write in it that conflicts with `other`. Otherwise `access` itself. */
 function statementBehind(order: Order, access: Access, other: Access): Access {
   const own = order.find(access);
   if (own === undefined || own.transaction?.last !== own.id) return own ?? access;
@@ -244,12 +242,13 @@ function describePair(order: Order, pair: Pair, table: Table): string {
   // The work that used the data first is called A.
   for (const { work } of [access, commit].sort((a, b) => firstUse(a) - firstUse(b))) table.nameOf(work);
   table.mark(commit, statementBehind(order, access, commit));
-  const hasStarted =
-    (order.find(write)?.started?.order ?? Infinity) <
-      required(access.started, 'the start of an access in a pair').order && !order.isRedis(write.database);
+  const accessStart = required(access.started, 'the start of an access in a pair').order;
+  // An SQL write that started first was missed only because it had not been committed yet.
+  const wasUncommitted =
+    !pair.sees && !order.isRedis(write.database) && (order.find(write)?.started?.order ?? Infinity) < accessStart;
   const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
   const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;
-  const committed = write !== commit || (hasStarted && !pair.sees) ? ' was committed' : '';
+  const committed = write !== commit || wasUncommitted ? ' was committed' : '';
   const prefix = access.touches.some(({ kind }) => kind === 'key') ? 'the key ' : '';
   return `Cause: a race on ${prefix}${names.slice(0, NAMES_MAX).join(', ')}. ${table.mention(access)} ${verb} ${table.mention(write)}${committed}.`;
 }

@@ -17,7 +17,7 @@ export interface Pair {
   readonly sees: boolean;
 }
 
-/** A statement is routine if the kinds of work that send it exceed this share of those that send the most widespread one. */
+/** A statement is routine if nearly as many kinds of work send it as send the most widespread statement. */
 const ROUTINE_SHARE = 0.7;
 const KEEPS_SNAPSHOT = /^(begin|start|set) .*\b(repeatable read|serializable)\b/i;
 
@@ -36,12 +36,11 @@ export class Order {
     const snapshots = new Map<string | undefined, Access | undefined>();
     for (const access of log.accesses) {
       const { work, transaction, touches, connection, sent, text } = access;
-
       const previous = this.accessesOf(work).at(-1);
       append(this.byWork, work.id, access);
       if (touches.some(({ kind }) => kind === 'key')) this.redisNodes.add(access.database);
-      if (previous?.connection === connection && previous.sent.step === sent.step)
-        this.leaders.set(access, this.leaderOf(previous));
+      const isPipelined = previous?.connection === connection && previous.sent.step === sent.step;
+      if (isPipelined) this.leaders.set(access, this.leaderOf(previous));
       if (transaction === undefined || transaction.last === access.id) continue;
       if (KEEPS_SNAPSHOT.test(text)) snapshots.set(transaction.first, undefined);
       else if (snapshots.has(transaction.first)) {
@@ -99,6 +98,7 @@ export class Order {
     const commit = this.find(pair.commit);
     const started = access?.started && this.leaderOf(access).started;
     if (access === undefined || started === undefined) return undefined;
+    // A work that was cut off before its commit would have committed later.
     if (commit === undefined) return this.isUnfinished(pair.commit.work) ? false : undefined;
     if (access.session === commit.session) return commit.offset < access.offset;
     // Redis applies a command immediately, even if the reply waits for the disk.
@@ -163,6 +163,7 @@ function routineShapes({ accesses }: AccessLog): ReadonlySet<string> {
     shape,
     count: new Set(uses.map(({ work }) => withoutIds(work.label))).size,
   }));
+  // At least 2, so that a statement that only one kind of work sends is never routine.
   const most = userCounts.reduce((largest, { count }) => Math.max(largest, count), 2);
   return new Set(userCounts.filter(({ count }) => count > ROUTINE_SHARE * most).map(({ shape }) => shape));
 }

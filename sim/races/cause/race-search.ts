@@ -28,7 +28,7 @@ const REPAIRS_MAX = 8;
 const REACH = 4;
 
 export class RaceSearch {
-  /** The failing run that the next experiment changes. It moves on, so that a race among three is reduced to two. */
+  /** The failing run that the next experiment changes. An experiment that fails replaces it, which reduces a race among three to two. */
   private base: Trial;
   /** By pair id: a control that failed. */
   private readonly controls = new Map<string, Trial>();
@@ -81,6 +81,7 @@ export class RaceSearch {
   private nextPair(concurrent: readonly Pair[]): Pair | undefined {
     const passing = this.trials.which('passes');
     const pairs = [...passing.flatMap((trial) => this.reversed(this.original, trial)), ...concurrent];
+    // Prefer, in this order: a reply that differs in a passing run, no background work, a missed write, a read, no COMMIT.
     const preferences: readonly ((pair: Pair) => boolean)[] = [
       (pair) =>
         passing.some(
@@ -106,13 +107,7 @@ export class RaceSearch {
       if (trial.outcome === 'fails') this.base = trial;
       if (trial.outcome !== 'passes' || this.isCleared(pair)) break;
       // The control moves everything but the pair, so it often differs from the passing run in nothing else.
-      if (repairs === 0 && this.proofFrom(pair, trial) === undefined) {
-        const control = delayReply(trials, this.base, pair);
-        if (control?.outcome === 'fails' && control.order.sees(pair) === pair.sees) {
-          this.base = control;
-          this.controls.set(pair.id, control);
-        }
-      }
+      if (repairs === 0 && this.proofFrom(pair, trial) === undefined) this.rebaseOnControl(pair);
       const proof = this.proofFrom(pair, trial);
       if (proof !== undefined) return this.confirm(proof);
       const others = this.otherReversed(pair, this.base, trial).toSorted((a, b) => startOf(a) - startOf(b));
@@ -131,6 +126,14 @@ export class RaceSearch {
     return undefined;
   }
 
+  /** Runs the control for a pair. If it still fails, further experiments start from it. */
+  private rebaseOnControl(pair: Pair): void {
+    const control = delayReply(this.trials, this.base, pair);
+    if (control?.outcome !== 'fails' || control.order.sees(pair) !== pair.sees) return;
+    this.base = control;
+    this.controls.set(pair.id, control);
+  }
+
   /** Looks for a failing run that differs from the passing one only in this pair. */
   private proofFrom(pair: Pair, passing: Trial): Proof | undefined {
     if (passing.order.sees(pair) !== !pair.sees) return undefined;
@@ -141,8 +144,9 @@ export class RaceSearch {
     return failing && { pair, failing, passing };
   }
 
-  /** A delay changes more than an order. It can also hide a timeout, or a race in memory. */
+  /** Checks a proof against its control, because a delay can also hide a timeout, or a race in memory. */
   private confirm({ pair: tested, failing, passing }: Proof): Proof | undefined {
+    // Several pairs can be views of one conflict. Name one that the original run has, and whose reversal was noticed.
     const pair = [tested, ...this.reversed(failing, passing)]
       .filter((one) => this.original.order.sees(one) === one.sees)
       .find((one) => hasEffect({ pair: one, failing, passing }));
@@ -164,6 +168,7 @@ export class RaceSearch {
     return this.trials.which('fails').some(({ order }) => order.sees(pair) === !pair.sees);
   }
 
+  /** Whether both accesses of `inner` were sent between those of `outer`, by the same two works. */
   private isInside(inner: Pair, outer: Pair): boolean {
     const [first, second] = inOrder(inner);
     const [outerFirst, outerSecond] = inOrder(outer);

@@ -30,7 +30,8 @@ export function reverse(trials: Trials, trial: Trial, pair: Pair): Trial | undef
       if (next === undefined || next.order.sees(pair) === !sees) return next;
       const held = next.faults.get(hold.name);
       // The next way to hold helps only if this hold ended early.
-      if (held === undefined || held.endUs - held.startUs >= required(hold.forMs, 'the length of a hold') * 1000) break;
+      const plannedUs = required(hold.forMs, 'the length of a hold') * 1000;
+      if (held === undefined || held.endUs - held.startUs >= plannedUs) break;
     }
   }
   return undefined;
@@ -42,7 +43,9 @@ export function delayReply(trials: Trials, trial: Trial, pair: Pair): Trial | un
   const first = trial.order.leaderOf(trial.order.get(earlier));
   const delivery = replyTo(trial, first);
   if (delivery === undefined) return undefined;
-  const holds = holdsUntil(trials, trial, delivery, [first, later], Math.ceil(trials.settleMs / 4));
+  // The real experiment's statement still has to travel after its hold, so the reply's hold lasts a little longer.
+  const lingerMs = Math.ceil(trials.settleMs / 4);
+  const holds = holdsUntil(trials, trial, delivery, [first, later], lingerMs);
   return trials.run(withHold(trial, firstOf(holds), delivery));
 }
 
@@ -60,7 +63,7 @@ function holdsUntil(
   const settleUs = trials.settleMs * 1000;
   const doneUs = second?.reply?.sent.atUs ?? trial.endUs + UNREACHED_STATEMENTS * settleUs;
   const between = others.filter(({ sent }) => sent.atUs > message.atUs && sent.atUs < doneUs);
-  // Latencies are drawn anew, and a pool may have to open another connection.
+  // Latencies are drawn anew, and their sum varies with the root of their number. A pool may also open another connection.
   const marginUs = (2 + Math.sqrt(between.length)) * settleUs;
   const forMs = Math.ceil((Math.max(0, doneUs - message.atUs) + marginUs) / 1000);
   // Where requests take turns, a hold would otherwise let a third one in.
@@ -93,7 +96,10 @@ function lastMessage(
   return messages.findLast((one) => one.connection === connection && one.type === type && one.atUs <= untilUs);
 }
 
-/** The messages whose delay delays an access, best first. On a shared connection, a delay also stops the other work. */
+/**
+ * The messages whose delay delays an access, best first. Usually that is its own. If `other` later uses the same connection,
+ * that would stop `other` too, so the message that woke the access's work is another choice.
+ */
 function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly Delivery[] {
   const { work, connection, sent, started = sent, database } = access;
   const own = { message: lastMessage(trial, 'socket:request', connection, sent.atUs), readUs: started.atUs };
@@ -110,7 +116,10 @@ function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly D
   return choices.filter((choice): choice is Delivery => choice?.message !== undefined);
 }
 
-/** Names the reply to an access in a run in which the replies to the delayed work come later. */
+/**
+ * A trigger for the reply to an access. A trigger counts its node's messages of one subject, and the replies to the delayed
+ * work will now come after this one, so they are subtracted.
+ */
 function replyTrigger(trial: Trial, access: Access, delayed: Work, { readUs }: Delivery): HoldParams['until'] {
   const awaited = replyTo(trial, access)?.message;
   if (awaited === undefined) return undefined;

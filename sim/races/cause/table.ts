@@ -10,9 +10,10 @@ const COLUMNS_MAX = 4;
 const NAME_LENGTH_MAX = 60;
 
 function letterOf(column: number): string {
-  return String.fromCharCode(65 + column);
+  return String.fromCharCode('A'.charCodeAt(0) + column);
 }
 
+/** The first word, such as `UPDATE`. `WITH` says nothing about what a statement does. */
 export function verbOf({ text }: Access): string {
   return cut(/^(?!with\b)\w+/i.exec(text)?.[0].toUpperCase() ?? 'statement', NAME_LENGTH_MAX);
 }
@@ -33,6 +34,7 @@ function momentOf({ sent, started = sent, reply, text }: Access): Moment {
 /** Collects the statements that a report shows, and calls their works A, B and so on in the order of first mention. */
 export class Table {
   readonly works: Work[] = [];
+  /** The key statements, which a sentence mentions. They are shown even if the table is full. */
   readonly keys = new Set<Access>();
   private readonly shown = new Set<Access>();
 
@@ -139,7 +141,8 @@ export class Table {
       const tables = [...new Set(hiddenWrites.map(({ name }) => name))].slice(0, HIDDEN_TABLES_MAX);
       remarks.push(`may also write ${tables.join(', ')} through a trigger, function or cascade`);
     }
-    if (isCommit && reply && (opener ?? access) === access) remarks.push('no transaction was open on this connection');
+    const hasNoOpener = opener === undefined || opener === access;
+    if (isCommit && reply && hasNoOpener) remarks.push('no transaction was open on this connection');
     if (delayUs > this.usualUs) remarks.push(`delayed ${durationText(delayUs)}`);
     if (wait !== undefined) remarks.push('waits for a lock');
     if (replyDelayUs > this.usualUs) remarks.push(`reply delayed ${durationText(replyDelayUs)}`);
@@ -151,6 +154,7 @@ export class Table {
     return remarks;
   }
 
+  /** Whether the access's work had a transaction open on that database when it sent the access. */
   private hasOpenTransaction({ work, database, sent }: Access): boolean {
     const last = this.log.accesses.findLast(
       (one) => one.work.id === work.id && one.database === database && one.sent.order < sent.order && one.transaction,

@@ -106,9 +106,15 @@ export class Trials {
     }
     this.runsLeft--;
     this.stepsLeft -= result.steps;
+    const trial = this.trialOf(plan, result, new Order(result.accessLog), activities);
+    this.all.push(trial);
+    return trial;
+  }
+
+  private trialOf(plan: FaultPlan, result: RunResult, order: Order, activities: readonly PlacedActivity[]): Trial {
     // All uncaught errors violate the same property, so only the line tells them apart.
     const place = placeOfFailure(result.failures ?? [], this.target.property);
-    if (isOriginal) this.place = place;
+    if (this.all.length === 0) this.place = place;
     const violation = place === this.place ? findTarget(result.violations, this.target) : undefined;
     const isSkipped = this.target.kind === 'eventually' && result.progressNotOwed !== undefined;
     const outcome = violation ? 'fails' : result.verdict === 'passed' && !isSkipped ? 'passes' : 'inconclusive';
@@ -122,17 +128,7 @@ export class Trials {
     const messages = logActivities(activities, result.setup).filter(isMessage);
     const reads = activities.filter(({ type, isLast }) => type === 'socket:read' && isLast === true);
     const lastReadUs = new Map(reads.map(({ connection, atUs }) => [connection, atUs]));
-    this.all.push({
-      plan,
-      lastReadUs,
-      outcome,
-      violation,
-      order: new Order(result.accessLog),
-      messages,
-      faults,
-      endUs,
-    });
-    return this.all.at(-1);
+    return { plan, lastReadUs, outcome, violation, order, messages, faults, endUs };
   }
 
   /**

@@ -17,7 +17,8 @@ export function describeRepeatedValues(
   return [...valuesByLine(failing)]
     .flatMap(([line, values]) => {
       const passingValues = passingByLine.get(line) ?? [];
-      if (values.length !== passingValues.length || new Set(values).size >= new Set(passingValues).size) return [];
+      const repeatsMore = values.length === passingValues.length && new Set(values).size < new Set(passingValues).size;
+      if (!repeatsMore) return [];
       const [failingText, passingText] = cutAtDifference(values.join(', '), passingValues.join(', '), TEXT_LENGTH_MAX);
       return `${line} got ${failingText} in this run, and ${passingText} in a passing run.`;
     })

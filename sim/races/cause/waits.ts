@@ -27,6 +27,7 @@ export function findWait(trials: Trials): Wait | undefined {
   const passing = trials.which('passes').map(waitsOf);
   const failing = trials.which('fails').map(waitsOf);
   const { setup } = trials.runCase;
+  // A client's own background work is awaited too, if the failure is that the run made no progress.
   const isAwaited = ({ kind, node }: Work): boolean =>
     kind !== 'background' ||
     (violationOf(trials.original).kind === 'eventually' &&
@@ -67,6 +68,7 @@ function waitsOf(trial: Trial): readonly Wait[] {
   return [...deadlocks, findPoolWait(trial), ...locks].filter((wait) => wait !== undefined);
 }
 
+/** Whether the work later sent the same kind of statement with success. */
 export function isRetried(order: Order, { work, shape, sent }: Access): boolean {
   return order
     .accessesOf(work)
@@ -80,6 +82,7 @@ function describeChain(order: Order, start: Access, table: Table): string {
   const parts: string[] = [];
   for (let waiter = start; parts.length < MENTIONS_MAX;) {
     const name = table.mention(waiter);
+    // `last` is what the holder's session was doing during the wait, and `locker` is its statement that took the lock.
     const ofHolder = past.filter(({ session }) => session === waiter.wait?.holder);
     const last = ofHolder.at(-1);
     if (last === undefined) return [...parts, `${name} waits for a lock`].join(', and ');
@@ -107,6 +110,7 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
   const waiters = works.filter(({ waitsForPool }) => waitsForPool && endUs - waitsForPool.since.atUs >= STUCK_US);
   const [first] = waiters;
   if (first?.waitsForPool === undefined) return undefined;
+  // Describe the node's SQL connections at the time when the first waiter became stuck.
   const atUs = first.waitsForPool.since.atUs + STUCK_US;
   const lastUses = sessions
     .filter(({ ended }) => (ended?.atUs ?? Infinity) > atUs)
@@ -147,6 +151,7 @@ export function describeIdleTransactions({ order, endUs }: Trial, table: Table):
   });
   const latest = idle[0]?.access;
   if (latest === undefined) return [];
+  // `idle` is latest first, so these are the earliest.
   const notes = idle
     .slice(-MENTIONS_MAX)
     .reverse()
@@ -154,10 +159,8 @@ export function describeIdleTransactions({ order, endUs }: Trial, table: Table):
       ({ access, idleUs }) =>
         `After ${table.mention(access)}, its transaction stayed open and idle for ${durationText(idleUs)}.`,
     );
-  const {
-    work: { node },
-    database,
-  } = latest;
+  const { database } = latest;
+  const { node } = latest.work;
   const idleSessions = new Set(idle.map(({ access }) => access.session));
   const areAllIdle = accesses.every(
     (one) => one.work.node !== node || one.database !== database || idleSessions.has(one.session),

@@ -4,7 +4,7 @@ import type { Buffer } from 'node:buffer';
 
 /** A row that was added or removed. An update is one of each. */
 export interface Row {
-  /** A Redis key has one row for each member of a collection. A `request` is one that a sink received. */
+  /** A Redis key has one row for each member of a collection. A `request` went to a sink, and a `result` is an operation's. */
   readonly kind: 'table' | 'key' | 'request' | 'result';
   readonly name: string;
   /** JSON. */
@@ -28,7 +28,7 @@ export type Calls<T = void> = Generator<Call, T, unknown>;
 
 /** Follows the changes to a server's data. Reading and undoing them costs nothing for the data that has not changed. */
 export interface ChangeLog {
-  /** @param skippedIds How many values each sequence skips. */
+  /** @param skippedIds How many values each sequence skips, so that new ids differ from one start to the next. */
   start(skippedIds: number): Calls;
   read(): Calls<readonly Row[]>;
   /** Restores the data as of `start`. */

@@ -9,7 +9,7 @@ import type { Call, Calls, ChangeLog } from './change-log.js';
 import { PostgresLog } from './postgres-log.js';
 import { RedisLog } from './redis-log.js';
 
-/** The value of a `message` for a database node. It calls the method of `ChangeLog`. */
+/** The value of a `message` for a database node. `changes` names the method of `ChangeLog` to call. */
 export type ChangeRequest = { readonly changes: 'start' | 'read' | 'undo'; readonly skippedIds?: number };
 
 /** Observed when a request is done. `rows` is JSON. */
@@ -59,6 +59,7 @@ export class ChangeTracker {
     if (this.queue.length > 0) this.proceed(undefined);
   }
 
+  /** A session's output is the reply to the running call, or else a notification. Incomplete output is kept for later. */
   private open(session: string): ReturnType<Connect> {
     let unread = '';
     return this.connect((bytes) => {

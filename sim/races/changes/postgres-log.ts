@@ -8,7 +8,11 @@ import { parseJson, type Calls, type ChangeLog, type Row } from './change-log.js
 const FORMATS = `set search_path = pg_catalog set timezone = 'UTC' set datestyle = 'ISO' set intervalstyle = 'postgres'
   set extra_float_digits = 1`;
 
-/** Triggers write to a table, so a rollback takes its entries back. An entry without a table marks a change of the schema. */
+/**
+ * `note` is the trigger, and `watch` adds it to every table. The log is a table too, so a rollback takes its entries back.
+ * `note_schema` marks a change of the schema by an entry without a table, after which `undo` refuses.
+ * A row is logged twice: `data` is exact, for `undo`, and `shown` is JSON, for reports.
+ */
 const INSTALL = `
   create schema orrery;
   create unlogged table orrery.log (rel oid, place tid, sign int, data text, shown text, at timestamptz default clock_timestamp());
@@ -70,7 +74,10 @@ const READ = `select coalesce(pg_partition_root(rel), rel::regclass)::text as na
     floor(extract(epoch from max(at)) * 1000) as "writtenMs"
   from orrery.log where rel is not null group by rel, shown having sum(sign) <> 0 order by 1, 2`;
 
-/** Gives each id column a range of its own, so that equal numbers in two tables are the same id. */
+/**
+ * Moves each sequence on by `skippedIds`. Each sequence of an id column also gets a range of 10,000 of its own, so that
+ * equal numbers in two tables are the same id. A sequence with a low maximum is too short for that.
+ */
 function spreadSequences(skippedIds: number): string {
   return `select setval(seqrelid, next::bigint) from (
     select seqrelid, seqmax, last, last + ${skippedIds} * seqincrement + case when seqmax > 1e9 and exists (

@@ -41,6 +41,7 @@ const WRITE = `
 const RENEWAL_MS = 30_000;
 
 export class RedisLog implements ChangeLog {
+  /** The keys as of `start`. A key has one entry for each numbered database that has it. */
   private readonly saved = new Map<string, Entry[]>();
   /** When each changed key was last written. */
   private readonly changed = new Map<string, number>();
@@ -54,6 +55,7 @@ export class RedisLog implements ChangeLog {
   ) {}
 
   *start(): Calls {
+    // The session `data` runs the commands. The server sends the names of written keys to the session `events`.
     const password = this.params.settings['requirepass'];
     if (password)
       for (const session of ['data', 'events'])
@@ -69,8 +71,9 @@ export class RedisLog implements ChangeLog {
   notify(received: Buffer): number {
     let used = 0;
     for (let reply; (reply = parseReply(received, used, 'latin1')); used = reply.end) {
-      // A flush names no keys.
-      const keys = (reply.value as (string[] | null)[])[2] ?? this.saved.keys();
+      // A message is `[kind, channel, keys]`. A flush names no keys.
+      const [, , named] = reply.value as (string[] | null)[];
+      const keys = named ?? this.saved.keys();
       for (const key of keys) this.changed.set(key, this.wallMs());
     }
     return used;
@@ -85,6 +88,7 @@ export class RedisLog implements ChangeLog {
       !present.has(key) && (this.expiries.get(key) ?? Infinity) <= writtenMsOf(key);
     const before = this.savedEntries().filter(([key]) => !hasExpired(key));
     const rows = new Map<string, Row>();
+    // Count the saved members as -1 and the current ones as +1, so that those that have not changed cancel out.
     for (const [index, [key, database, ttlMs, , type, contents]] of [...before, ...current].entries()) {
       const name = (database === 0 ? '' : `${database}:`) + decoded(key);
       for (const member of membersOf(type, contents)) {
@@ -99,14 +103,7 @@ export class RedisLog implements ChangeLog {
   }
 
   *undo(): Calls {
-    const soonMs = this.wallMs() + RENEWAL_MS;
-    if (this.nextExpiryMs < soonMs) {
-      this.nextExpiryMs = Infinity;
-      for (const [key, atMs] of this.expiries) {
-        if (atMs < soonMs) this.changed.set(key, 0);
-        else this.nextExpiryMs = Math.min(this.nextExpiryMs, atMs);
-      }
-    }
+    this.markExpiringAsChanged();
     if (this.changed.size === 0) return;
     const deletions = (yield* this.current()).flatMap(([key, database]) => [key, database, 0, '']);
     const saved = this.savedEntries();
@@ -117,6 +114,16 @@ export class RedisLog implements ChangeLog {
     // The script's own notifications arrive before this reply.
     yield* command(['PING']);
     for (const key of keys) this.changed.delete(key);
+  }
+
+  private markExpiringAsChanged(): void {
+    const soonMs = this.wallMs() + RENEWAL_MS;
+    if (this.nextExpiryMs >= soonMs) return;
+    this.nextExpiryMs = Infinity;
+    for (const [key, atMs] of this.expiries) {
+      if (atMs < soonMs) this.changed.set(key, 0);
+      else this.nextExpiryMs = Math.min(this.nextExpiryMs, atMs);
+    }
   }
 
   private *current(): Calls<readonly Entry[]> {

@@ -24,7 +24,10 @@ export interface Relation {
   /** Whether rules, or a foreign server, decide what a write does. */
   readonly isOpaque: boolean;
   readonly columns: readonly Column[];
-  /** For each unique or exclusion constraint: the columns that must be equal for a clash, and all else that it depends on. */
+  /**
+   * The unique and exclusion constraints. Two rows clash only if they agree in the columns `equal`. `others` lists the further
+   * expressions that a clash depends on, or is `*` for any column.
+   */
   readonly keys: readonly {
     readonly equal: readonly number[];
     readonly others: string;
@@ -41,7 +44,7 @@ export interface Relation {
 export interface Column {
   readonly name: string;
   readonly number: number;
-  /** Null if equal values can be written in ways that `canonical` does not know. */
+  /** Null if equal values can be written in ways that `canonical` in `sql-scope.ts` does not know. */
   readonly type: 'integer' | 'boolean' | 'string' | null;
   readonly default: string | null;
   readonly isGenerated: boolean;

@@ -33,7 +33,7 @@ const PLAIN_INTEGER = /^(0|-?[1-9]\d{0,13})$/;
 export class LuaScript {
   /** Whether `calls` finds all commands. It may not if the script changes KEYS, or passes `redis.call` around, for example. */
   readonly isUnderstood: boolean;
-  /** Every expression that is assigned to each name. Undefined is a value from elsewhere, such as a parameter. */
+  /** Every expression that is assigned to each name. Undefined is a value from elsewhere, such as a parameter or `self`. */
   private readonly assigned = new Map<string, (lua.Expression | undefined)[]>([['self', [undefined]]]);
   private readonly aliases = new Set<string>();
   private readonly redisCalls: readonly lua.CallExpression[];
@@ -56,6 +56,7 @@ export class LuaScript {
       .filter((node) => node.type === 'CallExpression')
       .filter(({ base }) => isRedisCall(base) || isNamed(base, [...this.aliases]));
 
+    // Every use of `redis`, an alias, KEYS or ARGV must be one that `calls` can follow. Assigning to one never is.
     const targets = new Set<lua.Node>(
       nodes.flatMap((node) => (node.type === 'AssignmentStatement' ? node.variables : [])),
     );

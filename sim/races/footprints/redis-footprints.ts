@@ -24,9 +24,11 @@ export class RedisFootprints {
       const [given = '', keyCount, ...rest] = args;
       const script = this.scripts.get(name.startsWith('evalsha') ? given.toLowerCase() : this.load(given));
       if (script === undefined) return { touches: [anything('write')] };
-      return scriptFootprint(script, rest.slice(0, Number(keyCount)), rest.slice(Number(keyCount)), serverClockMs);
+      const keys = rest.slice(0, Number(keyCount));
+      return scriptFootprint(script, keys, rest.slice(Number(keyCount)), serverClockMs);
     }
-    if (name === 'script' && args[1] !== undefined) this.load(args[1]);
+    const [, source] = args; // As in `SCRIPT LOAD source`
+    if (name === 'script' && source !== undefined) this.load(source);
     const { expiry, ...footprint } = commandFootprint(name, args, serverClockMs);
     return expiry === undefined || wasRefused(args, reply) ? footprint : { ...footprint, expiry };
   }
@@ -41,7 +43,8 @@ export class RedisFootprints {
 
 /** `SET … NX` replies nil if it did nothing. With the option `GET`, nil is only the old value. */
 function wasRefused(args: readonly string[], reply: Exchange['reply']): boolean {
-  const returnsOldValue = args.slice(2).some((arg) => arg.toLowerCase() === 'get');
+  const [, , ...options] = args;
+  const returnsOldValue = options.some((option) => option.toLowerCase() === 'get');
   return reply?.errorCode !== undefined || (reply?.isEmpty === true && !returnsOldValue);
 }
 

@@ -31,8 +31,10 @@ const FRESH_DEFAULT = /^\(*(\w+\.)?(nextval|gen_random_uuid|uuid_generate_v[14]|
 const VISITS_MAX = 1000;
 /** The only mode of `LOCK TABLE` that blocks plain reads. */
 const ACCESS_EXCLUSIVE = 8;
+/** No variable or column has a known value. As the rows of a touch, it stands for all rows. */
 const NOTHING: Bindings = new Map();
 
+/** `Analysis` describes the members that `addChange` uses. */
 export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
   isCheckedAtCommit = false;
@@ -80,6 +82,7 @@ export class SqlAnalysis implements Analysis {
     if (!this.isNew(routine.definition, [...given])) return;
     const body = bodyOf(routine);
     if (body === undefined) return this.add(anything(routine.isVolatile ? 'write' : 'read'));
+    // A variable keeps its given value only if the body never assigns to it. Arguments match parameters up to the first OUT.
     const variables = new Map([...given].filter(([name]) => !body.assigned.has(firstOf(name.split('.')))));
     let isPositional = true;
     for (const [index, { name = '', mode, defexpr }] of body.parameters.entries()) {
@@ -148,15 +151,9 @@ export class SqlAnalysis implements Analysis {
     this.lock(locks, scope);
     const targets = targetsOf(targetList);
     if (this.result?.statement === node && isPlain(node) && scope.sources.length === 1) {
-      // The conditions read all candidates, but the other columns are read only in the rows that were returned.
+      // The conditions and the sort keys are read in all candidates, but the other columns only in the returned rows.
       const source = firstOf(scope.sources);
-      const isSortedByResult = JSON.stringify(node.sortClause ?? []).includes('"A_Const"');
-      const sorted = new Set<unknown>();
-      walk(node.sortClause, (_name, value) => void sorted.add(value));
-      this.visit(
-        targets.filter(({ name }) => isSortedByResult || sorted.has(name)),
-        scope,
-      );
+      this.visit(sortedTargets(node, targets), scope);
       this.finish(scope);
       if (this.result.isEmpty || source.table === undefined) return [];
       for (const [column, values] of this.returnedKeys(node, source.table)) source.values.set(column, values);
@@ -190,6 +187,7 @@ export class SqlAnalysis implements Analysis {
     for (const table of this.tables(relation, 'write')) {
       const { columns } = table.relation;
       const names = query ? (cols ? targetsOf(cols) : columns).map(({ name }) => name) : [];
+      // The possible values of each column, and the columns whose default is new for every row.
       const assigned = new Map<string, Values>();
       const fresh: string[] = [];
       for (const column of columns) {
@@ -198,6 +196,7 @@ export class SqlAnalysis implements Analysis {
         const isListed = index >= 0 && !isOverridden;
         const isDefault = !isListed || rows?.every((row) => row[index] && 'SetToDefault' in row[index]);
         const listed = isListed ? given[index] : undefined;
+        // A column without a default gets NULL. If its type has no canonical form, the value counts as unknown.
         const fallback = listed ?? this.defaultOf(column.default ?? (column.type ? 'NULL' : ''));
         assigned.set(column.name, isDefault ? fallback : listed);
         if (isDefault && FRESH_DEFAULT.test(column.default ?? '')) fresh.push(column.name);
@@ -209,6 +208,7 @@ export class SqlAnalysis implements Analysis {
       scope.sources.push(new Source('excluded'));
       this.visit([rest, conflict?.whereClause], scope);
       if (conflict?.action !== 'ONCONFLICT_UPDATE') continue;
+      // The row that an upsert updates has the inserted values in the columns of its conflict target.
       for (const element of (conflict.infer?.indexElems ?? []) as { IndexElem: Sql.IndexElem }[]) {
         const { name } = element.IndexElem;
         if (name !== undefined && !hasSideEffects(table)) target.values.set(name, assigned.get(name));
@@ -230,6 +230,7 @@ export class SqlAnalysis implements Analysis {
     return node && 'SelectStmt' in node ? this.select(node.SelectStmt, new Scope(NOTHING))[0] : undefined;
   }
 
+  /** Analyses an UPDATE or a DELETE. */
   private modify(node: Sql.UpdateStmt & Sql.DeleteStmt, outer: Scope): void {
     const { relation, withClause, targetList, fromClause, usingClause, ...rest } = node;
     for (const table of this.tables(relation, 'write')) {
@@ -239,11 +240,13 @@ export class SqlAnalysis implements Analysis {
       this.visit(rest, scope);
       const assignments = this.assignments(targetList, scope);
       this.finish(scope);
-      if (this.result?.statement === node && this.result.isEmpty && !hasSideEffects(table)) continue;
+      const changedNoRow = this.result?.statement === node && this.result.isEmpty;
+      if (changedNoRow && !hasSideEffects(table)) continue;
       addChange(this, { table, kind: targetList ? 'update' : 'delete', before: target.values, ...assignments });
     }
   }
 
+  /** A MERGE is not analysed in detail. It may insert, update or delete any row. */
   private merge({ relation, withClause, sourceRelation, ...rest }: Sql.MergeStmt, outer: Scope): void {
     for (const table of this.tables(relation, 'write')) {
       const scope = this.scopeWith(withClause, outer);
@@ -271,6 +274,7 @@ export class SqlAnalysis implements Analysis {
     return { assigned: new Map(entries), isIncrement };
   }
 
+  /** A new scope, after analysing the queries of its WITH clause. */
   private scopeWith(clause: Sql.WithClause | undefined, outer: Scope): Scope {
     const scope = new Scope(outer.variables, outer);
     const tables = (clause?.ctes ?? []).flatMap((node) => ('CommonTableExpr' in node ? node.CommonTableExpr : []));
@@ -282,6 +286,7 @@ export class SqlAnalysis implements Analysis {
     return scope;
   }
 
+  /** Adds a source for each item of a FROM clause, and narrows the sources by the conditions of WHERE and of the joins. */
   private from(items: readonly Sql.Node[] = [], where: Sql.Node | undefined, scope: Scope): void {
     const { sources } = scope;
     const conditions: [Sql.Node | undefined, readonly Source[]][] = [[where, sources]];
@@ -310,6 +315,7 @@ export class SqlAnalysis implements Analysis {
     for (const [condition, affected] of [...conditions, ...conditions]) scope.restrict(condition, affected);
   }
 
+  /** Adds the source for a table's name. A view or a WITH query gets a source without a table. */
   private relation(range: Sql.RangeVar, scope: Scope): void {
     const isCommon = range.schemaname === undefined && scope.commonTables.has(range.relname ?? '');
     const count = scope.sources.length;
@@ -372,6 +378,14 @@ export class SqlAnalysis implements Analysis {
 
 function targetsOf(list: readonly Sql.Node[] = []): readonly Sql.ResTarget[] {
   return list.flatMap((node) => ('ResTarget' in node ? node.ResTarget : []));
+}
+
+/** The result columns that ORDER BY may use: by their name, or by position, as in `ORDER BY 2`. */
+function sortedTargets({ sortClause }: Sql.SelectStmt, targets: readonly Sql.ResTarget[]): readonly Sql.ResTarget[] {
+  if (JSON.stringify(sortClause ?? []).includes('"A_Const"')) return targets;
+  const mentioned = new Set<unknown>();
+  walk(sortClause, (_name, value) => void mentioned.add(value));
+  return targets.filter(({ name }) => mentioned.has(name));
 }
 
 /** The rows of a `VALUES` list. */

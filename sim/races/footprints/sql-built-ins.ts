@@ -16,7 +16,10 @@ export function builtInTouches(name: string, args: readonly Sql.Node[], scope: S
   const first = scope.valuesOf(args[0]);
   if (name === 'pg_notify') return named('channel', 'write', first);
   if (name === 'current_setting') return setting('read', first);
-  if (name === 'set_config') return scope.valuesOf(args[2])?.join() === 'true' ? [] : setting('write', first);
+  if (name === 'set_config') {
+    const [, , isLocal] = args;
+    return scope.valuesOf(isLocal)?.join() === 'true' ? [] : setting('write', first);
+  }
   if (name === 'nextval') return [{ kind: 'table', name: 'a sequence', mode: 'write' }];
   if (name === 'currval' || name === 'lastval') return [anything('read')];
   if (OPAQUE_FUNCTION.test(name)) return [anything('write')];

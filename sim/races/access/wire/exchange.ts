@@ -1,5 +1,5 @@
-// What the decoders of PostgreSQL and Redis have in common: their result, and functions that format it for reports.
-// Bytes are held as Latin-1 strings.
+// What the decoders of PostgreSQL and Redis have in common: the `Exchange` that they produce, conversions of bytes, and the
+// formatting of values for reports. Bytes are held as Latin-1 strings, with one character for each byte.
 import { countUpTo } from '../../lists.js';
 
 /** Offsets in one direction of a connection. */
@@ -12,16 +12,18 @@ export interface Span {
 export type SqlValue = string | null | undefined;
 
 export interface SqlCommand {
+  /** The statement without its parameters and literals, such as `SELECT n FROM items WHERE id = ?`. */
   readonly shape: string;
   readonly sql: string;
   readonly parameters: readonly SqlValue[];
   /** The parameters of the session's StartupMessage. */
   readonly login: ReadonlyMap<string, string>;
-  /** The values in a complete and short result, by the number that their column has in its table. */
+  /** The values of each result column, keyed by that column's number in its table. Undefined for a long or partial result. */
   readonly returned: ReadonlyMap<number, readonly SqlValue[]> | undefined;
 }
 
 export interface RedisCommand {
+  /** The command and its first key without ids, such as `SET lock:* NX`. */
   readonly shape: string;
   readonly words: readonly string[];
 }
@@ -30,15 +32,19 @@ export type Command = SqlCommand | RedisCommand;
 
 /** A request and its reply. A notification has no request. */
 export interface Exchange {
+  /** `text` is one line for display, here and in the reply. */
   readonly request?: Span & { readonly text: string };
   readonly reply?: Span & {
     readonly text: string;
     /** Where the server's last message for the request ends. After an error, that is later than `end`. */
     readonly lastEnd?: number;
+    /** The SQLSTATE, or the first word of a Redis error. */
     readonly errorCode?: string | undefined;
+    /** Whether it found or changed no row, or is nil or an empty list. */
     readonly isEmpty?: boolean;
-    /** Whether it looks like the confirmation of a write. It only decides which steps a story shows. */
+    /** Whether it looks like the confirmation of a write. This only helps to choose the steps that explain a failure. */
     readonly confirmsWrite?: boolean;
+    /** Of the whole result, whereas `text` is cut. */
     readonly checksum?: number;
     /** Whether the server rolled back instead of committing. */
     readonly isAborted?: boolean;
@@ -58,12 +64,18 @@ export interface Decoder {
 }
 
 export const TEXT_LENGTH_MAX = 400;
+/** How many arguments or list items are shown. */
 export const VALUES_MAX = 20;
-const VALUE_LENGTH_MAX = 80;
-/** A long value also keeps its end, because that is where a list grows. */
+/** A long value keeps its start, and also its end, because that is where a list grows. */
+const VALUE_START_LENGTH = 80;
 const VALUE_END_LENGTH = 40;
+const CHARACTER_BYTES_MAX = 4;
+/** Control characters below the tab, and the character that replaces invalid UTF-8. */
+const LOOKS_BINARY = /[\0-\b\ufffd]/;
+/** `String.fromCharCode` gets this many arguments at a time, so that the stack does not overflow. */
 const SLICE_BYTES = 4096;
 
+/** Decodes bytes as UTF-8. */
 export function utf8(bytes: string): string {
   if (!/[\x80-\xff]/.test(bytes)) return bytes;
   return new TextDecoder().decode(new Uint8Array(bytes.length).map((_, index) => bytes.charCodeAt(index)));
@@ -82,12 +94,12 @@ export function hostsOf(connection: string): { readonly client: string; readonly
   return { client, server };
 }
 
-/** The write or read that included the byte at this offset. */
-export function markAt<Mark extends { readonly end: number }>(
-  marks: readonly Mark[],
+/** Finds the socket write or read that carried the byte at this offset. Each one's `end` is the offset after its last byte. */
+export function markAt<Transfer extends { readonly end: number }>(
+  transfers: readonly Transfer[],
   offset: number,
-): Mark | undefined {
-  return marks[countUpTo(marks, ({ end }) => end, offset)];
+): Transfer | undefined {
+  return transfers[countUpTo(transfers, ({ end }) => end, offset)];
 }
 
 function cut(text: string, length: number): string {
@@ -103,11 +115,13 @@ export function displayed(text: string, length = TEXT_LENGTH_MAX): string {
 
 /** Formats a value. Numbers are bare, strings are quoted, and binary data is shown by its length. */
 export function valueText(bytes: string, quote: string): string {
-  const length = VALUE_LENGTH_MAX + VALUE_END_LENGTH;
-  // A character has up to four bytes.
-  let text = utf8(bytes.slice(0, 4 * length + 4));
-  if (text.length > length)
-    text = cut(text, VALUE_LENGTH_MAX) + [...utf8(bytes.slice(-4 * length))].slice(-VALUE_END_LENGTH).join('');
-  if (/[\0-\b\ufffd]/.test(text)) return `(${bytes.length} bytes)`;
+  const lengthMax = VALUE_START_LENGTH + VALUE_END_LENGTH;
+  // A value can be huge, so decode only enough bytes to tell whether it is too long.
+  let text = utf8(bytes.slice(0, CHARACTER_BYTES_MAX * (lengthMax + 1)));
+  if (text.length > lengthMax) {
+    const lastCharacters = [...utf8(bytes.slice(-CHARACTER_BYTES_MAX * lengthMax))];
+    text = cut(text, VALUE_START_LENGTH) + lastCharacters.slice(-VALUE_END_LENGTH).join('');
+  }
+  if (LOOKS_BINARY.test(text)) return `(${bytes.length} bytes)`;
   return /^-?\d+(\.\d+)?$/.test(text) ? text : `${quote}${text}${quote}`;
 }

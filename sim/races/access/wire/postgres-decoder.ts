@@ -17,6 +17,7 @@ import { frameAt, sqlValues, valueTexts, type Frame } from './postgres-frames.js
 const CANCEL_REQUEST = 80_877_102;
 const SSL_REQUEST = 80_877_103;
 const GSS_REQUEST = 80_877_104;
+/** A length below 65,536, and then the protocol version 3 or the start of one of the three codes above. */
 const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
 /** For each type of message from the client, the types that can end the server's reply. The others get no reply. */
 const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
@@ -32,7 +33,11 @@ const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
 });
 /** Sync, Flush, passwords and the data of a COPY belong to the request before them. */
 const TRAILING = 'SHpdcf';
-const ROWS_MAX = 3;
+/** Parse, Bind, Describe and Close only prepare a request. */
+const PREPARING = /[PBDC]/;
+/** DataRow, CopyData and CommandComplete make up a result. */
+const RESULT_TYPES = 'DdC';
+const ROWS_SHOWN_MAX = 3;
 const RETURNED_ROWS_MAX = 100;
 /** The text and the shape of a statement come from this much of it. */
 const SQL_LENGTH_MAX = 20_000;
@@ -46,6 +51,7 @@ interface Prepared {
   columns: readonly { readonly name: string; readonly type: number; readonly number: number }[];
 }
 
+/** A prepared statement with its parameters, both formatted for display (`parameters`) and exact (`values`). */
 interface Portal {
   readonly prepared: Prepared;
   readonly parameters: readonly string[];
@@ -103,9 +109,10 @@ export class PostgresDecoder implements Decoder {
         isComplete = false;
       }
       request.push(frame);
-      isComplete ||= !/[PBDC]/.test(frame.type);
+      isComplete ||= !PREPARING.test(frame.type);
     }
     if (request.length > 0) this.addExchange(request);
+    // An error that answers no request, such as the notice that the server is shutting down.
     for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply())
       if (frame.type === 'E') this.addUnrequested(frame, errorOf(frame));
     return this.exchanges;
@@ -118,6 +125,7 @@ export class PostgresDecoder implements Decoder {
       const code = frame.integer(4);
       if (code !== CANCEL_REQUEST && code !== SSL_REQUEST && code !== GSS_REQUEST) break;
       const text = code === CANCEL_REQUEST ? '(cancel a statement)' : '(request encryption)';
+      // The reply is a single byte.
       const start = this.serverAt++;
       const reply = { start, end: start + 1, lastEnd: start + 1, text: this.server[start] === 'N' ? 'refused' : 'OK' };
       this.exchanges.push({
@@ -168,17 +176,18 @@ export class PostgresDecoder implements Decoder {
 
   private readRequest(frame: Frame, draft: Draft): void {
     switch (frame.type) {
-      case '':
+      case '': // StartupMessage
         this.login = frame.fields(() => frame.string());
         draft.text = `(log in as ${this.login.get('user')})`;
         draft.results.push('logged in');
         break;
-      case 'Q':
-      case 'E':
+      case 'Q': // Query
+      case 'E': // Execute
         draft.portal = frame.type === 'Q' ? portalOf(unprepared(frame.string())) : this.portalNamed(frame.string());
         draft.isExecuted = true;
         break;
       case 'P': {
+        // Parse
         const name = frame.string();
         const prepared = unprepared(frame.string());
         prepared.parameterTypes = frame.list(() => frame.integer(4));
@@ -188,6 +197,7 @@ export class PostgresDecoder implements Decoder {
         break;
       }
       case 'B': {
+        // Bind
         const name = frame.string();
         const prepared = this.statementNamed(frame.string());
         const formats = frame.list(() => frame.integer(2));
@@ -197,11 +207,11 @@ export class PostgresDecoder implements Decoder {
         this.portals.set(name, { prepared, parameters, values, resultFormats: frame.list(() => frame.integer(2)) });
         break;
       }
-      case 'D':
+      case 'D': // Describe a statement (S) or a portal
         draft.portal =
           frame.bytes(1) === 'S' ? portalOf(this.statementNamed(frame.string())) : this.portalNamed(frame.string());
         break;
-      case 'X':
+      case 'X': // Terminate
         draft.text = '(log out)';
     }
   }
@@ -218,9 +228,10 @@ export class PostgresDecoder implements Decoder {
     for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply()) {
       // Drivers report an error without waiting for the rest of the reply.
       if (draft.error === undefined) draft.replySpan = { start: draft.replySpan?.start ?? frame.start, end: frame.end };
+      // ReadyForQuery has the status I if no transaction is open.
       if (frame.type === 'Z') this.isInTransaction = frame.bytes(1) !== 'I';
       else readResult(frame, draft);
-      if ('DdC'.includes(frame.type))
+      if (RESULT_TYPES.includes(frame.type))
         draft.checksum = hashText(`${draft.checksum}${this.server.slice(frame.start, frame.end)}`);
       this.isSkipping = frame.type === 'E';
       if (ends.includes(frame.type)) return;
@@ -234,7 +245,7 @@ export class PostgresDecoder implements Decoder {
       const frame = frameAt(this.server, this.serverAt);
       this.serverAt = frame?.end ?? this.serverAt;
       if (frame?.type !== 'A') return frame;
-      frame.integer(4);
+      frame.integer(4); // The sender's process id
       this.addUnrequested(frame, { text: `notification on ${frame.string()}: '${frame.string()}'` });
     }
   }
@@ -248,10 +259,10 @@ export class PostgresDecoder implements Decoder {
 function readResult(frame: Frame, draft: Draft): void {
   const { prepared } = draft.portal;
   switch (frame.type) {
-    case 't':
+    case 't': // ParameterDescription
       prepared.parameterTypes = frame.list(() => frame.integer(4));
       break;
-    case 'T':
+    case 'T': // RowDescription
       prepared.columns = frame.list(() => {
         const name = frame.string();
         frame.bytes(4); // The table's id
@@ -261,14 +272,14 @@ function readResult(frame: Frame, draft: Draft): void {
         return { name, type, number };
       });
       break;
-    case 'D':
+    case 'D': // DataRow
       draft.rows.push(frame);
       break;
-    case 'C':
-    case 's':
+    case 'C': // CommandComplete
+    case 's': // PortalSuspended, whose tag is empty
       completeResult(frame.string(), draft);
       break;
-    case 'E':
+    case 'E': // ErrorResponse
       draft.error = errorOf(frame);
   }
 }
@@ -278,7 +289,7 @@ function completeResult(tag: string, draft: Draft): void {
   const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => row.values());
   const { columns } = prepared;
   const types = columns.map(({ type }) => type);
-  const shown = rows.slice(0, ROWS_MAX).map((row) => {
+  const shown = rows.slice(0, ROWS_SHOWN_MAX).map((row) => {
     const values = valueTexts(row, types, resultFormats);
     return `(${values.map((value, index) => `${columns[index]?.name ?? index + 1} = ${value}`).join(', ')})`;
   });
@@ -286,7 +297,7 @@ function completeResult(tag: string, draft: Draft): void {
   const isQuery = tag === '' || tag.startsWith('SELECT');
   const summary = isQuery ? `${count} ${count === 1 ? 'row' : 'rows'}` : tag.replace(/^INSERT 0/, 'INSERT');
   draft.results.push(
-    shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_MAX ? ', …' : ''}`,
+    shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_SHOWN_MAX ? ', …' : ''}`,
   );
   const values = rows.map((row) => sqlValues(row, types, resultFormats));
   if (tag !== '' && count === rows.length)
@@ -295,6 +306,7 @@ function completeResult(tag: string, draft: Draft): void {
   draft.rows = [];
 }
 
+/** The fields of an ErrorResponse are its severity (S), code (C), message (M) and detail (D). */
 function errorOf(frame: Frame): { readonly text: string; readonly errorCode: string } {
   const fields = frame.fields(() => frame.bytes(1));
   const detail = fields.get('D')?.replaceAll('\n', ' ');

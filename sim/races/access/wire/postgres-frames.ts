@@ -21,6 +21,7 @@ export class Frame implements Span {
     return this.body.slice(start, this.at);
   }
 
+  /** Four bytes are signed, so that the length -1 of a NULL stays negative. */
   integer(size: 2 | 4): number {
     return smallUnsigned(this.bytes(size)) | 0;
   }
@@ -31,6 +32,7 @@ export class Frame implements Span {
     return utf8(text);
   }
 
+  /** Reads a count and that many items. The body's length limits a corrupt count. */
   list<Item>(read: () => Item): Item[] {
     return Array.from({ length: Math.min(this.integer(2), this.body.length) }, read);
   }
@@ -59,7 +61,12 @@ export function frameAt(bytes: string, start: number, hasType = true): Frame | u
   return new Frame(bytes.slice(start, lengthAt), start, end, bytes.slice(lengthAt + 4, end));
 }
 
-/** @param formats 1 for binary and 0 for text. A single entry applies to all values. */
+function isBinary(formats: readonly number[], index: number): boolean {
+  // 1 is binary and 0 is text. A single entry applies to all values.
+  return (formats[index] ?? formats[0]) === 1;
+}
+
+/** Formats values for display. */
 export function valueTexts(
   values: readonly (string | null)[],
   types: readonly number[],
@@ -67,9 +74,9 @@ export function valueTexts(
 ): string[] {
   return values.map((bytes, index) => {
     if (bytes === null) return 'NULL';
+    // True is `t`, `true`, `yes`, `on` or `1` as text, and the byte 1 in binary.
     if (types[index] === TYPE.bool) return String(/^([ty1\x01]|on)/i.test(bytes));
-    const isBinary = (formats[index] ?? formats[0]) === 1;
-    return (isBinary ? binaryText(bytes, types[index]) : undefined) ?? valueText(bytes, "'");
+    return (isBinary(formats, index) ? binaryText(bytes, types[index]) : undefined) ?? valueText(bytes, "'");
   });
 }
 
@@ -81,10 +88,11 @@ export function sqlValues(
 ): SqlValue[] {
   return values.map((bytes, index) => {
     if (bytes === null) return null;
-    return (formats[index] ?? formats[0]) === 1 ? binaryText(bytes, types[index])?.replaceAll("'", '') : utf8(bytes);
+    return isBinary(formats, index) ? binaryText(bytes, types[index])?.replaceAll("'", '') : utf8(bytes);
   });
 }
 
+/** Decodes a binary number or UUID, none of which has more than 16 bytes. Returns undefined for other types. */
 function binaryText(bytes: string, type: number | undefined): string | undefined {
   if (bytes.length > 16) return undefined;
   const bits = unsigned(bytes);

@@ -9,8 +9,17 @@ const DEPTH_MAX = 32;
 const ROUTINE = /^(AUTH|HELLO|CLIENT|INFO|PING|QUIT|COMMAND)$/;
 const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
 
+// RESP's types, by their first byte.
+/** A status, an error, an integer, a double, a boolean, a big number or nil. */
+const ONE_LINE_TYPES = '+-:,#(_';
+/** A string, a verbatim string or an error, each preceded by its length. */
+const BULK_TYPES = '$=!';
+/** A map or attributes, whose count is that of their pairs. */
+const PAIRED_TYPES = '%|';
+const ERROR_TYPES = '-!';
+
 interface Value extends Span {
-  /** The first byte, such as `+` for a status, `-` for an error, `$` for a string or `*` for a list. Any nil has `_`. */
+  /** The first byte. Any nil has `_`. */
   readonly type: string;
   readonly bytes: string;
   readonly items?: readonly Value[];
@@ -23,6 +32,7 @@ export class RedisDecoder implements Decoder {
   private pushed: Value[] = [];
   /** Channels, patterns and shard channels, by the prefix of their commands. */
   private readonly subscriptions = new Map(['', 'P', 'S'].map((kind) => [kind, new Set<string>()]));
+  /** RESP3 marks published messages with `>`. In RESP2, they are lists that start with `message`. */
   private hasPushType = false;
 
   static isStart(client: string): boolean {
@@ -79,17 +89,14 @@ export class RedisDecoder implements Decoder {
 
   /** Returns the next reply. It sets published messages aside, and skips attributes (`|`). */
   private next(): Value | undefined {
-    for (
-      let value = valueAt(this.server, this.serverAt);
-      value !== undefined;
-      value = valueAt(this.server, this.serverAt)
-    ) {
+    for (;;) {
+      const value = valueAt(this.server, this.serverAt);
+      if (value === undefined) return undefined;
       this.serverAt = value.end;
       this.hasPushType ||= value.type === '>';
       if (this.isPushed(value)) this.pushed.push(value);
       else if (value.type !== '|') return value;
     }
-    return undefined;
   }
 
   private isPushed({ type, items }: Value): boolean {
@@ -106,15 +113,16 @@ function valueAt(stream: string, start: number, depth = 0): Value | undefined {
   const type = stream.charAt(start);
   const line = stream.slice(start + 1, lineEnd);
   let end = lineEnd + 2;
-  if ('+-:,#(_'.includes(type)) return { type, start, end, bytes: line };
+  if (ONE_LINE_TYPES.includes(type)) return { type, start, end, bytes: line };
   if (line === '-1') return { type: '_', start, end, bytes: '' };
   if (!/^\d+$/.test(line)) return undefined;
-  if ('$=!'.includes(type)) {
+  if (BULK_TYPES.includes(type)) {
     end += Number(line) + 2;
     return end > stream.length ? undefined : { type, start, end, bytes: stream.slice(lineEnd + 2, end - 2) };
   }
   const items: Value[] = [];
-  while (items.length < Number(line) * ('%|'.includes(type) ? 2 : 1)) {
+  const count = Number(line) * (PAIRED_TYPES.includes(type) ? 2 : 1);
+  while (items.length < count) {
     const item = valueAt(stream, end, depth + 1);
     if (item === undefined) return undefined;
     items.push(item);
@@ -134,13 +142,14 @@ function commandText(name: string, args: readonly string[]): string {
 
 function replyOf(value: Value): NonNullable<Exchange['reply']> {
   const { type, start, end, bytes, items } = value;
-  const errorCode = '-!'.includes(type) ? bytes.split(' ', 1)[0] : undefined;
+  const errorCode = ERROR_TYPES.includes(type) ? bytes.split(' ', 1)[0] : undefined;
   return {
     start,
     end,
     lastEnd: end,
     text: displayed(replyText(value)),
     errorCode,
+    // A write usually replies with a status or a count.
     confirmsWrite: '+:'.includes(type),
     isEmpty: type === '_' || items?.length === 0,
   };
@@ -152,19 +161,21 @@ function replyText({ type, bytes, items }: Value): string {
   if (items === undefined) return '$='.includes(type) ? valueText(bytes, '"') : utf8(bytes);
   const texts = [...items.slice(0, VALUES_MAX).map(replyText), ...(items.length > VALUES_MAX ? ['…'] : [])];
   if (type !== '%') return `[${texts.join(', ')}]`;
-  return `{${texts.map((text, index) => `${index === 0 ? '' : index % 2 === 0 ? ', ' : ': '}${text}`).join('')}}`;
+  // A map's keys and values alternate.
+  const pairs = texts.flatMap((_, index) => (index % 2 === 0 ? texts.slice(index, index + 2).join(': ') : []));
+  return `{${pairs.join(', ')}}`;
 }
 
 /** The command and its first key without ids, such as `SET lock:* NX`. */
 function shapeOf(name: string, args: readonly string[]): string {
-  // A driver sends a script's source the first time, and its hash afterwards.
-  const words = name.startsWith('EVAL') ? ['EVAL', args[1], args[1] === '0' ? '' : args[2]] : [name, '', args[0]];
-  const key = withoutIds(displayed(utf8(words.pop() ?? '')));
-  const condition =
-    name === 'SET' &&
-    args
-      .slice(2)
-      .find((arg) => /^[nx]x$/i.test(arg))
-      ?.toUpperCase();
-  return displayed([...words, key, condition].filter(Boolean).join(' '));
+  const shapeOfKey = (key = ''): string => withoutIds(displayed(utf8(key)));
+  const joined = (...words: (string | undefined)[]): string => displayed(words.filter(Boolean).join(' '));
+  if (name.startsWith('EVAL')) {
+    // A driver sends a script's source the first time, and its hash afterwards, so neither is part of the shape.
+    const [, keyCount, firstKey] = args;
+    return joined('EVAL', keyCount, shapeOfKey(keyCount === '0' ? '' : firstKey));
+  }
+  const [key, , ...options] = args;
+  const condition = name === 'SET' ? options.find((option) => /^[nx]x$/i.test(option)) : undefined;
+  return joined(name, shapeOfKey(key), condition?.toUpperCase());
 }
