@@ -11,7 +11,7 @@ const RATIO = /^[-+]?\d+\/0*[1-9]\d*$/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b: '\b', f: '\f', '"': '"', '\\': '\\' };
 const CHARACTERS: Readonly<Record<string, string>> = {
   newline: '\n',
-  namespace: ' ',
+  space: ' ',
   tab: '\t',
   return: '\r',
   backspace: '\b',

@@ -1,6 +1,6 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { decoderFor } from '../../races/access/connection.js';
-import { hostsOf, latin1, markAt, type Exchange } from '../../races/access/wire/exchange.js';
+import { hostsOf, latin1, transferAt, type Exchange } from '../../races/access/wire/exchange.js';
 import type { Statement } from '../database/statement.js';
 import { cut } from '../format/short-value.js';
 import { responseParts, splitText, wireMessages, type WireMessage } from './wire-text.js';
@@ -204,8 +204,8 @@ function sessionTransfers(
       text: span.text,
       isError: span.errorCode !== undefined,
       confirmsWrite: span.confirmsWrite === true,
-      sentAt: markAt(server.writes, span.end - 1)!.step,
-      receivedAt: markAt(server.reads, span.end - 1)?.step,
+      sentAt: transferAt(server.writes, span.end - 1)!.step,
+      receivedAt: transferAt(server.reads, span.end - 1)?.step,
     };
     const common = { session, isRoutine: isRoutine && reply?.isError !== true };
     const answered =
@@ -225,12 +225,13 @@ function sessionTransfers(
     }
     if (request === undefined) continue;
     const { text } = request;
-    const sentAt = markAt(client.writes, request.start)!.step;
+    const sentAt = transferAt(client.writes, request.start)!.step;
     const caller = callers.get(`${name} ${sentAt} ${request.start}`);
     const wait = waits.splice(0, waits.findLastIndex(({ written }) => written < (span?.end ?? Infinity)) + 1).at(-1);
     // A server can fail or wait before it has read the whole request.
     const hasStarted = reply !== undefined || wait !== undefined;
-    const arrivedAt = (markAt(client.reads, request.end - 1) ?? (hasStarted ? client.reads.at(-1) : undefined))?.step;
+    const arrivedAt = (transferAt(client.reads, request.end - 1) ?? (hasStarted ? client.reads.at(-1) : undefined))
+      ?.step;
     const outcome = {
       ...(wait && { wait: { holder: wait.holder?.session } }),
       ...(reply && { reply }),

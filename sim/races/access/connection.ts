@@ -4,7 +4,7 @@ import type { Moment } from './access.js';
 import type { Call, Transfer } from './call.js';
 import type { SettledRecord, SocketEvent } from './records.js';
 import { assignReplies } from './reply-owners.js';
-import { hostsOf, latin1, markAt, type Decoder, type Exchange } from './wire/exchange.js';
+import { hostsOf, latin1, transferAt, type Decoder, type Exchange } from './wire/exchange.js';
 import { PostgresDecoder } from './wire/postgres-decoder.js';
 import { RedisDecoder } from './wire/redis-decoder.js';
 
@@ -103,22 +103,22 @@ export class Connection {
   private callOf(exchange: Call['exchange'], waits: LockWait[]): Call {
     const { client, server } = this;
     const { request, reply: span } = exchange;
-    const write = required(markAt(client.writes, request.start), 'the write of a request');
+    const write = required(transferAt(client.writes, request.start), 'the write of a request');
     // A call's wait is the last one that started before its reply was complete.
     const replyEnd = server.droppedBytes + (span?.end ?? Infinity);
     let wait: LockWait | undefined;
     while ((waits.at(-1)?.written ?? Infinity) < replyEnd) wait = waits.pop();
-    const received = span && markAt(server.reads, span.end - 1)?.moment;
+    const received = span && transferAt(server.reads, span.end - 1)?.moment;
     const reply = span && {
       offset: server.droppedBytes + span.start,
-      sent: required(markAt(server.writes, span.end - 1), 'the write of a reply').moment,
+      sent: required(transferAt(server.writes, span.end - 1), 'the write of a reply').moment,
       ...(received && { received }),
     };
     // A call starts when the server has read all of it. But a server can fail or wait before that.
-    const readWhole = markAt(client.reads, request.end - 1)?.moment;
+    const readWhole = transferAt(client.reads, request.end - 1)?.moment;
     const hasReacted = reply !== undefined || wait !== undefined;
     const reactedEarly = hasReacted && (readWhole === undefined || readWhole.order > (reply?.sent.order ?? Infinity));
-    const started = reactedEarly ? markAt(client.reads, request.start)?.moment : readWhole;
+    const started = reactedEarly ? transferAt(client.reads, request.start)?.moment : readWhole;
     const offset = client.droppedBytes + request.start;
     const { moment: sent, origin = {} } = write;
     return { connection: this, exchange, offset, write, sent, started, reply, wait, origin, replyIds: [] };

@@ -99,7 +99,8 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
     const sentences = describeFaults(trials, faults, required(passing, 'the run without a needed fault'), table);
     if (isFaultEnough)
       return { kind: 'fault', summary: `Cause: an injected fault. ${firstOf(sentences)}`, notes: sentences.slice(1) };
-    const summary = 'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
+    const summary =
+      'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
     return { kind: 'fault', summary, notes: sentences };
   }
   const summary = describePair(order, proof.pair, table);

@@ -11,6 +11,7 @@ export interface Change {
   readonly kind: 'insert' | 'update' | 'delete';
   /** What is known about the rows before the change. */
   readonly before: Bindings;
+  /** The possible new values of each column that is set. */
   readonly assigned: Bindings;
   /** The columns that got a value which no other row has. */
   readonly fresh?: readonly string[];
@@ -21,6 +22,7 @@ export interface Change {
 /** The analysis of the statement that makes a change. */
 export interface Analysis {
   readonly schema: Schema;
+  /** Set by a deferrable constraint or trigger, which can make the commit fail. */
   isCheckedAtCommit: boolean;
   /** Whether a new row may have met an existing one with the same key. */
   readonly mayClash: boolean;
@@ -29,11 +31,14 @@ export interface Analysis {
   isNew(...key: unknown[]): boolean;
   /** Analyses a list of expressions over a table, and returns the columns that they use. */
   expressions(table: Table, list: string): readonly string[];
+  /** Analyses the body of a function. */
   run(routine: Routine, variables: Bindings): void;
 }
 
 /** The bits of `pg_trigger.tgtype`. */
 const TRIGGER_BITS = { row: 1, before: 2, insert: 4, delete: 8, update: 16 };
+/** In `partitionKey`, this stands for an expression, which may use any column. */
+const EXPRESSION_KEY = 0;
 
 export function anything(mode: 'read' | 'write'): Touch {
   return { kind: 'anything', name: '', mode };
@@ -43,7 +48,7 @@ export function touchOf(table: Table, mode: Touch['mode'], rows: Bindings, colum
   return { kind: 'table', name: table.name, mode, ...rowsOf(table, rows), ...(columns && { columns: [...columns] }) };
 }
 
-/** Whether a statement can have an effect although it changes no row of this table. */
+/** Whether a statement can have an effect although it changes no row: by a rule, a statement trigger or a BEFORE trigger. */
 export function hasSideEffects({ family }: Table): boolean {
   const { row, before } = TRIGGER_BITS;
   return family.some(
@@ -62,6 +67,7 @@ export function addChange(analysis: Analysis, asked: Change): void {
   const hasTriggers = addTriggers(analysis, change, assigned);
   const after = new Map([...before, ...assigned]);
   const isMove = mayMove(change);
+  // An update touches its rows under their old values and under their new ones.
   if (isMove) for (const rows of [before, after]) analysis.add(touchOf(table, 'write', rows));
   else if (kind === 'update') {
     const mode = asked.isIncrement && !hasTriggers ? 'increment' : 'write';
@@ -78,11 +84,12 @@ export function addChange(analysis: Analysis, asked: Change): void {
 /** Whether an update can move whole rows from one partition to another. */
 function mayMove({ table, kind, assigned }: Change): boolean {
   const isKeyAssigned = (member: Relation): boolean =>
-    member.partitionKey.includes(0) || columnNames(member, member.partitionKey).some((name) => assigned.has(name));
+    member.partitionKey.includes(EXPRESSION_KEY) ||
+    columnNames(member, member.partitionKey).some((name) => assigned.has(name));
   return kind === 'update' && table.family.some(isKeyAssigned);
 }
 
-/** Also forgets the values of the columns that a trigger may assign. Returns whether there are any triggers. */
+/** Analyses the triggers of a change, and makes the columns that they may set unknown in `assigned`. Returns whether there are any. */
 function addTriggers(analysis: Analysis, { table, kind, before }: Change, assigned: Map<string, Values>): boolean {
   const { row, insert, update } = TRIGGER_BITS;
   // An update can move a row to another partition.
@@ -92,7 +99,8 @@ function addTriggers(analysis: Analysis, { table, kind, before }: Change, assign
   const routines = triggers.map(({ routine }) => analysis.schema.catalog.routines.find(({ id }) => id === routine));
   for (const [index, { type, isDeferrable }] of triggers.entries()) {
     analysis.isCheckedAtCommit ||= isDeferrable;
-    if (!(type & row && type & TRIGGER_BITS.before)) continue;
+    const canChangeRow = type & row && type & TRIGGER_BITS.before;
+    if (!canChangeRow) continue;
     const body = routines[index] && bodyOf(routines[index]);
     const mayReplaceRow = body === undefined || body.assigned.has('new') || body.returnsOther;
     for (const { name } of table.relation.columns)
@@ -105,6 +113,7 @@ function addTriggers(analysis: Analysis, { table, kind, before }: Change, assign
   return triggers.length > 0;
 }
 
+/** Adds what the checks, unique keys and foreign keys of one member of the table's family read or lock. */
 function addConstraints(analysis: Analysis, change: Change, member: Relation, after: Bindings): void {
   const { table, kind, before, assigned, fresh = [] } = change;
   const isChanged = (columns: readonly string[]): boolean =>
@@ -124,7 +133,8 @@ function addConstraints(analysis: Analysis, change: Change, member: Relation, af
   for (const key of member.foreignKeys) {
     const columns = columnNames(member, key.columns);
     const parent = analysis.schema.tableWithId(key.target);
-    if (!isChanged(columns) || columns.some((name) => after.get(name)?.every((value) => value === NULL))) continue;
+    const isNull = columns.some((name) => after.get(name)?.every((value) => value === NULL));
+    if (!isChanged(columns) || isNull) continue;
     const rows = renamed(after, columns, columnNames(parent.relation, key.targetColumns));
     analysis.add(touchOf(parent, 'share', rows, keyColumns(parent)));
   }

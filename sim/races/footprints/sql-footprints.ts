@@ -108,6 +108,7 @@ function resultOf(
   return { statement: Object.values(statements.at(-1) ?? {})[0], isEmpty, returned };
 }
 
+/** Whether the statement released an advisory lock, or tried to take one and got false. */
 function lacksAdvisoryLock(functions: readonly string[], { returned }: SqlCommand): boolean {
   // A computed column has the number 0.
   const wasRefused = functions.some((name) => name.startsWith('pg_try_')) && returned?.get(0)?.join() === 'f';

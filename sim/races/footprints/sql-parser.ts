@@ -61,6 +61,7 @@ export function namesOf(nodes: readonly Node[] = []): string[] {
   return nodes.map((node) => ('String' in node ? (node.String.sval ?? '') : '*'));
 }
 
+/** Copies the text into the parser's memory, and calls `parse` with its address. The trees are cached under `key`. */
 function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: number) => Tree): Tree | undefined {
   if (trees.has(key) || text.length > SQL_LENGTH_MAX) return trees.get(key) as Tree | undefined;
   cachedLength += text.length;
@@ -77,7 +78,7 @@ function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: numbe
     trees.set(key, parse(wasm, pointer));
     wasm._free(pointer);
   } catch {
-    // A deeply nested statement overflows the stack, which leaves the instance unusable.
+    // A deeply nested statement overflows the stack, which leaves the instance unusable and sets the process's exit code.
     instance = undefined;
     process.exitCode = exitCode;
     trees.set(key, undefined);

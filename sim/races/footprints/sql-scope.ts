@@ -22,6 +22,7 @@ const INTEGER = /^\s*[+-]?\d+\s*$/;
 
 /** An entry of a `FROM` clause. A subquery, a function or a view has no table. */
 export class Source {
+  /** The values to which conditions restrict each column. */
   readonly values = new Map<string, Values>();
   /** The columns that are read. */
   readonly columns = new Set<string>();
@@ -50,6 +51,7 @@ interface Constraint {
 /** One level of a query. */
 export class Scope {
   readonly sources: Source[] = [];
+  /** The names of the WITH queries, which hide tables of the same name. */
   readonly commonTables: Set<string>;
   /** An outer join adds nulls that are in no table. */
   hasOuterJoin = false;
@@ -69,9 +71,11 @@ export class Scope {
     const owners = sources.filter((source) => source.has(column));
     for (const owner of owners) owner.columns.add(column);
     if (owners.length > 0) return;
+    // No table has such a column, so it may mean whole rows: `*`, `users.*`, `users`, or a function of the row as in `users.f`.
     for (const source of sources)
       if (column === '*' || alias !== undefined || source.alias === column) source.readAll();
-    if (alias === undefined ? column !== '*' : sources.length === 0) this.outer?.read(names);
+    const mayBeOuter = alias === undefined ? column !== '*' : sources.length === 0;
+    if (mayBeOuter) this.outer?.read(names);
   }
 
   /** Applies a condition that each used row of these sources must meet. */
@@ -102,9 +106,10 @@ export class Scope {
     const column = lastOf(names);
     const alias = names.at(-2);
     const found = this.sources.filter((source) => (alias === undefined ? source.has(column) : source.alias === alias));
+    // The columns of a subquery or view are unknown, so it may have this one.
     if (found.length === 0 && alias === undefined) found.push(...this.sources.filter(({ table }) => !table));
     if (found.length === 0) return this.outer?.candidates(names) ?? [];
-    // Which of a column and a variable is meant depends on the language and its settings.
+    // Which of a column and a variable is meant depends on the language and its settings, so its values are unknown.
     return this.variables.has(names.join('.')) ? [new Source(undefined)] : found;
   }
 
@@ -179,13 +184,15 @@ export function rowsOf(table: Table, bindings: Bindings): { rows?: Rows } {
 /** Values that may be equal get the same text. That some unequal ones do too only adds conflicts. */
 export function canonical(value: string): string {
   const text = value.trim().slice(0, COMPARED_LENGTH).toLowerCase();
-  const digits = text.replaceAll(/[{}-]/g, '');
-  if (/^[\da-f]{32}$/.test(digits)) return digits;
+  const uuidDigits = text.replaceAll(/[{}-]/g, '');
+  if (/^[\da-f]{32}$/.test(uuidDigits)) return uuidDigits;
+  // Drop a plus sign and leading zeros, and the sign of -0.
   return INTEGER.test(text) ? text.replace(/^\+?(-?)0*(?=\d)/, '$1').replace(/^-0$/, '0') : text;
 }
 
 function converted(value: string, type: string | null | undefined): Values {
   if (value === NULL) return [value];
+  // PostgreSQL reads `false`, `no`, `0`, `off` and their prefixes as false.
   if (type === 'boolean') return [String(!/^\s*([fn0]|of)/i.test(value))];
   return type === 'string' || (type === 'integer' && INTEGER.test(value)) ? [value] : undefined;
 }

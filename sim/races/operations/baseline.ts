@@ -35,7 +35,7 @@ export class Baseline {
   readonly comparison: Comparison;
   /** The shapes of the statements that idle servers send. */
   readonly polls = new Set<string>();
-  /** The tables and columns that idle servers change. A rare change has its table as the value. */
+  /** The tables and columns that idle servers change, as entries of `accept`. An entry that changes rarely maps to its table. */
   readonly periodic = new Map<string, string | undefined>();
   /** The runs of each operation by itself. */
   private readonly alone = new Map<string, Repetition>();
@@ -43,7 +43,9 @@ export class Baseline {
   readonly succeeded = new Set<string>();
   /** Why the connections of each refused operation may have failed. */
   readonly advice = new Map<string, readonly string[]>();
+  /** The serial runs on fresh boots, which need not be repeated. */
   private readonly freshRuns = new Map<string, TrialRun>();
+  /** The cache of `withJobsLast`. */
   private readonly jobsLast = new WeakMap<TrialRun, TrialRun | undefined>();
 
   constructor(
@@ -114,11 +116,11 @@ export class Baseline {
       if (sent.atUs >= startMs * 1000) this.polls.add(shape);
     for (const entry of periodic.keys()) accepted.delete(entry);
     periodic.clear();
-    comparison.noise.learn(firstOf(runs).rows, itemAt(runs, 1).rows, true);
+    comparison.noise.learn(firstOf(runs).rows, itemAt(runs, 1).rows, { isSameBoot: true });
     // The first run is the shortest, so what changes in it changes often.
     const frequent = new Set(firstOf(runs).rows.map(({ name }) => name));
     for (const [name, rows] of runs.slice(1).flatMap((run) => [...byName(comparison.differences(run.rows, []))])) {
-      // Neither a sweeper, which only deletes, nor a key without a prefix may exempt other data.
+      // Neither a sweeper, which only deletes, nor a key without a prefix, whose whole name is masked, may exempt other data.
       const isHarmless = ({ count, row: { writtenMs = Infinity } }: Difference): boolean =>
         count < 0 || writtenMs < EPOCH_MS + startMs;
       if (rows.every(isHarmless) || name.startsWith('<')) continue;
@@ -129,6 +131,7 @@ export class Baseline {
     }
   }
 
+  /** Runs an operation by itself several times, to learn its noise and whether it can reuse a boot. */
   async watchAlone(name: string): Promise<Repetition> {
     const trial = { operations: [name], waitsFully: true };
     this.lab.forgetWrites(name);
@@ -152,7 +155,7 @@ export class Baseline {
     return repetition;
   }
 
-  /** A rare job may have run during a trial. Unlike the servers' memory, it does not change the next trials too. */
+  /** A rare job during one trial can look like an effect of the servers' memory. Unlike that, it is gone in two more trials. */
   private async recheck(name: string, repetition: Repetition): Promise<Repetition> {
     const { runs, unstable } = repetition;
     this.lab.forgetWrites(name);
@@ -185,14 +188,16 @@ export class Baseline {
       used.push(await this.run(varied, kind));
       // A new boot repeats the random values of the previous one, which would then look like constants.
       if (this.lab.trialsOfBoot === 1) used.push(await this.run(varied, kind));
-      if (this.lab.trialsOfBoot > 1) noise.learn(allRows(itemAt(used, used.length - 2)), allRows(lastOf(used)), true);
+      if (this.lab.trialsOfBoot > 1)
+        noise.learn(allRows(itemAt(used, used.length - 2)), allRows(lastOf(used)), { isSameBoot: true });
       if (used.every((run) => this.areSame(first, run))) return { runs: used, needsFreshBoots: false, unstable: [] };
     }
     const runs: [TrialRun, TrialRun] = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')];
-    noise.learn(allRows(runs[0]), allRows(runs[1]), false);
+    noise.learn(allRows(runs[0]), allRows(runs[1]), { isSameBoot: false });
+    // The varied run started later, so a poller may have run at another point of it.
     if (this.polls.size > 0 && !this.areSame(...runs)) {
       runs[1] = await this.run({ ...varied, isOnTime: true }, 'fresh');
-      noise.learn(allRows(runs[0]), allRows(runs[1]), false);
+      noise.learn(allRows(runs[0]), allRows(runs[1]), { isSameBoot: false });
     }
     const unstable = entriesFor(this.comparison.differences(runs[0].rows, runs[1].rows));
     const needsFreshBoots = used.some((run) => !this.areSame(runs[0], run));

@@ -32,6 +32,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
     isAtomic: false,
     orders: (isAcross) => orders.map((operations) => ({ operations, isAcross })),
     trials(serial, isAcross) {
+      // In each order, the first operation is held. The other one is its *rival*, which runs during the hold.
       const held = orders.flatMap((operations, index) => {
         const rivalName = lastOf(operations);
         const rivalLast = itemAt(serial, index);
@@ -65,17 +66,18 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
   };
 }
 
-/** Interrupts an operation at each write. If `isRepeated`, the client then sends it again. */
+/** Interrupts an operation at each write. In a `repeated` check, the client then sends it again. */
 export function effectCheck(
   operation: Operation,
-  isRepeated: boolean,
+  kind: 'interrupted' | 'repeated',
   { polls, comparison }: Baseline,
   hasReplicas: boolean,
 ): Check {
+  const isRepeated = kind === 'repeated';
   const { name, atomic = false } = operation;
   const operations = isRepeated ? [name, name] : [name];
   return {
-    name: `${name} ${isRepeated ? 'repeated' : 'interrupted'}`,
+    name: `${name} ${kind}`,
     operations: [name],
     isAtomic: atomic,
     orders: () => [{ operations: [name] }],

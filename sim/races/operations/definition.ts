@@ -60,8 +60,8 @@ export function readOperations(definition: OperationsDefinition): readonly Opera
     const problem = validateOptionNames(options, ['run', 'atomic', 'idempotent']);
     if (problem !== undefined) throw new TypeError(`${place}.${problem}`);
     const { atomic = false, idempotent = false } = options;
-    for (const [mark, value] of Object.entries({ atomic, idempotent }))
-      expect(typeof value === 'boolean', `${place}.${mark}`, 'true or false');
+    for (const [option, value] of Object.entries({ atomic, idempotent }))
+      expect(typeof value === 'boolean', `${place}.${option}`, 'true or false');
     return { name, atomic, idempotent };
   });
 }

@@ -19,6 +19,7 @@ import { Noise, type SavedNoise } from './outcome/noise.js';
 export type Verdict = {
   readonly type: 'trial-ended';
   readonly message: string;
+  /** Of the wrong outcome, after masking `noise` and leaving out the `ignored` entries of `accept`. */
   readonly digest: string;
   readonly noise: SavedNoise;
   readonly ignored: readonly string[];

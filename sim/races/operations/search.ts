@@ -30,6 +30,7 @@ export interface SearchHost {
 }
 
 const HEAL_MS = 10_000;
+const USED_BOOTS_MAX = 2;
 const ERROR: Problem = { kind: 'error', differences: [] };
 
 /** Runs all checks of a test. Its fields hold what is known so far. */
@@ -114,8 +115,8 @@ export class OperationSearch implements SearchResult {
     return [
       ...operations.flatMap((a, index) => operations.slice(index).map((b) => pairCheck(a.name, b.name, baseline, lab))),
       ...operations.flatMap((operation) => [
-        ...(hasFaults || operation.atomic ? [effectCheck(operation, false, baseline, hasReplicas)] : []),
-        ...(operation.idempotent ? [effectCheck(operation, true, baseline, hasReplicas)] : []),
+        ...(hasFaults || operation.atomic ? [effectCheck(operation, 'interrupted', baseline, hasReplicas)] : []),
+        ...(operation.idempotent ? [effectCheck(operation, 'repeated', baseline, hasReplicas)] : []),
       ]),
     ];
   }
@@ -124,7 +125,7 @@ export class OperationSearch implements SearchResult {
   private async complete(check: Check): Promise<void> {
     const { baseline } = this;
     const needsFreshBoots = check.operations.some((name) => baseline.aloneOf(name).needsFreshBoots);
-    for (let attempt = 0; attempt < 2 && !needsFreshBoots; attempt++) {
+    for (let attempt = 0; attempt < USED_BOOTS_MAX && !needsFreshBoots; attempt++) {
       const suspects = await this.examine(check, 'used');
       if (suspects !== undefined && (await baseline.stillRepeat(check.operations))) {
         if (await this.confirm(check, suspects)) return;
@@ -158,7 +159,8 @@ export class OperationSearch implements SearchResult {
         coverage.trials++;
         if (trial.interruption !== undefined && run.interrupted === undefined) coverage.missed++;
         if (newProblemOf(run) === undefined) continue;
-        // The difference may be noise that only this pair has, or background work that had not finished.
+        // The difference may be noise that only this pair has, or background work that had not finished. So repeat the serial
+        // orders once, with a full wait, and allow their outcomes too.
         for (const order of hasRepeated ? [] : check.orders(isAcross)) {
           const first = await baseline.run({ ...order, waitsFully: true }, kind);
           const { runs, needsFreshBoots, unstable } = await baseline.repeat(first, kind);
@@ -179,6 +181,7 @@ export class OperationSearch implements SearchResult {
         if (suspect !== undefined) suspects.push(suspect);
       }
     }
+    // Warnings are reported only if the check has no failure.
     return suspects.filter((suspect) => isFailure(suspect) || !suspects.some(isFailure));
   }
 
@@ -270,7 +273,8 @@ export class OperationSearch implements SearchResult {
         warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
       else this.tested.add(name);
       const { startMs, endMs, messages } = firstOf(run.spans);
-      if (endMs - startMs <= 1 && messages.length > 0 && this.tested.has(name))
+      const returnedImmediately = endMs - startMs <= 1;
+      if (returnedImmediately && messages.length > 0 && this.tested.has(name))
         warnings.push(
           `${name} returned before its request had a response, so its refusals are not seen. Return the response.`,
         );

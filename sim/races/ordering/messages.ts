@@ -8,6 +8,9 @@ import type { PlannedFault } from '../../faults/plan.js';
 import { itemAt } from '../lists.js';
 import { required } from '../required.js';
 
+const DEFAULT_LATENCY_MS = 5;
+const READ_AND_SYNC_MS = 15;
+
 /** Names one activity of a run. It names the same one in every run that is identical up to that moment. */
 export type Trigger = {
   readonly on: string;
@@ -80,11 +83,15 @@ export function resetFault(name: string, { at, peer }: Message): PlannedFault {
   return { name, fault: 'reset-connection', at, target: { kind: 'node', node: peer }, forMs: 1, params: {} };
 }
 
-/** Work that only waits for the network is never silent for this long: a handshake, a late read and a disk sync. */
+/** Work that only waits for the network is never silent for this long: a round trip, a late read and a disk sync. */
 export function settleMsOf({ latency, latencyMs, minLatencyMs = 1 }: Scenario, { nodes }: Setup): number {
   const models =
     typeof latency === 'function'
       ? nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => latency(from, to)))
       : [latency];
-  return Math.ceil(2 * Math.max(minLatencyMs, ...models.map((model) => model?.maxMs ?? latencyMs?.max ?? 5)) + 15);
+  const slowestMs = Math.max(
+    minLatencyMs,
+    ...models.map((model) => model?.maxMs ?? latencyMs?.max ?? DEFAULT_LATENCY_MS),
+  );
+  return Math.ceil(2 * slowestMs + READ_AND_SYNC_MS);
 }

@@ -34,7 +34,7 @@ interface Hold {
 
 /** Carries out the faults `hold-message` and `reset-connection`. Call `note` for each activity, and `advance` between windows. */
 export class TrafficControl {
-  /** When `advance` has work. It acts at no other time, because the windows in between depend on the placement. */
+  /** When `advance` has work. It acts at no other time, because the windows in between depend on how nodes share threads. */
   dueUs = Infinity;
   /** For how long requests have waited for their turn. */
   waitedUs = 0;
@@ -44,12 +44,15 @@ export class TrafficControl {
   private readonly armed = new Map<DueFault, Write | undefined>();
   /** By connection. A message is listed once for each reason to withhold it. */
   private readonly withheld = new Map<string, Write[]>();
+  /** By `countKey`: how often each kind of activity has happened, and when it last did. */
   private readonly counts = new Map<string, { readonly count: number; readonly atUs: number }>();
   /** When any connection was last used. */
   private activeUs = 0;
   /** When a turn last began or ended. */
   private turnUs = 0;
+  /** When a request last got its turn. */
   private admittedUs = 0;
+  /** Until then, a hold keeps all waiting requests from their turn. */
   private aloneUntilUs = 0;
 
   /** @param order See `FaultPlan`. While it is undefined, new requests do not wait. */
@@ -119,6 +122,7 @@ export class TrafficControl {
     return Math.min(this.activeUs + this.settleUs, this.turnUs + SETTLE_FACTOR_MAX * this.settleUs);
   }
 
+  /** The next request starts when the previous one has ended and settled, or when it has waited too long. */
   private get nextTurnUs(): number {
     const fromUs = Math.max(this.queue.waitingSinceUs, this.aloneUntilUs);
     return Math.min(fromUs + WAIT_MAX_US, this.queue.isRunning ? Infinity : Math.max(fromUs, this.settledUs));
@@ -164,12 +168,14 @@ export class TrafficControl {
     this.withhold(message);
   }
 
+  /** Whether to release a hold. This also ends the turn of a request that has blocked behind it. */
   private isOver(fault: DueFault, hold: Hold, nowUs: number): boolean {
     const { until, lingerMs = 0, requests = Infinity } = hold.params;
     const awaited = until && this.counts.get(countKey(until));
     if (until && awaited && awaited.count >= until.occurrence)
       hold.releaseUs = Math.min(hold.releaseUs, awaited.atUs + lingerMs * 1000);
     if (nowUs >= hold.releaseUs || !this.ledger.active.includes(fault)) return true;
+    // While no other request may start, the hold ends early only if other work waits for a lock.
     if (nowUs < hold.aloneUntilUs) return hold.lockWaits.size > 0 && this.areOthersBlocked(hold, nowUs);
     if (this.areOthersBlocked(hold, nowUs)) {
       if (this.queue.waitingSinceUs === Infinity) return true;

@@ -92,7 +92,8 @@ export class Block {
       requests.push(...workload.concurrentRequests);
       hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
       for (const trial of named(trialsOf(workload), seed, isRandom)) trials.push(trial);
-      if (!isRandom || trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2) break;
+      const hasEnough = trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2;
+      if (!isRandom || hasEnough) break;
     }
     const { maxFaults } = this.paletteFor(this.setupOf(firstSeed));
     const untilUs = omitsDuration(scenario, 'faultMs') ? Infinity : scenario.faultMs * 1000;
@@ -101,6 +102,7 @@ export class Block {
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
     const assigned = this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank));
     return {
+      // A trial's seed must repeat the observed run, so its plan has the distance to the seed that was observed.
       trials: assigned.map((trial, place) =>
         trial?.faults
           ? { plan: planOf(trial.faults, trial.routing, trial.seed - itemAt(seeds, place)), name: trial.name }
@@ -130,6 +132,7 @@ export class Block {
       const spares = shareOfBlock(allSpares, Math.floor((seedCount - counted.length) / 2));
       return [...counted, ...spares.flatMap((spare) => [undefined, spare])];
     }
+    // The promising trials are those whose rank is still within the third tier.
     const promising = counted.filter(({ rank }) => rank < TIER.third + 1);
     const fixedCount = Math.min(FIXED_SHARE_MAX * seedCount, promising.length);
     return [...counted.slice(0, fixedCount), ...shareOfBlock(counted.slice(fixedCount), seedCount - fixedCount)];

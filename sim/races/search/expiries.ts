@@ -9,6 +9,7 @@ import type { Statement, Timeline } from './timeline.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Workload } from './workload.js';
 
 export function expiriesAt(place: Place): readonly Candidate[] {
+  // One rival is enough to take over a lock.
   if (!place.isConflict || !isWrite(place.statement) || place.rivals.requests.length > 1) return [];
   const earlierConflicts = place.earlier.filter((one) => place.conflictsWithRivals(one));
   return [...lockExpiries(place, earlierConflicts), ...leaseExpiries(place, earlierConflicts)];
@@ -33,15 +34,19 @@ function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): rea
   if (lock?.expiry === undefined) return [];
   const { key, afterMs } = lock.expiry;
   const sinceLock = earlierConflicts.filter(({ message }) => message.atUs > lock.sent.atUs);
-  if (releases(key, sinceLock) && !releases(key, roundOf(statement))) return [];
-  const aloneMs = Math.ceil(
-    Math.max(0, afterMs - (place.gap.atUs - lock.sent.atUs) / 1000) + workload.options.settleMs,
-  );
+  const isAlreadyReleased = releases(key, sinceLock) && !releases(key, roundOf(statement));
+  if (isAlreadyReleased) return [];
+  const elapsedMs = (place.messageToHold.atUs - lock.sent.atUs) / 1000;
+  const aloneMs = Math.ceil(Math.max(0, afterMs - elapsedMs) + workload.options.settleMs);
   const how = `held before {statement} until a key has expired after ${afterMs} ms, and then`;
   if (afterMs > workload.options.expiryMaxMs)
     return [place.candidate(`${how} while {rivals} can run`, TIER.first, undefined)];
-  const whole = place.candidate(`${how} while {rivals} can run`, TIER.first, place.hold(place.gap, { aloneMs }));
-  // A late release can free the lock that the rival has taken since.
+  const whole = place.candidate(
+    `${how} while {rivals} can run`,
+    TIER.first,
+    place.hold(place.messageToHold, { aloneMs }),
+  );
+  // A late release can free the lock that the rival has taken since. So also stop the rival while it has the lock.
   const usesLock = (one: Statement): boolean => usesKey(one, key);
   const locked = rivals.last.slice(rivals.last.findIndex(usesLock) + 1, rivals.last.findLastIndex(usesLock));
   const inside = locked.find((one) => isWrite(one) && sinceLock.some((own) => conflicts(own, one))) ?? locked[0];
@@ -64,7 +69,7 @@ function leaseExpiries(place: Place, earlierConflicts: readonly Statement[]): re
   const leftMs = ((lastUs ?? Infinity) - statement.endUs) / 1000;
   const aloneMs = Math.floor(Math.min(holdMaxMs, leftMs > 0 ? leftMs / 2 : Infinity) - rivals.forMs);
   if (aloneMs < 1) return [];
-  const faults = place.hold(place.gap, { aloneMs });
+  const faults = place.hold(place.messageToHold, { aloneMs });
   return [
     place.candidate(
       'held before {statement} until a lease may have expired, and then while {rivals} can run',
@@ -74,6 +79,7 @@ function leaseExpiries(place: Place, earlierConflicts: readonly Statement[]): re
   ];
 }
 
+/** Whether it has `now()`, `current_timestamp`, an ISO date or a time in milliseconds. */
 function storesTime({ accesses }: Statement): boolean {
   return accesses.some(({ text }) => /now\(\)|_timestamp\b|\d{4}-\d\d-\d\dT|\b1\d{12}\b/i.test(text));
 }

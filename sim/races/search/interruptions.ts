@@ -6,6 +6,7 @@ import { TIER, type Candidate } from './candidate.js';
 import { isVisible, type Place } from './place.js';
 import type { Statement } from './timeline.js';
 
+/** Proposes a hold before the statement, and one after it. */
 export function interruptionsAt(place: Place): readonly Candidate[] {
   const { statement, rivals, workload, earlier } = place;
   const { request, reply, work } = statement;
@@ -31,7 +32,8 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
     rivals.params.requests !== undefined &&
     rivals.requests.every(({ batch }) => batch === request?.batch);
   const isBetweenConflicts = earlierConflicts.some((one) => workload.isRoutine(one) === workload.isRoutine(statement));
-  const tier = isBehindLock(place) ? TIER.third : isBetweenConflicts ? TIER.first : TIER.second;
+  let tier: number = isBetweenConflicts ? TIER.first : TIER.second;
+  if (isBehindLock(place)) tier = TIER.third;
   const replyTier = isWrite(statement) || rivals.params.requests === undefined ? TIER.third : TIER.second;
   return [
     isSerial
@@ -39,7 +41,7 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
       : place.candidate(
           'held before {statement} while {rivals} can run',
           tier,
-          place.hold(place.gap),
+          place.hold(place.messageToHold),
           earlierConflicts.at(-1)?.shape,
         ),
     // The application may keep the result in memory, or pass it on to another service.

@@ -17,9 +17,13 @@ interface Loss {
   readonly fault: PlannedFault;
 }
 
+/** How long a crashed server stays down. */
 const DOWN_MS = 100;
 
-/** The last ones come first, because later work can repair the damage of earlier ones. */
+/**
+ * Proposes to lose each request's response, each write or its reply, and each notification. The last ones come first, because
+ * later work can repair the damage of earlier ones.
+ */
 export function lossesOf(timeline: Timeline, workload: Workload): readonly Candidate[] {
   const responses = groupBy(
     timeline.activities.filter(isMessage).filter(({ type }) => type === 'socket:response'),

@@ -6,6 +6,8 @@ import { shortName, TIER, type Candidate } from './candidate.js';
 import type { Statement, Timeline } from './timeline.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from './workload.js';
 
+const PENALISED_RIVALS_MAX = 3;
+
 /**
  * A statement at which its work can be held, and the *rivals*: the work that would run meanwhile. An example is "A's UPDATE,
  * while B runs". `interruptions.ts`, `meetings.ts` and `expiries.ts` propose candidates for each place.
@@ -57,9 +59,10 @@ export class Place {
   }
 
   /** The message to hold so that the rivals run after the earlier conflicts, and before the statement. */
-  get gap(): Message {
+  get messageToHold(): Message {
     const { statement, earlier } = this;
     if (!this.isShared(statement)) return statement.message;
+    // A hold on a shared connection would stop the rivals too. So hold an earlier reply, which the work is waiting for.
     const stop = earlier.findLast((one) => !this.isShared(one) || this.conflictsWithRivals(one));
     return stop?.reply ?? statement.message;
   }
@@ -78,8 +81,9 @@ export class Place {
     const isAside =
       concurrentRequests.size > 0 &&
       ![statement.request, ...rivals.requests].some((one) => concurrentRequests.has(one?.id ?? ''));
-    // Half a tier for a place aside, and for each further rival, up to three.
-    const penalty = (Number(isAside) + rivals.requests.slice(1, 4).length) / 2;
+    const furtherRivals = Math.min(Math.max(0, rivals.requests.length - 1), PENALISED_RIVALS_MAX);
+    // Half a tier for a place aside, and for each rival after the first.
+    const penalty = (Number(isAside) + furtherRivals) / 2;
     const text = how.replace(/\{statement\}|\{rivals\}/g, (slot) =>
       slot === '{rivals}' ? rivals.names : shortName(statement),
     );
@@ -93,6 +97,7 @@ export class Place {
     };
   }
 
+  /** The fault that holds a message while the rivals run. */
   hold(message: Message, params: HoldParams = {}): readonly PlannedFault[] {
     const forMs = Math.ceil(Math.min(this.rivals.forMs, this.workload.options.holdMaxMs) + (params.aloneMs ?? 0));
     return [holdFault('hold', message, forMs, { ...this.rivals.params, ...params })];

@@ -8,6 +8,8 @@ import type { ProcessPlan } from '../../faults/plan.js';
 import { countUpTo, groupBy, lastOf } from '../lists.js';
 import { withWorkerTasks } from './worker-tasks.js';
 
+const EARLIER_TURNS_MAX = 4;
+
 /** The part of a plan in which the observed runs of a workload differ. */
 export type Routing = Pick<ProcessPlan, 'order' | 'replicas'>;
 
@@ -134,8 +136,8 @@ function requestBehind({ work, reply }: Access, requests: readonly ClientRequest
   // A blocking pop is sent long before its job exists.
   const { atUs } = (work.kind === 'job' && reply?.sent) || work.started;
   const count = countUpTo(requests, ({ startUs }) => startUs, atUs);
-  // A handler can start before the last piece of its request has been read.
-  const near = requests.slice(Math.max(0, count - 4), count + 1);
+  // A handler can start before the last piece of its request has been read, so look for its connection among nearby turns.
+  const near = requests.slice(Math.max(0, count - EARLIER_TURNS_MAX), count + 1);
   const own = near.findLast(({ message }) => message.connection === work.connection && message.atUs < atUs);
   return own ?? requests[count - 1];
 }

@@ -23,7 +23,10 @@ export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'
 
 /** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
 const POLLS_MAX = 2;
-/** After this many trials of one family, the next ones drop by a tier, so that a start-up or a queue cannot crowd out the requests. */
+/**
+ * A *family* is the start-up, or the candidates of one kind for one kind of work on one database. It drops by a tier over this
+ * many trials, so that a start-up or a queue cannot crowd out the requests.
+ */
 const FAMILY_SHARE = 12;
 
 /** How far a candidate drops for each earlier one of its group. */
@@ -78,7 +81,7 @@ function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
   return a.rank - b.rank;
 }
 
-/** Observed runs are identical until their orders first differ, so they suggest the same faults for that part. */
+/** Observed runs are identical until their orders first differ, so the routing is part of the key only from then on. */
 function keyOf({ routing, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
   const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
   return JSON.stringify([

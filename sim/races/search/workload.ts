@@ -44,6 +44,9 @@ export interface Rivals {
 const REQUESTS_MAX = 4;
 /** How far the search looks from a statement, so that its cost stays linear. */
 export const NEARBY_STATEMENTS = 100;
+const RIVAL_STATEMENTS_MAX = 4 * NEARBY_STATEMENTS;
+/** A shape is routine if this share of the routes send it, and nearly as many as send the most widespread shape. */
+const ROUTINE_SHARE = Object.freeze({ ofRoutes: 0.6, ofMost: 0.8 });
 /** A client that sleeps for longer after a response is waiting for the background work to finish. */
 const SLEEP_MAX_US = 1_000_000;
 
@@ -75,18 +78,10 @@ export class Workload {
         copies.flatMap(({ statements }) => statements),
         ({ shape, touches }) => JSON.stringify([shape, touches]),
       );
-      this.footprints.set(id, different.slice(0, 4 * NEARBY_STATEMENTS));
+      this.footprints.set(id, different.slice(0, RIVAL_STATEMENTS_MAX));
     }
     for (const request of requests) this.notePace(request);
-    const byShape = groupBy(
-      requests.flatMap(({ statements }) => statements.filter(({ work }) => work.kind === 'request')),
-      ({ shape }) => shape,
-    );
-    const routeCounts = [...byShape].map(([shape, all]) => [shape, new Set(all.map(nameOf)).size] as const);
-    const most = routeCounts.reduce((max, [, count]) => Math.max(max, count), 0);
-    // A shape is routine if 60% of the routes send it, and nearly as many as send the most widespread shape.
-    for (const [shape, count] of routeCounts)
-      if (count >= Math.max(2, 0.6 * this.paces.size, 0.8 * most)) this.routineShapes.add(shape);
+    this.noteRoutineShapes(requests);
     for (const timeline of this.timelines) this.noteOverlaps(timeline.requests);
     this.concurrentRequests = new Set([...this.overlaps].flatMap((pair) => pair.split('\n')));
   }
@@ -103,6 +98,7 @@ export class Workload {
     return pipelined.has(database) && (reply?.atUs ?? Infinity) - message.atUs > settleMs * 1000;
   }
 
+  /** Each result is one choice of what runs during a hold. */
   rivalsOf(statement: Statement, timeline: Timeline): readonly Rivals[] {
     const requests = this.requestRivals(statement, timeline);
     const longest = requests.filter((rivals) => rivals.requests.every((one) => this.overlap(statement.request, one)));
@@ -134,6 +130,7 @@ export class Workload {
     return prefixes(next.slice(0, Math.max(concurrent.length, end < 0 ? next.length : end)));
   }
 
+  /** Whether the client slept before this request for long, or before a request that only reads, as a final check does. */
   private waitsForBackground({ message, statements }: ClientRequest): boolean {
     const { sleptUs } = httpCallOf(message);
     return sleptUs > SLEEP_MAX_US || (sleptUs > 0 && statements.every((one) => !isWrite(one) || this.isRoutine(one)));
@@ -175,6 +172,7 @@ export class Workload {
     const fromUs = atUs + (after?.forMs ?? 0) * 1000;
     // A poll that a request cannot wait for is still listed, so that a pass reports it.
     const untilUs = statement.work.kind === 'request' ? Infinity : atUs + holdMaxMs * 1000;
+    // The first statement at or after `fromUs`.
     const first = countUpTo(statements, ({ message }) => message.atUs, fromUs - 1);
     const needsNoTurn = ({ work, request, index }: Statement): boolean => {
       if (work.id === statement.work.id) return isUnawaited(statement);
@@ -183,7 +181,7 @@ export class Workload {
       return after === undefined && request.startUs <= atUs;
     };
     const others = statements
-      .slice(first, first + 4 * NEARBY_STATEMENTS)
+      .slice(first, first + RIVAL_STATEMENTS_MAX)
       .filter((other) => other !== statement && other.message.atUs < untilUs)
       .filter((other) => needsNoTurn(other) && !this.isIdleWait(other) && conflicts(statement, other));
     const firstOfEachWork = uniqueBy(others, ({ work }) => work.id);
@@ -217,6 +215,15 @@ export class Workload {
       }
   }
 
+  private noteRoutineShapes(requests: readonly ClientRequest[]): void {
+    const own = requests.flatMap(({ statements }) => statements.filter(({ work }) => work.kind === 'request'));
+    const byShape = groupBy(own, ({ shape }) => shape);
+    const routeCounts = [...byShape].map(([shape, all]) => [shape, new Set(all.map(nameOf)).size] as const);
+    const most = routeCounts.reduce((max, [, count]) => Math.max(max, count), 0);
+    const routesMin = Math.max(2, ROUTINE_SHARE.ofRoutes * this.paces.size, ROUTINE_SHARE.ofMost * most);
+    for (const [shape, count] of routeCounts) if (count >= routesMin) this.routineShapes.add(shape);
+  }
+
   private notePace({ route, startUs, endUs, statements }: ClientRequest): void {
     const { durationMs = 0, silenceMs = 0 } = this.paces.get(route) ?? {};
     const timesUs = [...statements.map(({ message }) => message.atUs).filter((atUs) => atUs < endUs), endUs];
@@ -228,7 +235,7 @@ export class Workload {
   }
 }
 
-/** Whether its work did something else before the reply came. */
+/** Whether its work sent something else, or responded, while it or the previous statement had no reply yet. */
 function isUnawaited({ work, chain, index, endUs, message }: Statement): boolean {
   const nextUs = Math.min(work.ended?.atUs ?? Infinity, chain[index + 1]?.message.atUs ?? Infinity);
   return nextUs < endUs || (chain[index - 1]?.endUs ?? 0) > message.atUs;

@@ -95,7 +95,7 @@ export function hostsOf(connection: string): { readonly client: string; readonly
 }
 
 /** Finds the socket write or read that carried the byte at this offset. Each one's `end` is the offset after its last byte. */
-export function markAt<Transfer extends { readonly end: number }>(
+export function transferAt<Transfer extends { readonly end: number }>(
   transfers: readonly Transfer[],
   offset: number,
 ): Transfer | undefined {

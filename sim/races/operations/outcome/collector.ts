@@ -63,6 +63,7 @@ export class Collector {
   private addRequest(node: string, { method, url, body, isForm, idempotencyKey }: SinkRequest, atUs: number): void {
     const [path, query] = url.split(/\?(.*)/s);
     const name = `${method} ${this.replaceReplicas(node, '')}${path}`;
+    // A real service performs a request once if it has an idempotency key, or if it is the same PUT or DELETE.
     const identity = idempotencyKey || (method === 'PUT' || method === 'DELETE' ? url + body : '');
     if (identity !== '' && this.requests.has(name + identity)) return;
     this.requests.add(name + identity);

@@ -26,7 +26,7 @@ test('two runs differ exactly if an amount or a parent does, also with saved noi
   fc.assert(
     fc.property(lines, lines, lines, (learnt, a, other) => {
       const noise = new Noise();
-      noise.learn(rowsOf(0, learnt), rowsOf(1, learnt), true);
+      noise.learn(rowsOf(0, learnt), rowsOf(1, learnt), { isSameBoot: true });
       const comparison = new Comparison(noise, new AcceptList([]));
       const saved = new Comparison(new Noise(noise.save(rowsOf(2, a))), new AcceptList([]));
       for (const b of [a, other]) {
@@ -41,7 +41,7 @@ test('two runs differ exactly if an amount or a parent does, also with saved noi
 test.each([true, false])('a number that varies is noise only between fresh boots (same boot: %s)', (isSameBoot) => {
   const [first, second] = [1, 2].map((visits) => [row('pages', { visits })]);
   const comparison = new Comparison(new Noise(), new AcceptList([]));
-  comparison.noise.learn(first, second, isSameBoot);
+  comparison.noise.learn(first, second, { isSameBoot });
   expect(comparison.differences(first, second)).toHaveLength(isSameBoot ? 2 : 0);
 });
 

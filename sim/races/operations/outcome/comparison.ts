@@ -46,7 +46,7 @@ export class Comparison {
     return digestOf(sum(masked.rows).map((row) => row.count + textOf(row)));
   }
 
-  /** Also returns better names, which describe each id by the rows and columns that hold it. */
+  /** Masks the rows' noise, and replaces their ids by `names`. Also returns the names for the next round. */
   private masked(
     given: readonly Row[],
     names: ReadonlyMap<string, string>,

@@ -36,6 +36,7 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
   const descend = (path: string, part: string, isFixed: boolean): readonly [path: string, shown: string] =>
     isFixed || reader.isWord(part) ? [`${path}/${part}`, part] : [`${path}/*`, reader.read(field(path, 'id', part))];
 
+  /** `path` has `*` and `[]` for the keys and indexes that vary, whereas `label` shows them. */
   function visit(given: unknown, path: string, label: string, key: string, depth: number): void {
     const item = unpacked(given);
     const entries = typeof item === 'object' && item !== null && depth < DEPTH_MAX ? Object.entries(item) : [];
@@ -43,12 +44,14 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
     for (const [part, inner] of entries) {
       if (Array.isArray(item)) visit(inner, `${path}[]`, `${label}[${part}]`, key, depth + 1);
       else {
-        const [innerPath, shown] = descend(path, part, kind === 'table' && depth === 0);
+        const isColumn = kind === 'table' && depth === 0;
+        const [innerPath, shown] = descend(path, part, isColumn);
         visit(inner, innerPath, depth === 0 ? shown : `${label}.${shown}`, part, depth + 1);
       }
     }
   }
 
+  // The name of a key or request is split into parts, as in `cart:f81d` or `POST /orders/7`. Any other name is one fixed part.
   const hasIds = kind === 'key' || kind === 'request';
   let path: string = kind;
   const shownName = name.replace(hasIds ? /[^:/ ]+/g : /.+/s, (part) => {

@@ -12,7 +12,7 @@ export type SavedNoise = Readonly<Record<'words' | 'ids' | 'ignored' | 'constant
 const ID_KEY = /(^|[_-])(id|pk)s?$|[a-z]I[dD]s?$|^ID$/;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Longer values, such as signed tokens and sentences, can be equal merely because they were made in the same second. */
-const ID = /^\S{1,64}$/;
+const SHORT_ID = /^\S{1,64}$/;
 const RECENT_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** A distance is rounded up to the next day from 17.5 hours on. No whole number of hours lies near that boundary. */
@@ -60,10 +60,10 @@ export class Noise {
   }
 
   /**
-   * Compares two runs of the same order.
-   * @param isSameBoot If so, a number or word that differs may come from the servers' memory, and does not count as noise.
+   * Compares two runs of the same order. On the same boot, a number or word that differs may come from the servers' memory, so
+   * it does not count as noise.
    */
-  learn(first: readonly Row[], second: readonly Row[], isSameBoot: boolean): void {
+  learn(first: readonly Row[], second: readonly Row[], { isSameBoot }: { readonly isSameBoot: boolean }): void {
     const repeated = wordsOf(second);
     for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);
     this.notice([...first, ...second]);
@@ -74,6 +74,7 @@ export class Noise {
       const texts = new Set(secondFields.get(path)?.map(({ text }) => text));
       for (const field of fields) {
         if (texts.has(field.text)) {
+          // Another boot starts its sequences at the same point, so only on the same boot is an equal value a constant.
           if (isSameBoot) this.constants.add(constantOf(field));
         } else if (secondFields.get(path)?.length === fields.length) varying.push(field);
       }
@@ -92,7 +93,7 @@ export class Noise {
       if (this.ignored.has(field.path))
         return field.type === 'time' ? maskedTime(field.text, row.writtenMs) : '<varies>';
       if (!this.ids.has(field.path) || this.constants.has(constantOf(field))) return field.text;
-      return ID.test(field.text) ? rename(field) : '<varies>';
+      return SHORT_ID.test(field.text) ? rename(field) : '<varies>';
     });
   }
 
@@ -148,6 +149,7 @@ function isRecent(time: string, nowMs: number | undefined): boolean {
 }
 
 function msUntil(time: string, nowMs: number): number {
+  // A numeric time starts with ten digits of seconds, whatever its unit.
   const ms = time.includes('-') ? Date.parse(`${time.slice(0, 19)}Z`) : Number(time.slice(0, 10)) * 1000;
   return ms - nowMs;
 }

@@ -39,6 +39,7 @@ export function raceProblem(
   const equal = matches.filter(({ differences }) => differences.length === 0);
   if (equal.some(({ nearest }) => hasResults(results, nearest.results))) return undefined;
 
+  // For each operation, whether its result occurs in no serial order.
   const isUnseen = results.map(
     (result) => !serial.some((other) => other.results.some((one) => hasResults([result], [one]))),
   );
@@ -51,12 +52,19 @@ export function raceProblem(
   ];
   const partial = withRefusals.map((reference) => match(comparison, outcome, reference));
   const response = { kind: 'response', nearest: (equal[0] ?? firstOf(matches)).nearest, differences: [] } as const;
-  if (partial.some(({ differences }) => differences.length === 0))
-    return results.some(({ status = 0 }, slot) => isUnseen[slot] && status >= 500) ? response : undefined;
-  if (equal.length > 0) return response;
+  if (partial.some(({ differences }) => differences.length === 0)) {
+    const hasNewServerError = results.some(({ status = 0 }, slot) => isUnseen[slot] && status >= 500);
+    return hasNewServerError ? response : undefined;
+  }
+  return equal.length > 0 ? response : dataProblem(outcome, matches, partial);
+}
 
-  // The data is wrong. That is a lesser problem if it expires soon, or if a refused request has only left a time behind.
-  const nearestFirst = [...matches, ...partial].sort((a, b) => a.differences.length - b.differences.length);
+/**
+ * Classifies data that matches neither a `serial` order nor a `partial` one, in which an operation was refused. It is a lesser
+ * problem if it expires soon, or if a refused request has only left a time behind. A missing cache entry is none.
+ */
+function dataProblem(outcome: Outcome, serial: readonly Match[], partial: readonly Match[]): Problem | undefined {
+  const nearestFirst = [...serial, ...partial].sort((a, b) => a.differences.length - b.differences.length);
   const expiring = nearestFirst.find(({ differences }) => lasting(differences).length === 0);
   const isEvicted = ({ row, count }: Difference): boolean =>
     count < 0 && !outcome.rows.some((other) => other.name === row.name && other.count > 0);
@@ -95,8 +103,10 @@ export function changedColumns(differences: readonly Difference[]): readonly str
 export function entriesFor(differences: readonly Difference[]): readonly string[] {
   const entries = [...byName(differences)].flatMap(([name, rows]) => {
     const columns = changedColumns(rows) ?? [];
+    // The label `data.items[0]` is in the column `data`.
     return columns.length === 0 ? name : columns.map((label) => `${name}.${label.replace(/[.[].*/s, '')}`);
   });
+  // A masked part of a name, as in `cart:<new>`, becomes `*`.
   return [...new Set(entries.map((entry) => entry.replace(/<[\w +]+>/g, '*')))];
 }
 

@@ -24,8 +24,9 @@ function refusalOf(error: unknown): Ending {
   const status = statusOf(response) ?? statusOf(error);
   const reason =
     (error instanceof Error ? error.message : inspect(error)) + (cause instanceof Error ? ` (${cause.message})` : '');
-  const hint =
-    error instanceof TypeError && cause === undefined && state === undefined ? ' (setup returned nothing)' : '';
+  // An operation that reads a field of an undefined state throws a TypeError. Unlike that of `fetch`, it has no cause.
+  const mayLackState = error instanceof TypeError && cause === undefined && state === undefined;
+  const hint = mayLackState ? ' (setup returned nothing)' : '';
   return { isRefused: true, reason: reason.slice(0, REASON_LENGTH_MAX) + hint, ...(status && { status }) };
 }
 

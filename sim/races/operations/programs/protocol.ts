@@ -10,7 +10,9 @@ export type Result = {
   readonly type: 'operation-ended';
   readonly operation: string;
   readonly slot: number;
+  /** Whether it threw, or returned a response with a status of 400 or more. */
   readonly isRefused: boolean;
+  /** The HTTP status, if it returned or threw a response. */
   readonly status?: number;
   /** The JSON of any other returned value. */
   readonly value?: string;

@@ -24,6 +24,7 @@ for (const { Agent } of [http, https]) {
   };
 }
 
+// `fetch` has one pool for all connections, so the second replica needs another. A trial uses at most two replicas.
 const { fetch } = globalThis;
 let secondPool: unknown;
 globalThis.fetch = (input, init) => {

@@ -16,6 +16,7 @@ subscribe('http.server.request.start', (message) => {
   let size = 0;
   // Node drops the rest of a body once the server has responded, unless something reads it.
   Reflect.set(request, '_dump', () => request.resume());
+  // The HTTP parser delivers the body through `push`, so this sees it without consuming it. Null is its end.
   const push = request.push.bind(request);
   request.push = (chunk: Buffer | null): boolean => {
     if (chunk === null)

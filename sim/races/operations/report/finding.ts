@@ -1,5 +1,5 @@
 // Turns a trial with a wrong outcome into the text of a finding: a summary, the wrong rows, and the statements behind them.
-import type { AccessLog } from '../../access/access.js';
+import type { Access, AccessLog } from '../../access/access.js';
 import type { Cause } from '../../access/cause.js';
 import { Table } from '../../cause/table.js';
 import { cut } from '../../../explanation/format/short-value.js';
@@ -12,7 +12,9 @@ import { interruptedAccess, lineOf, sideBySide } from './statements.js';
 
 /** A trial whose outcome is not allowed. */
 export interface Suspect extends Problem {
+  /** Of its check, such as `pay + refund`. */
   readonly name: string;
+  /** Whether the operation must have all of its effect or none. */
   readonly isAtomic: boolean;
   readonly run: TrialRun;
 }
@@ -30,6 +32,7 @@ export interface Finding {
   readonly place: string;
   /** The entries of `accept` that would hide the wrong rows. */
   readonly entries: readonly string[];
+  /** The lines under the summary. */
   readonly details: readonly string[];
 }
 
@@ -37,6 +40,7 @@ const ROWS_MAX = 8;
 const LINE_LENGTH_MAX = 160;
 const VALUE_LENGTH_MAX = 40;
 
+/** Whether it fails the test. Otherwise it is a warning. */
 export function isFailure({ kind, isAtomic }: Suspect): boolean {
   return kind === 'half-finished' ? isAtomic : kind !== 'response' && kind !== 'expiring';
 }
@@ -54,58 +58,77 @@ export function summaryOf({ name, kind, run, differences }: Suspect): string {
   return `${name}: ${texts[kind]}`;
 }
 
-/** @param keep Saves the artifact, and returns the lines that say how to open it. */
+/**
+ * @param polls The shapes of the statements that idle servers send.
+ * @param keep Saves the artifact, and returns the lines that say how to open it.
+ */
 export async function describeFinding(
   suspect: Suspect,
   log: AccessLog | undefined,
   polls: ReadonlySet<string>,
   keep: (cause: Cause | undefined) => Promise<readonly string[]>,
 ): Promise<Finding> {
-  const { name, kind, run, nearest, differences } = suspect;
+  const { name, kind, run, differences } = suspect;
+  // If no operation started, the log has only the statements of `setup`.
   const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
-  const { interruption } = run.trial;
-  const line = lineOf(interruptedAccess(run, accesses));
-  // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
-  const statement = interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1').replace(/^WITH /, 'a statement on ');
-  const place = run.interrupted ? `${statement}${line === undefined ? '' : ` (${line})`}` : '';
-  const headings = {
-    data: `Race on ${tablesOf(differences)}`,
-    expiring: 'Race on expiring keys',
-    response:
-      nearest && hasRefusal(nearest) && !hasRefusal(run)
-        ? 'Both requests succeeded, where the serial order refuses one'
-        : 'Responses that no serial order gives',
-    'half-finished': `Half-finished write${place && ` at ${place}`}`,
-    repeated: 'Not idempotent',
-    error: 'A process failed or hung',
-  };
-  const { shown, lines } = sideBySide(run, accesses, new Set(differences.map(({ row }) => row.name)), polls);
-  const notes = [
-    ...(nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : []),
-    ...rowLines(differences),
-  ].map(printable);
-  const table = new Table({ works: [], sessions: [], ...log, accesses });
-  table.mark(...shown.slice(0, 1));
-  table.add(...shown);
-  const saved: Cause = {
-    property: PROPERTY,
-    summary: printable(summaryOf(suspect)),
-    notes,
-    ...table.finish(),
-    kind: interruption === undefined || interruption.kind === 'hold' ? 'race' : 'fault',
-  };
-  const details = [...notes, ...lines, ...(await keep(kind === 'error' || shown.length === 0 ? undefined : saved))];
+  const place = placeOf(run, accesses);
+  const wrongTables = new Set(differences.map(({ row }) => row.name));
+  const { shown, lines } = sideBySide(run, accesses, wrongTables, polls);
+  const notes = notesOf(suspect);
+  const hasCause = kind !== 'error' && shown.length > 0;
+  const cause = hasCause ? causeOf(suspect, notes, { works: [], sessions: [], ...log, accesses }, shown) : undefined;
   return {
     name,
     operations: [...new Set(run.trial.operations)],
     kind,
     isFailure: isFailure(suspect),
     summary: summaryOf(suspect),
-    cause: headings[kind],
+    cause: headingOf(suspect, place),
+    // The heading of a half-finished write has the place already. Findings about responses share a heading without one.
     place: kind === 'half-finished' || kind === 'response' ? '' : place,
-    details,
+    details: [...notes, ...lines, ...(await keep(cause))],
     entries: entriesFor(differences),
   };
+}
+
+/** The interrupted statement and its line, such as `UPDATE carts (src/cart.js:12)`. Empty if there was none. */
+function placeOf(run: TrialRun, accesses: readonly Access[]): string {
+  if (!run.interrupted) return '';
+  // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
+  const statement = run.trial.interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1');
+  const line = lineOf(interruptedAccess(run, accesses));
+  return `${statement?.replace(/^WITH /, 'a statement on ')}${line === undefined ? '' : ` (${line})`}`;
+}
+
+function headingOf({ kind, run, nearest, differences }: Suspect, place: string): string {
+  const lacksRefusal = nearest !== undefined && hasRefusal(nearest) && !hasRefusal(run);
+  const headings = {
+    data: `Race on ${tablesOf(differences)}`,
+    expiring: 'Race on expiring keys',
+    response: lacksRefusal
+      ? 'Both requests succeeded, where the serial order refuses one'
+      : 'Responses that no serial order gives',
+    'half-finished': `Half-finished write${place && ` at ${place}`}`,
+    repeated: 'Not idempotent',
+    error: 'A process failed or hung',
+  };
+  return headings[kind];
+}
+
+/** How the results and the rows differ from those of the nearest allowed outcome. */
+function notesOf({ run, nearest, differences }: Suspect): readonly string[] {
+  const results = nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : [];
+  return [...results, ...rowLines(differences)].map(printable);
+}
+
+/** The explanation that the artifact stores. The first of the `shown` statements is the key statement. */
+function causeOf(suspect: Suspect, notes: readonly string[], log: AccessLog, shown: readonly Access[]): Cause {
+  const table = new Table(log);
+  table.mark(...shown.slice(0, 1));
+  table.add(...shown);
+  const { interruption } = suspect.run.trial;
+  const kind = interruption === undefined || interruption.kind === 'hold' ? 'race' : 'fault';
+  return { property: PROPERTY, summary: printable(summaryOf(suspect)), notes, ...table.finish(), kind };
 }
 
 function hasRefusal({ results }: Outcome): boolean {
@@ -118,13 +141,14 @@ function tablesOf(differences: readonly Difference[]): string {
 
 function resultsOf({ results }: Outcome): string {
   const texts = results.map(({ operation, status, value, reason }) => {
+    // An operation has a status if it got a response, a value if it returned anything else, and otherwise it threw.
     const result = status ?? (value === 'null' ? 'done' : value) ?? `threw ${reason}`;
     return `${operation} → ${cut(String(result), VALUE_LENGTH_MAX)}`;
   });
   return texts.join(', ') || 'no change';
 }
 
-/** The columns that differ come first, because a long row is cut. */
+/** One line for each wrong row. A long row is cut, so the columns that differ come first, and masked or null ones last. */
 function rowLines(differences: readonly Difference[]): readonly string[] {
   const lines = [...byName(differences)].flatMap(([name, rows]) => {
     const changed = new Set(changedColumns(rows));
@@ -140,16 +164,16 @@ function rowLines(differences: readonly Difference[]): readonly string[] {
           .toSorted((a, b) => rankOf(a) - rankOf(b))
           .map(([label, text]) => `${label}: ${cut(text, VALUE_LENGTH_MAX)}`);
         const times = Math.abs(count) > 1 ? `${Math.abs(count)} × ` : '';
-        return cut(
-          `  ${count > 0 ? '+' : '-'} ${times}${name}${columns[0]?.[0] ? ` (${cells.join(', ')})` : ''}`,
-          LINE_LENGTH_MAX,
-        );
+        const [firstLabel] = columns[0] ?? [];
+        // An empty row has a single column without a label.
+        const values = firstLabel ? ` (${cells.join(', ')})` : '';
+        return cut(`  ${count > 0 ? '+' : '-'} ${times}${name}${values}`, LINE_LENGTH_MAX);
       });
   });
   return lines.length > ROWS_MAX ? [...lines.slice(0, ROWS_MAX), `  and ${lines.length - ROWS_MAX} more rows`] : lines;
 }
 
-/** Rows and responses come from the application. */
+/** Removes control characters, because rows and responses come from the application. */
 export function printable(line: string): string {
   return line.replace(/\p{Cc}/gu, ' ');
 }

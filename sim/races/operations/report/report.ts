@@ -19,6 +19,7 @@ export interface SearchResult {
   /** By the name of the check. */
   readonly coverage: ReadonlyMap<string, Coverage>;
   readonly acceptedFindings: ReadonlySet<string>;
+  /** The operations that succeeded and reached a server. Empty until the search has ended. */
   readonly tested: ReadonlySet<string>;
   readonly hasReplicas: boolean;
   readonly lab: { readonly trials: number; readonly boots: number };
@@ -35,9 +36,8 @@ const MARKS = {
 export function reportLines(result: SearchResult): readonly string[] {
   const { findings, warnings, unchecked, operations, lab } = result;
   const failures = findings.filter(({ isFailure }) => isFailure);
-  const groups = groupBy([...new Set([...failures, ...findings])], ({ isFailure, cause }) =>
-    isFailure ? cause : `Warning: ${cause}`,
-  );
+  const failuresFirst = [...failures, ...findings.filter(({ isFailure }) => !isFailure)];
+  const groups = groupBy(failuresFirst, ({ isFailure, cause }) => (isFailure ? cause : `Warning: ${cause}`));
   const warningCount = findings.length - failures.length + warnings.length;
   const example = failures.find(({ kind }) => kind !== 'error');
   const lines = [
@@ -50,19 +50,15 @@ export function reportLines(result: SearchResult): readonly string[] {
     ...[...groups].flatMap(([heading, group]) => groupLines(heading, group)),
     ...(warnings.length > 0 ? ['', ...warnings.map((warning) => `Warning: ${warning}`)] : []),
     ...(result.coverage.size > 0 ? ['', ...tableLines(result)] : []),
-    ...(example
-      ? [
-          '',
-          `If a finding is harmless, add its name or its data to accept, as in '${example.name}' or '${example.entries[0]}'.`,
-        ]
-      : []),
-    ...(example && operations.length > example.operations.length
-      ? [
-          `To rerun one pair, for example ${example.name}, comment out all operations except ${example.operations.join(' and ')}, and run the test again.`,
-        ]
-      : []),
+    ...(example ? adviceLines(example, operations.length) : []),
   ];
   return lines.map(printable);
+}
+
+function adviceLines({ name, entries, operations }: Finding, operationCount: number): readonly string[] {
+  const accept = `If a finding is harmless, add its name or its data to accept, as in '${name}' or '${entries[0]}'.`;
+  const rerun = `To rerun one pair, for example ${name}, comment out all operations except ${operations.join(' and ')}, and run the test again.`;
+  return operationCount > operations.length ? ['', accept, rerun] : ['', accept];
 }
 
 function groupLines(heading: string, findings: readonly Finding[]): readonly string[] {

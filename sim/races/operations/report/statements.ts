@@ -16,6 +16,8 @@ interface Entry {
 
 const COLUMN_WIDTH = 62;
 const STATEMENTS_MAX = 10;
+/** A read and a write of each operation. */
+const RACE_STATEMENTS = 4;
 /** Statements with lower ranks are shown first. */
 const RANK = Object.freeze({ interrupted: 0, waiting: 1, onWrongTable: 2, other: 3 });
 const NOTES = { hold: 'was delayed', reset: 'was lost', crash: 'was sent, and the server crashed' };
@@ -36,6 +38,7 @@ function wrapped(text: string, width: number, lines: number): readonly string[] 
   return [text.slice(0, end).trimEnd(), ...wrapped(text.slice(end), width, lines - 1)];
 }
 
+/** The first statement in the interrupted message, or the one whose reply it was. */
 export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: readonly Access[]): Access | undefined {
   if (interrupted === undefined) return undefined;
   return accesses.find((access) => {
@@ -97,7 +100,9 @@ function select(
   const essential = candidates.filter((access) => rankOf(access) < RANK.other).length;
   // If not all fit, two reads and two writes of the wrong rows say more by themselves.
   const count =
-    candidates.length > STATEMENTS_MAX && essential >= 4 ? Math.min(essential, STATEMENTS_MAX) : STATEMENTS_MAX;
+    candidates.length > STATEMENTS_MAX && essential >= RACE_STATEMENTS
+      ? Math.min(essential, STATEMENTS_MAX)
+      : STATEMENTS_MAX;
   const chosen = candidates.sort((a, b) => rankOf(a) - rankOf(b) || orderOf(a) - orderOf(b)).slice(0, count);
   const ids = new Set(chosen.flatMap(({ id, transaction }) => [id, transaction?.last]));
   return [...new Set([...chosen, ...columns.flat().filter(({ id }) => ids.has(id))])];
@@ -120,10 +125,9 @@ function entriesOf(
   const text = access.text
     .replace(/('[^']*')|(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1$2')
     .replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
-  const cells = [
-    ...(comment ? [`-- ${comment}`] : []),
-    ...wrapped(text, width - 1, Math.max(2, Math.floor((2 * STATEMENTS_MAX) / shown.length))),
-  ];
+  // The fewer statements there are, the more lines each may take.
+  const linesMax = Math.max(2, Math.floor((2 * STATEMENTS_MAX) / shown.length));
+  const cells = [...(comment ? [`-- ${comment}`] : []), ...wrapped(text, width - 1, linesMax)];
   const order = orderOf(access);
   const end = reply?.sent.order ?? Infinity;
   const result = reply?.text ?? 'no reply';
@@ -132,8 +136,8 @@ function entriesOf(
   const isOverlapped = shown.some(
     (other) => other.session !== session && orderOf(other) > order && orderOf(other) < end,
   );
-  if (!wait && !(isOverlapped && reply && (commits || endsTransaction(access))))
-    return [{ access, order, cells: [...cells, `→ ${result}`] }];
+  const commitsLate = isOverlapped && reply !== undefined && (commits || endsTransaction(access));
+  if (!wait && !commitsLate) return [{ access, order, cells: [...cells, `→ ${result}`] }];
   const suffix = commits ? ', committed' : '';
   return [
     { access, order, cells: [...cells, wait ? '… waits for a lock' : '… not committed yet'] },

@@ -34,6 +34,7 @@ export class Boot {
   /** Called for each message between two servers. */
   onMessage: ((message: Message) => void) | undefined;
   private readonly databases: readonly string[];
+  /** The machines' random sources, which `vary` advances. */
   private readonly randoms: Random[] = [];
 
   /** @param isRecorded Whether the run keeps what an artifact and a report need. */
@@ -66,7 +67,6 @@ export class Boot {
     if (!run.runUntil(() => this.collector.isSetUp, SETUP_MS_MAX))
       return this.failure() ?? `setup() did not return within an hour of simulated time: ${run.waitsOf(CLIENT)}`;
     run.runFor(Math.max(healMs, untilMs - run.nowMs));
-
     this.require({ changes: 'start', skippedIds: isVaried ? VARIED_SKIPPED_IDS : 0 });
     return this.failure();
   }
@@ -79,7 +79,7 @@ export class Boot {
     return this.restore() || this.run.hasStopped;
   }
 
-  /** From now on, the servers get other random values than on other boots. */
+  /** Skips one value of each random source, so that the servers get other values from now on than on other boots. */
   vary(): void {
     for (const random of this.randoms) random.uint32();
   }

@@ -23,7 +23,7 @@ const COLD_START_MS = 100;
 const BACKGROUND_WAIT_MS_MAX = 4_000;
 
 /**
- * The steps of a serial run's first (`slot` 0) or second operation.
+ * The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing.
  * @param polls The shapes of the statements that idle servers send.
  */
 export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
@@ -54,7 +54,10 @@ export interface Rival {
   readonly settleMs: number;
 }
 
-/** Holds an operation between each two of its conflicts with a rival. Before the first, the order would be serial. */
+/**
+ * Holds an operation between each two of its conflicts with a rival. Before the first, the order would be serial. A *meeting*
+ * also holds a statement of the rival, and releases both together.
+ */
 export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): readonly Interruption[] {
   const rivalSteps = rival.steps.flat();
   const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
@@ -80,7 +83,7 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   });
 }
 
-/** Loses each write, and each reply to a write that has taken effect. */
+/** Loses each write. If the write completes a transaction or needs none, also loses its reply, and may crash its sender. */
 export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
   const writes = steps.filter(
     ({ accesses, place }) => accesses.some(isWrite) || /\((POST|PUT|PATCH|DELETE) \//.test(place.subject),
@@ -90,7 +93,8 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readon
   return withoutMiddleRounds(writes).flatMap(({ place, accesses }): Interruption[] => {
     const lost = { kind: 'reset', place } as const;
     const last = accesses.at(-1);
-    if (last?.transaction !== undefined && last.transaction.last !== last.id) return [lost];
+    const isInTransaction = last?.transaction !== undefined && last.transaction.last !== last.id;
+    if (isInTransaction) return [lost];
     const isFromServer = last?.work.node !== CLIENT;
     return [
       lost,

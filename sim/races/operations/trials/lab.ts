@@ -60,27 +60,17 @@ export class Lab {
 
   private runOnce(trial: Trial, kind: BootKind): Promise<TrialRun> {
     return fromEventLoop(() => {
-      const failure = kind === 'used' && this.restore() ? undefined : this.start(trial.isVaried ?? false, kind);
-      if (failure !== undefined)
-        return {
-          trial,
-          failure,
-          startMs: 0,
-          endMs: 0,
-          rows: [],
-          results: [],
-          spans: [],
-          accesses: [],
-          interrupted: undefined,
-        };
-      const { healMs } = this;
+      const isRestored = kind === 'used' && this.restore();
+      const failure = isRestored ? undefined : this.start(trial.isVaried ?? false, kind);
+      if (failure !== undefined) {
+        const nothing = { rows: [], results: [], spans: [], accesses: [], interrupted: undefined };
+        return { trial, failure, startMs: 0, endMs: 0, ...nothing };
+      }
+      const waitsFully = trial.waitsFully || kind !== 'used';
       const waits = {
-        // A long pause would outlast a guard against double clicks, and so excuse its race.
-        betweenMs:
-          trial.interruption && (trial.waitsFully || kind !== 'used')
-            ? healMs
-            : this.settleMs(...trial.operations.slice(0, 1)),
-        afterMs: trial.waitsFully || kind !== 'used' ? healMs : this.settleMs(...trial.operations),
+        // Without an interruption the pause is short. A long one would outlast a guard against double clicks, and excuse its race.
+        betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...trial.operations.slice(0, 1)),
+        afterMs: waitsFully ? this.healMs : this.settleMs(...trial.operations),
         leastMs: trial.leastMs ?? (kind === 'used' ? 0 : this.period.lengthMs),
       };
       this.trials++;
@@ -147,6 +137,7 @@ export class Lab {
     this.trialsOfBoot = 0;
     this.boot = new Boot(this.scenario, kind === 'recorded');
     const failure = this.boot.prepare(this.healMs, this.setupUntilMs, isVaried);
+    // If what the idle servers did cannot be undone, boot again and count it as part of `setup`.
     if (failure === undefined && !this.boot.idleUntil(this.period.startMs)) {
       this.setupUntilMs = this.period.startMs;
       return this.start(isVaried, kind);

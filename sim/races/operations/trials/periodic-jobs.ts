@@ -32,6 +32,7 @@ export async function runWithJobLast(
 ): Promise<TrialRun | undefined> {
   if (!hasJobInPause(serial, polls)) return undefined;
   for (let attempt = 1, delayMs = 0; ; attempt++) {
+    // Time the first operation alone, to learn how long its own background work takes.
     const alone = await record({ operations: serial.trial.operations.slice(0, 1), timing: { delayMs, pauseMs: 0 } });
     const first = roundsOf(alone.accesses, polls);
     if (!first.some(({ isPeriodic }) => isPeriodic)) return undefined;
@@ -78,6 +79,7 @@ function hasWritten(access: Access): boolean {
   return isWrite(access) && access.reply?.isEmpty !== true && access.transaction?.last !== access.id;
 }
 
+/** When the operations' own work ended. */
 function ownEndMs(rounds: readonly Round[]): number {
   return rounds.reduce((latest, { isPeriodic, endMs }) => (isPeriodic ? latest : Math.max(latest, endMs)), 0);
 }
@@ -99,6 +101,7 @@ function roundsOf(all: readonly Access[], polls: ReadonlySet<string>): readonly 
       const endMs = Math.ceil((last.reply ?? last).sent.atUs / 1000) + MARGIN_MS;
       const onlyPolls = accesses.every(isPoll);
       const untilMs = busyUntilMs.get(node) ?? 0;
+      // Background work is periodic if a poll started it, or if it forked from a periodic round that is still running.
       const isPeriodic = kind === 'background' ? isPoll(first) || startMs < untilMs : kind === 'job' && onlyPolls;
       if (isPeriodic && !onlyPolls) busyUntilMs.set(node, Math.max(untilMs, endMs));
       return { accesses, isPeriodic, startMs, endMs };

@@ -38,6 +38,7 @@ export function quietPeriod(
   const jobs = [...groupBy(sorted, ({ kind }) => kind).values()]
     .map((own) => burstsOf(own, lengthMs))
     .filter((bursts) => !isPoller(firstOf(bursts)));
+  /** The first time from which a whole trial fits before the next burst. */
   const startAfter = (bursts: readonly Burst[]): number => {
     let freeMs = fromMs;
     for (const { firstMs, lastMs } of bursts.toSorted((a, b) => a.firstMs - b.firstMs))
@@ -46,6 +47,7 @@ export function quietPeriod(
   };
   const startMs = startAfter(jobs.flat());
   if (startMs + lengthMs <= untilMs) return { startMs, isCertain: true };
+  // No such period was seen. Avoid at least the jobs that ran only once.
   const oneOffs = jobs.filter((bursts) => bursts.length === 1).flat();
   // A poller that has started late never ends, so the trials start once it runs.
   const ended = oneOffs.map(({ firstMs, lastMs }) => ({

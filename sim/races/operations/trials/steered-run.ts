@@ -28,7 +28,7 @@ const PLACEHOLDER: PlannedFault = {
 
 /**
  * A run whose workload and faults are chosen while it goes on. Its result lists them, so an ordinary run repeats it.
- * The scenario's windows must be 1 ms long.
+ * The simulation advances in *windows* of time. The scenario's must be 1 ms long, so that a window's number is its time.
  */
 export class SteeredRun {
   /** Every event before this time has happened. */
@@ -40,6 +40,7 @@ export class SteeredRun {
   private readonly faults: PlannedFault[] = [];
   /** The faults that last until `endFaults`, with their start. */
   private readonly open = new Map<OpenFault, number>();
+  /** How often each kind of activity has happened, for `logActivities`. */
   private readonly counts = new Map<string, number>();
   private result: RunResult | undefined;
 

@@ -5,10 +5,11 @@ import type { Boot } from './boot.js';
 import { isSerial, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
 const RESPONSE_MS_MAX = 120_000;
-/** Times with a resolution of one second must differ from those of the previous trial. */
+/** A varied trial starts later, so that times in whole seconds differ, and each of its messages takes longer. */
 const VARIED = { laterMs: 1_100, extraMs: 3 };
 /** Long enough for a held message to reach its receiver. */
 const ARRIVAL_MS = 3;
+/** How long a crashed server stays down. */
 const DOWN_MS = 100;
 
 /**
@@ -59,6 +60,7 @@ export class TrialRunner {
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
     // A run that is reported keeps its accesses for its result.
     const isReported = boot.isRecorded && trial.timing === undefined;
+    // Only a serial trial's accesses are used, but taking them is also what frees the others.
     const accesses = isReported || failure !== undefined ? [] : run.takeAccesses(isSerial(trial) ? startUs : Infinity);
     return { ...collector.outcome, trial, startMs, endMs, spans, accesses, interrupted: this.interrupted[0], failure };
   }
@@ -88,6 +90,7 @@ export class TrialRunner {
     const { run } = this.boot;
     this.start(0);
     run.runUntil(() => interrupted.length > 0 || this.hasEnded(0), RESPONSE_MS_MAX);
+    // The statement may belong to background work, and come after the operation has returned.
     run.runUntil(() => interrupted.length > 0, this.waits.betweenMs);
     this.awaited = undefined;
     if (meeting !== undefined && interrupted.length > 0) this.aim('hold', meeting);
@@ -95,6 +98,7 @@ export class TrialRunner {
     const untilMs = run.nowMs + limitMs;
     const haveMet = (): boolean => interrupted.length > 1;
     run.runUntil(() => haveMet() || this.hasEnded(1), limitMs);
+    // Wait for the second operation's background work too. If it reaches the meeting, let that message arrive.
     if (run.runUntil(haveMet, Math.min(untilMs - run.nowMs, settleMs))) run.runFor(ARRIVAL_MS);
     this.awaited = undefined;
     run.endFaults();
@@ -130,6 +134,7 @@ export class TrialRunner {
     return this.boot.collector.results.some((result) => result.slot === slot);
   }
 
+  /** Records each request, and injects the fault if this is the awaited request or its reply. */
   private note(message: Message): void {
     const { awaited, counts } = this;
     const { type, subject, connection } = message;
