@@ -24,10 +24,7 @@ export function isMark(name: string): boolean {
   return name.startsWith(MARK);
 }
 
-/**
- * All constraints on the order of one key's writes. The number of constraints is proportional to the number of
- * operations, whichever guarantees are checked.
- */
+/** All constraints on the order of one key's writes. Their number is proportional to that of the operations. */
 export class Constraints {
   readonly all: Constraint[] = [];
   private marks = 0;
@@ -49,10 +46,7 @@ export class Constraints {
   }
 }
 
-/**
- * Derives one session's constraints on the order of one key's writes. Each guarantee is handled independently and never
- * assumes another.
- */
+/** Derives one session's constraints on the order of one key's writes. No guarantee assumes another. */
 export class SessionConstraints {
   private lastWrite: string | undefined;
   private lastRead: string | undefined;
@@ -62,10 +56,7 @@ export class SessionConstraints {
   private readonly own: { readonly value: string; readonly mark: string }[] = [];
   /** The index in `own` of each value. */
   private readonly placeOf = new Map<string, number>();
-  /**
-   * The last time this session read one of its own values. `count` is the number of writes that the session had made by
-   * then.
-   */
+  /** The session's last read of one of its own values, and how many writes it had made by then. */
   private ownRead: { readonly value: string; readonly count: number } | undefined;
 
   constructor(private readonly ordering: Constraints) {}
@@ -88,10 +79,7 @@ export class SessionConstraints {
     this.lastRead = value;
   }
 
-  /**
-   * Applies read-your-writes to a read that returned `value`. The read must reflect every write that this session has
-   * made, so each of those writes must precede the write of `value`.
-   */
+  /** Applies read-your-writes to a read of `value`: each of the session's other writes must precede that value. */
   private seeOwnWrites(operation: Operation, value: string): void {
     const requireBefore = (before: string | undefined): void =>
       this.ordering.add('read-your-writes', before, value, operation);

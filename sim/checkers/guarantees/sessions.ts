@@ -126,7 +126,6 @@ function nameOfRead(value: Plain, initial: Plain): string {
   return name === nameOf(initial) ? INITIAL : name;
 }
 
-/** Looks for a cycle in the ordering constraints. */
 function findContradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
   const from = new Map<string, Constraint[]>();
   for (const constraint of ordering) {
@@ -153,10 +152,7 @@ function findContradiction(key: string | null, ordering: readonly Constraint[]):
   return undefined;
 }
 
-/**
- * Rewrites a cycle of ordering constraints for the error message, so that it mentions only real writes and no helper
- * nodes (see `isMark`). For example, `a → #1 → #2 → b` becomes `a → b`.
- */
+/** Removes the markers (see `isMark`) from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. */
 function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   const start = cycle.findIndex(({ before }) => !isMark(before));
   const constraints: Constraint[] = [];

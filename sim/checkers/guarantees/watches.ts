@@ -100,10 +100,7 @@ class WatchChecker {
     this.follow(event, name, response);
   }
 
-  /**
-   * Checks that `event` is the next event that the watch should receive, and reports any that were skipped. Later
-   * events are then compared from this event's position in the store's history.
-   */
+  /** Reports any events that were skipped before `event`, and then expects the one after it. */
   private follow(event: StoreEvent, name: string, response: number): void {
     const at = this.wanted.findIndex((candidate) => nameOf(candidate) === name);
     if (at < 0) return this.note('reliable', response, `${name} is not an event that the watch requested`);

@@ -1,10 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import { EdnSet } from './edn-set.js';
 
-/**
- * Serialises a value so that two values get the same string if and only if they are equal. The order of object fields
- * and set items is ignored.
- */
+/** Gives two values the same string if and only if they are equal, whatever the order of fields and set items. */
 export function canonical(value: Plain): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (value instanceof Uint8Array) return `bytes(${value.join()})`;

@@ -3,11 +3,8 @@
 const SPACE = 32;
 const COMMA = 44;
 const SEMICOLON = 59;
-const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
-/**
- * Pushed on the stack of expected closing brackets after `^` (metadata) or `#_` (discard). In `^:foo [1 2]`, for
- * example, `:foo` is only a prefix, and scanning must continue to the end of `[1 2]`.
- */
+export const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
+/** Awaited after `^` (metadata) or `#_` (discard). In `^:foo [1 2]`, the form does not end with `:foo`. */
 const BEFORE_A_FORM = '^';
 
 /**
@@ -62,10 +59,7 @@ export function endOfWord(text: string, from: number): number {
   return at;
 }
 
-/**
- * Returns the position after `#<…>`, Clojure's notation for objects that cannot be read back. A `>` that is part of
- * `->` or `=>` does not count as the closing bracket.
- */
+/** Returns the position after `#<…>`, Clojure's notation for unreadable objects. `->` and `=>` do not close it. */
 export function endOfUnreadable(text: string, from: number): number {
   let depth = 0;
   for (let at = from + 1; at < text.length && text[at] !== '\n'; at++) {

@@ -1,11 +1,10 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import { endOfForm, endOfSpace, endOfUnreadable, endOfWord } from './edn-extent.js';
+import { CLOSERS, endOfForm, endOfSpace, endOfUnreadable, endOfWord } from './edn-extent.js';
 import { keyText, NEAREST_PLAIN, type EdnMeaning } from './edn-meaning.js';
 import { HistoryError } from './history-error.js';
 
 const DEPTH_MAX = 64;
 const UNICODE_ESCAPE_LENGTH = 'u0061'.length;
-const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
 const NUMBER = /^[-+]?\d+(\.\d*)?([eE][-+]?\d+)?[NM]?$/;
 const RATIO = /^[-+]?\d+\/0*[1-9]\d*$/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b: '\b', f: '\f', '"': '"', '\\': '\\' };
@@ -52,7 +51,6 @@ export class EdnReader {
     return next !== undefined && next !== closer;
   }
 
-  /** Returns the first character of the next form. */
   peek(): string {
     return this.text[this.position] ?? '';
   }
@@ -96,7 +94,6 @@ export class EdnReader {
     return value;
   }
 
-  /** Returns the unread input. */
   rest(): string {
     return this.text.slice(this.position);
   }

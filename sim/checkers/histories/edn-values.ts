@@ -6,10 +6,7 @@ import { EdnSet } from './edn-set.js';
 import { exactNumber } from './exact-number.js';
 import { instantText } from './instant.js';
 
-/**
- * Operation names inside transactions, as in `[:r :x 1]`. The checkers look for these exact strings, so `:r` always
- * becomes `r`, even if the history also contains the string `"r"`.
- */
+/** The checkers look for these steps, as in `[:r :x 1]`. So `:r` becomes `r`, even if the history also has `"r"`. */
 const STEP_WORDS: ReadonlySet<string> = new Set(['r', 'w', 'read', 'write', 'append']);
 
 /**
@@ -69,10 +66,7 @@ export class EdnValues implements EdnMeaning {
     return this.texts.stringFor(text, `#${tag} ${JSON.stringify(text)}`);
   }
 
-  /**
-   * Converts an EDN map key to a property name. Different keys get different names, so that `{1 :a}`, `{"1" :a}` and
-   * `{[1] :a}` remain different maps.
-   */
+  /** Converts a map's key to a property name, so that `{1 :a}`, `{"1" :a}` and `{[1] :a}` remain different maps. */
   private nameOf(key: Plain): string {
     const written = canonical(key);
     // A name that starts with `#` would look like a tag (see `tagged`).
@@ -81,7 +75,6 @@ export class EdnValues implements EdnMeaning {
   }
 }
 
-/** Strips all tags from a value. */
 export function untagged(value: Plain): Plain {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof Uint8Array) return value;
   const [name, ...others] = Object.keys(value);

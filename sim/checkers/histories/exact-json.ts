@@ -40,10 +40,7 @@ export interface JsonPart {
   readonly line: number;
 }
 
-/**
- * Splits a JSON array or a sequence of JSON objects into the source text of each object. Invalid input is yielded as a
- * part too, so that parsing it reports the error.
- */
+/** Splits a JSON array or sequence into the text of each object. Invalid input is a part too, which fails to parse. */
 export function* jsonParts(text: string): Generator<JsonPart> {
   let line = 1;
   let at = 0;

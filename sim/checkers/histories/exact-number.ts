@@ -29,10 +29,7 @@ export function exactNumber(written: string): number | string {
   return survivesRoundTrip && !isLargeInteger ? value : textOfDecimal(decimal);
 }
 
-/**
- * Converts a history value to an integer. Accepts a number, or a string of digits (used above 2^53). Returns undefined
- * for anything else.
- */
+/** Converts a number, or a string of digits (used above 2^53), to an integer. Anything else gives undefined. */
 export function wholeNumberOf(value: unknown): bigint | undefined {
   if (typeof value === 'number') {
     if (Number.isSafeInteger(value)) return BigInt(value);

@@ -83,21 +83,12 @@ function eventOf(places: Places, readers: Readers, options: ReadOptions): Histor
   };
   const [process, type, f, time] = [':process', ':type', ':f', ':time'].map(fieldOf);
   if (process === ':nemesis' || process === 'nemesis') return undefined;
-  if (typeof type !== 'string' || !TYPES.has(type)) {
-    throw new HistoryError(
-      options.file,
-      line,
-      `:type is ${JSON.stringify(type)}; expected :invoke, :ok, :fail or :info`,
-    );
-  }
-  if (typeof process !== 'number' && typeof process !== 'string') {
-    throw new HistoryError(
-      options.file,
-      line,
-      `:process is ${JSON.stringify(process)}; expected a number or a keyword`,
-    );
-  }
-  if (typeof f !== 'string') throw new HistoryError(options.file, line, `:f is missing; ${EXPECTED}`);
+  const invalid = (message: string): HistoryError => new HistoryError(options.file, line, message);
+  if (typeof type !== 'string' || !TYPES.has(type))
+    throw invalid(`:type is ${JSON.stringify(type)}; expected :invoke, :ok, :fail or :info`);
+  if (typeof process !== 'number' && typeof process !== 'string')
+    throw invalid(`:process is ${JSON.stringify(process)}; expected a number or a keyword`);
+  if (typeof f !== 'string') throw invalid(`:f is missing; ${EXPECTED}`);
   const event = { process: typeof process === 'number' ? process : bareWord(process), f: bareWord(f), line };
   const timeMs = typeof time === 'number' || typeof time === 'string' ? Number(time) / 1_000_000 : NaN;
   return {

@@ -9,17 +9,13 @@ import { pairOutcomes } from './pair-events.js';
 
 /** Matches an event such as `3 :invoke :cas [1 2]` at the end of a line. */
 const EVENT = /(?:^|\s)(:?[\w.-]+)\s+:(invoke|ok|fail|info)\s+(\S+)(?:\s+(\S.*))?$/;
-/**
- * Matches the logger prefix before an event: `INFO jepsen.util - ` or `2026-05-01 12:00:00,123{GMT} INFO [jepsen worker
- * 0] jepsen.util: `.
- */
+/** Matches the end of a logger's prefix: `INFO jepsen.util - ` or `… INFO [jepsen worker 0] jepsen.util: `. */
 const LOGGER = /(?:^|\s)(jepsen\.[\w.$-]+)(?::|\s+-)$/;
 /** Old versions of Jepsen log only events with this prefix, so any other such line is an error. */
 const OLD_JEPSEN_PREFIX = /\bjepsen\.util\s+-\s/;
 /** Matches the start of Knossos's final report, which repeats operations. */
 const REPORT = /^\s*(?:not linearizable|linearizable prefix|world with|final paths)/i;
 
-/** A log line that contains an event. */
 interface Row {
   /** The logger name. Empty in a history.txt file, which contains only events. */
   readonly logger: string;
@@ -30,7 +26,6 @@ interface Row {
   readonly rest: string;
 }
 
-/** Returns true if the line contains an event. */
 export function isJepsenLogLine(line: string): boolean {
   return rowOf(line) !== undefined;
 }

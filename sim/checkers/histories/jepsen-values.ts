@@ -3,12 +3,10 @@ import { canonical } from './canonical.js';
 import { untagged } from './edn-values.js';
 import { HistoryError } from './history-error.js';
 
-/** A keyword without its colon. */
 export function bareWord(text: string): string {
   return text.startsWith(':') ? text.slice(1) : text;
 }
 
-/** Converts an event's key to a string, or null if it has none. */
 export function keyOf(value: Plain | undefined): string | null {
   if (value === undefined || value === null) return null;
   return typeof value === 'string' ? value : canonical(value);

@@ -19,13 +19,9 @@ export interface Operation {
   /** The result, or undefined if it is unknown. */
   readonly result: Plain | undefined;
   readonly calledAt: number;
-  /**
-   * Infinity if the outcome is unknown. The operation may then take effect at any time after its invocation, or never.
-   */
+  /** Infinity if the outcome is unknown. The operation may then take effect at any time after its invocation, or never. */
   readonly returnedAt: number;
-  /**
-   * The clock times of the invocation and the completion in ms, if the history has them. The lease model needs them.
-   */
+  /** The clock times of the invocation and the completion in ms, if the history has them. The lease model needs them. */
   readonly calledMs?: number | undefined;
   readonly returnedMs?: number | undefined;
   /** The 1-based line number of the invocation, or 0 if the operation did not come from a file. */
@@ -67,14 +63,10 @@ export type HistoryFormat = 'json-lines' | 'json-array' | 'jepsen-edn' | 'jepsen
 export interface ReadOptions {
   /** The file name to show in errors. */
   readonly file: string;
-  /**
-   * Whether nil in an `ok` read is a real value or means that the value is unknown. The default depends on the format.
-   */
+  /** Whether nil in an `ok` read is a real value or means that the value is unknown. The default depends on the format. */
   readonly nil?: 'value' | 'unknown';
   /** Set this if each value is a `[key value]` pair, as in jepsen.independent histories. */
   readonly isIndependent?: boolean;
-  /**
-   * Called about every thousand events. If it returns false, parsing stops with `ReadingStopped`. Default: never stop.
-   */
+  /** Called about every thousand events. If it returns false, parsing stops with `ReadingStopped`. Default: never stop. */
   readonly goesOn?: () => boolean;
 }

@@ -13,6 +13,7 @@ const ASK_EVERY_EVENTS = 1024;
 
 /** The maximum number of operations in a history. The checker could not finish a larger history. */
 export const OPERATIONS_MAX = 1_000_000;
+const TOO_MANY = `the history has more than ${OPERATIONS_MAX} operations; split it into smaller files`;
 
 interface Invocation {
   readonly event: HistoryEvent;
@@ -55,22 +56,19 @@ export function pairOutcomes(
     if (event.process === 'nemesis') continue;
     const invoked = inFlight.get(event.process);
     if (event.type === 'invoke') {
-      if (invoked !== undefined) throw invokedTwice(file, event, invoked.event);
+      if (invoked !== undefined) throw new HistoryError(file, event.line, invokedTwice(event, invoked.event));
       inFlight.set(event.process, { event, position });
       continue;
     }
     // A process may log an info event without a preceding invocation.
     if (invoked === undefined && event.type === 'info') continue;
-    if (invoked === undefined) throw notInvoked(file, event);
-    if (invoked.event.f !== event.f) throw otherOperation(file, event, invoked.event);
-    if (invoked.event.key !== null && event.key !== null && invoked.event.key !== event.key) {
-      throw otherKey(file, event, invoked.event);
-    }
+    if (invoked === undefined) throw badCompletion(file, event, ' without invoking it; expected an invoke event first');
+    requireMatch(file, event, invoked.event);
     inFlight.delete(event.process);
     if (event.type === 'ok') operations.push(completed(invoked, event, position));
     if (event.type === 'info') operations.push(open(invoked));
     if (event.type === 'fail') failed.push(completed(invoked, event, position));
-    if (operations.length + failed.length > OPERATIONS_MAX) throw tooMany(file, event);
+    if (operations.length + failed.length > OPERATIONS_MAX) throw new HistoryError(file, event.line, TOO_MANY);
   }
   for (const invoked of inFlight.values()) operations.push(open(invoked));
   const byCall = (left: Operation, right: Operation): number => left.calledAt - right.calledAt;
@@ -107,44 +105,19 @@ function open({ event, position }: Invocation): Operation {
   };
 }
 
-function invokedTwice(file: string, event: HistoryEvent, invoked: HistoryEvent): HistoryError {
-  return new HistoryError(
-    file,
-    event.line,
-    `process ${event.process} invokes ${event.f} while its ${invoked.f} from line ${invoked.line} is still in flight; ` +
-      'complete that with ok, fail or info first, or use another process',
-  );
+function invokedTwice({ process, f }: HistoryEvent, invoked: HistoryEvent): string {
+  const problem = `process ${process} invokes ${f} while its ${invoked.f} from line ${invoked.line} is still in flight`;
+  return `${problem}; complete that with ok, fail or info first, or use another process`;
 }
 
-function notInvoked(file: string, { process, type, f, line }: HistoryEvent): HistoryError {
-  return new HistoryError(
-    file,
-    line,
-    `process ${process} completes ${f} (${type}) without invoking it; expected an invoke event first`,
-  );
+/** A completion must have the name of its invocation, and the same key if both have one. */
+function requireMatch(file: string, event: HistoryEvent, { f, key, line }: HistoryEvent): void {
+  if (f !== event.f) throw badCompletion(file, event, `, but invoked ${f} at line ${line}`);
+  if (key === null || event.key === null || key === event.key) return;
+  const keys = ` on key ${JSON.stringify(event.key)}, but invoked it on key ${JSON.stringify(key)}`;
+  throw badCompletion(file, event, `${keys} at line ${line}`);
 }
 
-function otherOperation(file: string, event: HistoryEvent, invoked: HistoryEvent): HistoryError {
-  const { process, type, f, line } = event;
-  return new HistoryError(
-    file,
-    line,
-    `process ${process} completes ${f} (${type}), but invoked ${invoked.f} at line ${invoked.line}`,
-  );
-}
-
-function otherKey(file: string, { process, type, f, key, line }: HistoryEvent, invoked: HistoryEvent): HistoryError {
-  return new HistoryError(
-    file,
-    line,
-    `process ${process} completes ${f} (${type}) on key ${JSON.stringify(key)}, but invoked it on key ${JSON.stringify(invoked.key)} at line ${invoked.line}`,
-  );
-}
-
-function tooMany(file: string, { line }: HistoryEvent): HistoryError {
-  return new HistoryError(
-    file,
-    line,
-    `the history has more than ${OPERATIONS_MAX} operations; split it into smaller files`,
-  );
+function badCompletion(file: string, { process, type, f, line }: HistoryEvent, problem: string): HistoryError {
+  return new HistoryError(file, line, `process ${process} completes ${f} (${type})${problem}`);
 }

@@ -30,10 +30,7 @@ export class CompiledHistory<State> {
    * predecessor, or to NONE.
    */
   readonly twinBefore: Int32Array;
-  /**
-   * Events in time order. `n` is the invocation of operation n and `~n` is its completion. If two events have the same
-   * time, an invocation comes before a completion.
-   */
+  /** Events in time order. `n` is the invocation of operation n, and `~n` is its completion. */
   readonly events: Int32Array;
   readonly initialState: number;
 

@@ -97,7 +97,6 @@ export class ConfigurationCache {
   }
 }
 
-/** Mixes two numbers into one hash. */
 export function mix(hash: number, state: number): number {
   let mixed = Math.imul(hash ^ Math.imul(state + 1, 0x9e3779b1), 0x85ebca6b);
   mixed ^= mixed >>> 15;

@@ -138,10 +138,7 @@ function describeWithLine(operation: Operation): string {
   return `${describeOperation(operation)} (process ${operation.process}${line})`;
 }
 
-/**
- * The search got stuck at `culprit` after linearizing the operations in `prefix`. For each other operation that could
- * have come next, explains why choosing it does not help.
- */
+/** For each operation other than `culprit` that could follow `prefix`, explains why choosing it does not help. */
 function otherRefusalsOf<State>(
   history: CompiledHistory<State>,
   culprit: number,

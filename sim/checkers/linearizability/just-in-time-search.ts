@@ -4,10 +4,7 @@ import { STATES_MAX, STATES_SHOWN_MAX, type DeadEnd, type Search, type SearchSta
 
 const CONFIGURATIONS_MAX = 4_000_000;
 
-/**
- * One possible linearization of the history so far. Two linearizations with the same `state` and `early` have the same
- * future, so only one of them is kept.
- */
+/** A possible order of the history so far. Two with the same `state` and `early` have the same future. */
 interface Candidate {
   readonly state: number;
   /** The in-flight operations that are already linearized, in ascending order. */
@@ -96,10 +93,7 @@ export class JustInTimeSearch<State> implements Search {
     this.candidates = [...kept.values()];
   }
 
-  /**
-   * Appends to the candidate order every in-flight read whose result matches the current state. A read does not change
-   * the state, so linearizing it now cannot rule out a valid order.
-   */
+  /** Appends every in-flight read that matches the state. A read changes nothing, so this rules out no valid order. */
   private withReads(candidate: Candidate, inFlight: readonly number[]): Candidate {
     let { early } = candidate;
     for (const operation of inFlight) {

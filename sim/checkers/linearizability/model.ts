@@ -63,12 +63,10 @@ export function describeOperation({ f, key, argument, result, returnedAt }: Oper
   return result === undefined || isEcho(argument, result) ? called : `${called} → ${textOf(result)}`;
 }
 
-/** Formats a state for display. */
 export function describeState<State>(model: Model<State>, state: State): string {
   return model.describeState?.(state) ?? String(model.stateKey(state));
 }
 
-/** Formats a value, truncating it if it is long. */
 export function textOf(value: Plain): string {
   if (value === null) return 'nil';
   if (typeof value === 'number' || typeof value === 'boolean') return String(value);

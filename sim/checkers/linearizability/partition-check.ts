@@ -119,7 +119,6 @@ export class PartitionCheck<State> {
   }
 }
 
-/** Strips a model of its search optimisations. */
 function withoutHints<State>(model: Model<State>): Model<State> {
   return {
     name: model.name,

@@ -244,10 +244,7 @@ export class WglSearch<State> implements Search {
     configuration.high = Math.max(configuration.high, (operation >> 5) + 1, low);
   }
 
-  /**
-   * Backtracks: undoes the last linearized operation and moves on to the next candidate for its position. Reads have no
-   * alternatives to try (see `takeRead`), so backtracking continues past them.
-   */
+  /** Undoes the last operation, and moves on to the next candidate. A read has no alternatives, so it goes further. */
   private goBack(): void {
     this.isNew = false;
     for (;;) {

@@ -10,6 +10,7 @@ import { required } from '../required.js';
 
 const DEFAULT_LATENCY_MS = 5;
 const READ_AND_SYNC_MS = 15;
+const DOWN_MS = 100;
 
 /** Names one activity of a run. It names the same one in every run that is identical up to that moment. */
 export type Trigger = {
@@ -81,6 +82,12 @@ export function holdFault(name: string, { at, peer }: Message, forMs: number, pa
 
 export function resetFault(name: string, { at, peer }: Message): PlannedFault {
   return { name, fault: 'reset-connection', at, target: { kind: 'node', node: peer }, forMs: 1, params: {} };
+}
+
+/** Crashes a node's process at a message, and restarts it shortly afterwards. */
+export function crashFault({ at }: Message, node: NodeId): PlannedFault {
+  const target = { kind: 'node', node } as const;
+  return { name: 'crash', fault: 'crash', at, target, forMs: DOWN_MS, params: { loss: 'process' } };
 }
 
 /** Work that only waits for the network is never silent for this long: a round trip, a late read and a disk sync. */

@@ -1,7 +1,7 @@
 // The places at which a lost connection can leave work half done, or make a caller repeat it. For example, a connection that
 // breaks after an INSERT hides that the INSERT took effect, and a retry inserts the row again.
 import { isWrite } from '../access/conflicts.js';
-import { isMessage, resetFault, type Message } from '../ordering/messages.js';
+import { crashFault, isMessage, resetFault, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { countUpTo, groupBy } from '../lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
@@ -16,9 +16,6 @@ interface Loss {
   readonly tier: number;
   readonly fault: PlannedFault;
 }
-
-/** How long a crashed server stays down. */
-const DOWN_MS = 100;
 
 /**
  * Proposes to lose each request's response, each write or its reply, and each notification. The last ones come first, because
@@ -74,8 +71,7 @@ function lossesAtWrite(statement: Statement, workload: Workload): Loss[] {
   const after = resetOf(reply, 'losing its connection after', statement);
   if (!workload.options.crashable.has(reply.peer) || workload.isRoutine(statement)) return [before, after];
   // An error handler can repair what a lost connection leaves behind. After a crash, none runs.
-  const crash = { ...after.fault, name: 'crash', fault: 'crash', forMs: DOWN_MS, params: { loss: 'process' } };
-  return [{ ...after, what: 'crashing after', fault: crash }, before, after];
+  return [{ ...after, what: 'crashing after', fault: crashFault(reply, reply.peer) }, before, after];
 }
 
 function resetOf(message: Message, what: string, statement: Statement): Loss {

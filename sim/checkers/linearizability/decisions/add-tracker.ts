@@ -10,10 +10,7 @@ export interface AddTracker {
   /** Returns true if a linearized read observed the add before it completed. */
   isSeen(add: Operation): boolean;
   return(add: Operation): void;
-  /**
-   * Linearizes a read that returned `sum`, together with the in-flight adds that it needs. Returns false if no such
-   * adds are found.
-   */
+  /** Linearizes a read of `sum`, together with the in-flight adds that it needs. Returns false if it finds none. */
   see(sum: number): boolean;
 }
 

@@ -46,7 +46,6 @@ export function decideBag(operations: readonly Operation[], initial: readonly Pl
   return lost ?? (needsSearch ? undefined : 'legal');
 }
 
-/** Returns the values that a dequeue or drain returned. */
 export function takenBy({ f, result }: Operation): readonly Plain[] {
   if (result === undefined || result === null) return [];
   return f === 'drain' ? (result as readonly Plain[]) : [result];
@@ -79,10 +78,7 @@ function findUnexpected({ value, enqueued, taken }: ValueHistory): Refutation | 
   );
 }
 
-/**
- * Finds lost values. A value is lost if it was enqueued before a drain started, and no operation returned it.
- * Operations invoked after the drain completed do not count.
- */
+/** Finds values that were enqueued before the last drain started, and that nothing invoked before its end returned. */
 function findLost(entries: readonly ValueHistory[], operations: readonly Operation[]): Refutation | undefined {
   const drains = operations.filter((operation) => operation.f === 'drain' && !isOpen(operation));
   const [drain] = drains;

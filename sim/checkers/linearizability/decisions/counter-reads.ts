@@ -23,15 +23,15 @@ interface Sums {
  * @param amountOf Returns the amount of an add.
  */
 export function decideCounter(operations: readonly Operation[], initial: bigint, amountOf: AmountOf): Decision {
-  const adds = operations.filter((operation) => isAdd(operation) && amountOf(operation) !== 0n);
-  const reads = operations.filter((operation) => !isAdd(operation) && operation.result !== undefined);
+  const adds = operations.filter((operation) => !isReading(operation) && amountOf(operation) !== 0n);
+  const reads = operations.filter((operation) => isReading(operation) && operation.result !== undefined);
   const outside = findOutOfBounds(adds, reads, initial, amountOf);
   if (outside !== undefined) return outside;
   return placeReads(adds, reads, initial, amountOf);
 }
 
-export function isAdd({ f }: Operation): boolean {
-  return f !== 'read' && f !== 'get';
+export function isReading({ f }: Operation): boolean {
+  return f === 'read' || f === 'get';
 }
 
 function valueOf({ result }: Operation): bigint {
@@ -47,7 +47,7 @@ function findOutOfBounds(
   const sums: Sums = { raisedByCall: 0n, loweredByCall: 0n, raisedByReturn: 0n, loweredByReturn: 0n };
   const atCall = new Map<Operation, Sums>();
   for (const { operation, isCall } of eventsOf([...adds, ...reads])) {
-    if (isAdd(operation)) {
+    if (!isReading(operation)) {
       const amount = amountOf(operation);
       if (amount > 0n) sums[isCall ? 'raisedByCall' : 'raisedByReturn'] += amount;
       else sums[isCall ? 'loweredByCall' : 'loweredByReturn'] += amount;

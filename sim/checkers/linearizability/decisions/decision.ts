@@ -46,10 +46,7 @@ export function decideFirst(decide: Decide, operations: readonly Operation[], go
   return illegal - legal === 1 ? endingWith(found, operations, ends[illegal] ?? 0) : found;
 }
 
-/**
- * The history became illegal when an operation completed at time `end`. Makes that operation the `culprit`. If `found`
- * blamed a different operation, that one is moved to `witnesses`.
- */
+/** Blames the operation that made the history illegal by completing at `end`. Another culprit becomes a witness. */
 function endingWith(found: Refutation, operations: readonly Operation[], end: number): Refutation {
   if (found.culprit.returnedAt === end) return found;
   const culprit = operations.find(({ returnedAt }) => returnedAt === end) ?? found.culprit;

@@ -5,10 +5,7 @@ export interface CallOrReturn {
   readonly isCall: boolean;
 }
 
-/**
- * Lists invocations and completions in time order. An invocation sorts before a completion with the same time, so that
- * the two operations count as concurrent.
- */
+/** Lists events in time order. On a tie the invocation comes first, so that the two operations are concurrent. */
 export function eventsOf(operations: readonly Operation[]): readonly CallOrReturn[] {
   const events: (CallOrReturn & { readonly at: number })[] = [];
   for (const operation of operations) {

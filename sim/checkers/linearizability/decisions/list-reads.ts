@@ -38,10 +38,7 @@ function keysOf(longest: Operation | undefined, initial: readonly Plain[]): read
   return list.map(plainKey);
 }
 
-/**
- * Finds a read that is not a prefix of the longest read, or that contains a duplicate or a value that was never
- * appended.
- */
+/** Finds a read that is not a prefix of the longest read, or has a duplicate or a value that was never appended. */
 function findInvalidRead(
   reads: readonly Operation[],
   keys: readonly (string | number)[],
@@ -73,10 +70,7 @@ function findInvalidRead(
   return initial.length > list.length ? refuted(longest, [], 'the initial elements are missing') : undefined;
 }
 
-/**
- * Walks through the reads and appends in the order that the reads imply. None may have completed before an earlier one
- * was invoked.
- */
+/** Checks real time in the order that the reads imply: nothing may complete before an earlier one is invoked. */
 function placeInTime(
   reads: readonly Operation[],
   keys: readonly (string | number)[],
@@ -110,10 +104,7 @@ function placeInTime(
   return undefined;
 }
 
-/**
- * Reports a conflict with real time: `early` completed before `late` was invoked. However, the reads show `early` after
- * `late`, or do not show `early` at all.
- */
+/** `early` completed before `late` was invoked, but the reads show `early` after `late`, or not at all. */
 function contradiction(early: Operation, late: Operation): Refutation {
   const [culprit, witness] = late.f === 'append' ? [early, late] : [late, early];
   const description = `${describeOperation(early)} (line ${early.line}) completed before ${describeOperation(late)} (line ${late.line}) started`;

@@ -91,10 +91,7 @@ class SetReads {
     return undefined;
   }
 
-  /**
-   * `this.reads` is sorted by size. Checks that each read contains all elements of the previous read. Also fills
-   * `firstSeen` with the index of the first read that contains each element.
-   */
+  /** Checks that each read contains the next smaller one. Fills `firstSeen` with the first read of each element. */
   private checkChain(firstSeen: Int32Array): Refutation | undefined {
     const lastSeen = new Int32Array(this.elements.length).fill(NEVER);
     for (const [place, { read, seen }] of this.reads.entries()) {
@@ -117,10 +114,7 @@ class SetReads {
     return undefined;
   }
 
-  /**
-   * Linearizes each read as early as possible. A read must follow all smaller reads. It must also follow the invocation
-   * of every `add` that it observed.
-   */
+  /** Places each read as early as possible: after all smaller reads, and after the invocation of each add it saw. */
   private placeInTime(firstSeen: Int32Array): Refutation | undefined {
     const { latestCall, nextReturn } = this.bounds(firstSeen);
     // Each of these is the last invocation that a read must follow: for reads of this size, and for larger ones.
@@ -201,7 +195,6 @@ class SetReads {
   }
 }
 
-/** Returns the operation that was invoked later. */
 function later(left: Operation | undefined, right: Operation | undefined): Operation | undefined {
   return left === undefined || (right !== undefined && right.calledAt > left.calledAt) ? right : left;
 }

@@ -49,10 +49,7 @@ export class Pending<State> {
     this.all = [...new Set(this.twinsOf)].filter((twins) => twins !== undefined);
   }
 
-  /**
-   * The operations below `pendingEnd`, with those first that most likely took effect. An operation is likely if a
-   * completed operation mentions its argument, and if it is recent.
-   */
+  /** The operations below `pendingEnd`, most likely to have taken effect first: those in `seen`, and then the latest. */
   choicesBelow(pendingEnd: number): readonly Twins[] {
     const known = this.choices.get(pendingEnd);
     if (known !== undefined) return known;

@@ -6,10 +6,7 @@ export interface Choice {
   readonly before: Choice | undefined;
 }
 
-/**
- * A point in a search: a valid order that includes every operation that completed before `level`. Its sets of
- * operations are bit sets, with the bits of `Timeline`.
- */
+/** A valid order of at least the operations that completed before `level`. Its sets use the bits of `Timeline`. */
 export interface Position {
   readonly level: number;
   readonly state: number;

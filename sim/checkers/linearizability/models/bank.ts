@@ -44,21 +44,14 @@ function decideBank(operations: readonly Operation[], given: bigint | undefined)
     const found = totalOf(read.result ?? null);
     if (found !== total) {
       const witnesses = given === undefined && first !== undefined ? [first] : [];
-      return {
-        culprit: read,
-        witnesses,
-        state,
-        reason: `the balances sum to ${found}, but the total must be ${total}`,
-      };
+      const reason = `the balances sum to ${found}, but the total must be ${total}`;
+      return { culprit: read, witnesses, state, reason };
     }
     const debt = debtIn(read.result ?? null);
     if (debt === undefined) continue;
-    return {
-      culprit: read,
-      witnesses: [],
-      state,
-      reason: `account ${debt[0]} has a negative balance of ${String(debt[1])}`,
-    };
+    const [account, balance] = debt;
+    const reason = `account ${account} has a negative balance of ${String(balance)}`;
+    return { culprit: read, witnesses: [], state, reason };
   }
   return 'legal';
 }

@@ -1,6 +1,6 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { wholeNumberOf, type Operation } from '../../histories/index.js';
-import { decideCounter } from '../decisions/counter-reads.js';
+import { decideCounter, isReading } from '../decisions/counter-reads.js';
 import { textOf, type Model } from '../model.js';
 import { validateName } from './values.js';
 
@@ -29,10 +29,6 @@ export function counter(initial: Plain = 0): Model<bigint> {
     decide: (operations) => decideCounter(operations, initialValue, amountOf),
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateCounterOperation(operation),
   };
-}
-
-function isReading({ f }: Operation): boolean {
-  return f === 'read' || f === 'get';
 }
 
 function amountOf({ f, argument }: Operation): bigint {

@@ -43,7 +43,7 @@ function unseenEnqueues(operations: readonly Operation[]): (pending: Operation) 
   return ({ f, argument }) => f === 'enqueue' && !received.has(plainKey(argument));
 }
 
-function validateEnqueue({ f, argument }: Operation): string | undefined {
+export function validateEnqueue({ f, argument }: Operation): string | undefined {
   return f === 'enqueue' && argument === null
     ? 'enqueue cannot take nil, because dequeue returns nil for an empty queue'
     : undefined;

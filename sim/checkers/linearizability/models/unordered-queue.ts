@@ -3,6 +3,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { decideBag, takenBy } from '../decisions/bag-takes.js';
 import { textOf, type Model } from '../model.js';
+import { validateEnqueue } from './queue.js';
 import { classByResult, plainKey, validateName } from './values.js';
 
 /**
@@ -33,7 +34,7 @@ export function unorderedQueue(initial: Plain = []): Model<Bag> {
     classOf: classByResult,
     isRead: ({ f, result }) => f === 'dequeue' && result === null,
     decide: (operations) => decideBag(operations, initialValue),
-    fault: (operation) => validateName(operation, FUNCTIONS) ?? validateQueueOperation(operation),
+    fault: (operation) => validateName(operation, FUNCTIONS) ?? validateEnqueue(operation) ?? validateDrain(operation),
     describeState: ({ items, gone }) =>
       items.length === gone ? 'empty' : `${textOf(items)}${gone > 0 ? `, minus ${gone} unknown items` : ''}`,
   };
@@ -58,7 +59,6 @@ function sorted(items: readonly (string | number)[]): readonly (string | number)
   return [...items].sort((left, right) => (left === right ? 0 : isLess(left, right) ? -1 : 1));
 }
 
-/** Returns a copy of the sorted list with the item inserted. */
 function withItem(items: readonly (string | number)[], item: string | number): readonly (string | number)[] {
   const at = countLeading(items, (other) => isLess(other, item));
   return items.toSpliced(at, 0, item);
@@ -69,9 +69,7 @@ function isLess(left: string | number, right: string | number): boolean {
   return typeof left === typeof right ? left < right : typeof left === 'number';
 }
 
-function validateQueueOperation({ f, argument, result }: Operation): string | undefined {
-  if (f === 'enqueue' && argument === null)
-    return 'enqueue cannot take nil, because dequeue returns nil for an empty queue';
+function validateDrain({ f, result }: Operation): string | undefined {
   const isList = result === undefined || result === null || Array.isArray(result);
   return f === 'drain' && !isList ? `drain must return a list of the removed values, got ${textOf(result)}` : undefined;
 }

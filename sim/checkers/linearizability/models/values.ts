@@ -2,9 +2,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import { canonical } from '../../histories/canonical.js';
 import { isOpen, type Operation } from '../../histories/index.js';
 
-/**
- * Returns a map key. Two values get the same key if and only if they are equal. The order of object fields is ignored.
- */
+/** Returns a map key. Two values get the same key if and only if they are equal. The order of object fields is ignored. */
 export function plainKey(value: Plain): string | number {
   return typeof value === 'number' ? value : canonical(value);
 }
@@ -22,7 +20,6 @@ export function classByResult(operation: Operation): string {
   return `${f} ${canonical(argument)} ${returned}`;
 }
 
-/** Returns an error message if the operation's name is not in `known`. */
 export function validateName({ f }: Operation, known: readonly string[]): string | undefined {
   return known.includes(f) ? undefined : `unknown operation ${JSON.stringify(f)}; expected one of ${known.join(', ')}`;
 }

@@ -62,10 +62,7 @@ interface ConsistencyModel {
 const DATA: readonly Order[] = [''];
 const PROCESS: readonly Order[] = ['', '-process'];
 
-/**
- * Consistency models by name. These workloads have no predicate reads, so repeatable read and serializability forbid
- * the same anomalies.
- */
+/** These workloads have no predicate reads, so repeatable read and serializability forbid the same anomalies. */
 export const CONSISTENCY_MODELS = {
   'read-uncommitted': { forbids: READ_UNCOMMITTED, orders: DATA },
   'read-committed': { forbids: READ_COMMITTED, orders: DATA },

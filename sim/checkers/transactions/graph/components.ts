@@ -88,7 +88,6 @@ export function componentsOf(graph: Graph, walk: Walk, budget: Budget): Int32Arr
   return components;
 }
 
-/** The subgraph of the vertices that are in a cycle. */
 export interface CyclicSubgraph {
   readonly graph: Graph;
   /** Maps each vertex to its number in the full graph. */

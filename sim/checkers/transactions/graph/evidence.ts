@@ -16,7 +16,6 @@ export interface Evidence {
   explain(from: number, to: number, kind: Kind, nameOf: Namer): string;
 }
 
-/** Returns the keys that a transaction read or wrote. */
 export function keysOf(transaction: Transaction | undefined): ReadonlySet<number> {
   return new Set(transaction?.steps.map(({ key }) => key));
 }

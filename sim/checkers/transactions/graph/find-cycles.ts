@@ -4,7 +4,6 @@ import { componentsOf, follow, NOWHERE, cyclicSubgraphOf, stateOf, type Walk } f
 import { at, hasKind, isAntiDependency, KIND, kindSet, type Graph, type Kind } from './graph.js';
 import { SmallestCycleSearch, type Cycle, type Times, type Wanted } from './smallest-cycle.js';
 
-/** A cycle and the anomaly that it represents. */
 export interface FoundCycle {
   readonly name: `${CycleAnomaly}${Order}`;
   readonly cycle: Cycle;
@@ -14,10 +13,7 @@ const ANTI_DEPENDENCIES = kindSet(KIND.rw, KIND.rwByProcess, KIND.rwByTime);
 const DATA_KINDS = kindSet(KIND.pass, KIND.ww, KIND.wr, KIND.rw);
 const ANY_WALK: Walk = { kinds: kindSet(...Object.values(KIND)), isNonadjacent: false };
 
-/**
- * The edge kinds that define each anomaly. Some kinds are allowed in the cycle, and some are required. For example, a
- * G1c cycle consists of ww and wr edges and has at least one wr edge.
- */
+/** The edges that each anomaly allows and needs. For example, G1c has ww and wr edges, and at least one wr. */
 const SHAPES: Readonly<Record<CycleAnomaly, Wanted>> = {
   G0: { walk: { kinds: kindSet(KIND.pass, KIND.ww), isNonadjacent: false }, needed: kindSet(), isOnce: false },
   G1c: {
@@ -30,10 +26,7 @@ const SHAPES: Readonly<Record<CycleAnomaly, Wanted>> = {
   'G2-item': { walk: { kinds: DATA_KINDS, isNonadjacent: false }, needed: ANTI_DEPENDENCIES, isOnce: false },
 };
 
-/**
- * The extra edge kinds to follow when searching for the `-process` or `-realtime` variant of an anomaly. The second set
- * in each pair holds anti-dependency (rw) edges, so it is not used for G0 and G1c.
- */
+/** The extra kinds to follow for the `-process` and `-realtime` variants. G0 and G1c allow no anti-dependencies. */
 const ORDER_KINDS: Readonly<Record<Order, readonly [always: number, antiDependencies: number]>> = {
   '': [0, 0],
   '-process': [kindSet(KIND.process), kindSet(KIND.rwByProcess)],
@@ -142,10 +135,7 @@ class CycleFinder {
     return groups;
   }
 
-  /**
-   * Returns the strongly connected components that need not be searched for `anomaly`, because the same anomaly or a
-   * more severe one was already reported there (see `IMPLIED`).
-   */
+  /** The components that already have a cycle of `anomaly`, or of one that implies it (see `IMPLIED`). */
   private coveredBy(anomaly: CycleAnomaly, components: Int32Array): ReadonlySet<number> {
     const covered = new Set<number>();
     for (const { name, cycle } of this.found) {

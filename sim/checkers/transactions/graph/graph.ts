@@ -16,7 +16,6 @@ export const KIND = {
 } as const;
 export type Kind = (typeof KIND)[keyof typeof KIND];
 
-/** Builds a bit set of edge kinds. */
 export function kindSet(...kinds: readonly Kind[]): number {
   return kinds.reduce<number>((set, kind) => set | (1 << kind), 0);
 }

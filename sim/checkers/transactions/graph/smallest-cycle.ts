@@ -12,7 +12,6 @@ export interface Dependency {
 /** Each dependency starts where the previous one ends, and the last one leads back to the first. */
 export type Cycle = readonly Dependency[];
 
-/** The kind of cycle to search for. */
 export interface Wanted {
   readonly walk: Walk;
   /** A bit set of edge kinds. At least one edge of the cycle must have one of these kinds. 0 means no requirement. */
@@ -21,7 +20,6 @@ export interface Wanted {
   readonly isOnce: boolean;
 }
 
-/** The start and end time of each transaction. */
 export interface Times {
   readonly called: Float64Array;
   readonly returned: Float64Array;

@@ -70,10 +70,7 @@ function writtenTwice(
   );
 }
 
-/**
- * Returns whether each transaction committed. A transaction with an unknown outcome counts as committed if any of its
- * writes was read.
- */
+/** Whether each transaction committed. One with an unknown outcome did if any of its writes was read. */
 export function findCommitted(
   transactions: readonly Transaction[],
   writes: readonly WritesByValue[],

@@ -100,10 +100,7 @@ export class ListDependencies implements Evidence {
     return undefined;
   }
 
-  /**
-   * Returns the committed appends to this list that appear in no read. Lists only grow, so these appends must come
-   * after every element that was read.
-   */
+  /** The committed appends that no read shows. Lists only grow, so they follow every element that was read. */
   private unreadOf({ key }: ListOrder): readonly Installed[] {
     const unread: Installed[] = [];
     for (const { transaction, step, isSeen, place } of this.writes[key]?.values() ?? []) {
@@ -114,10 +111,7 @@ export class ListDependencies implements Evidence {
     return unread;
   }
 
-  /**
-   * Returns the transaction that appended the last element of a read's result. The read depends on that transaction
-   * even if other reads show the elements in a different order.
-   */
+  /** The writer of a read's last element. The read depends on it, even if other reads disagree about the order. */
   private writerOfLast({ key }: ListOrder, { list }: ListRead): number | undefined {
     const last: Plain = list.at(-1) ?? null;
     const writer = this.writes[key]?.get(plainKey(last))?.transaction;

@@ -15,10 +15,7 @@ import { nextByProcess, VersionTimes } from './version-orders.js';
 export type KeyOrder = 'unknown' | 'sequential' | 'linearizable';
 export const KEY_ORDERS: readonly KeyOrder[] = ['unknown', 'sequential', 'linearizable'];
 
-/**
- * The kinds of edge to add when one version of a register precedes another. The edges start at the readers and the
- * writer of the earlier version. They end at the writer of the later version.
- */
+/** The kinds of edge from the readers and the writer of a version to the writer of a later version. */
 interface Links {
   readonly ofReaders: Kind;
   readonly ofWriter: Kind;
@@ -101,7 +98,6 @@ export class RegisterDependencies implements Evidence {
     return undefined;
   }
 
-  /** Explains how we know that one version came after another. */
   private whyLater(
     versions: RegisterVersions,
     before: Version,
@@ -156,10 +152,7 @@ function addReads(graph: GraphBuilder, { writer, readers, updaters }: Version): 
   for (const reader of readers) fan.link(reader, KIND.rw);
 }
 
-/**
- * Adds edges from a version's writer and readers to the writers of later versions. Those later writers are the targets
- * of `fan` from index `from` on.
- */
+/** Links a version's writer and readers to the later writers, which are the targets of `fan` from index `from` on. */
 function linkLater(
   graph: GraphBuilder,
   versions: RegisterVersions,

@@ -22,10 +22,7 @@ export interface Version {
 /** The versions of one register, keyed by writer. */
 export type RegisterVersions = ReadonlyMap<number, Version>;
 
-/**
- * Returns a register's initial value. `initial` is one value for all registers, or an object keyed by name in which
- * missing registers are nil.
- */
+/** `initial` is one value for all registers, or an object keyed by name in which missing registers are nil. */
 export function initialOf(initial: Plain, name: string): Plain {
   if (typeof initial !== 'object' || initial === null || Array.isArray(initial)) return initial;
   return Object.hasOwn(initial, name) ? ((initial as Readonly<Record<string, Plain>>)[name] ?? null) : null;

@@ -6,19 +6,13 @@ import type { Transaction } from '../history/transaction.js';
 /** A version and the time span in which it was observed. */
 export interface Span {
   readonly version: Version;
-  /**
-   * The first transaction to complete after writing or reading this version. The version must have existed by then. If
-   * a later transaction sees a different version, that version is newer.
-   */
+  /** Of the transactions that wrote or read this version, the first to complete. The version existed by then. */
   readonly firstToEnd: number;
   /** Of the transactions that wrote or read this version, the one that started last. */
   readonly lastToStart: number;
 }
 
-/**
- * Orders the versions of a register by real time. `spans` has every committed version except the initial value. It is
- * sorted by the start time of each span's `lastToStart` transaction.
- */
+/** Sorts the committed versions of a register, except the initial one, by the start of their `lastToStart`. */
 export class VersionTimes {
   readonly spans: readonly Span[];
   private readonly starts: readonly number[];

@@ -75,7 +75,6 @@ const LOOKS_BINARY = /[\0-\b\ufffd]/;
 /** `String.fromCharCode` gets this many arguments at a time, so that the stack does not overflow. */
 const SLICE_BYTES = 4096;
 
-/** Decodes bytes as UTF-8. */
 export function utf8(bytes: string): string {
   if (!/[\x80-\xff]/.test(bytes)) return bytes;
   return new TextDecoder().decode(new Uint8Array(bytes.length).map((_, index) => bytes.charCodeAt(index)));

@@ -1,4 +1,4 @@
-import { holdFault, resetFault, type Message } from '../../ordering/messages.js';
+import { crashFault, holdFault, resetFault, type Message } from '../../ordering/messages.js';
 import type { PlannedFault } from '../../../faults/plan.js';
 import { itemAt } from '../../lists.js';
 import type { Boot } from './boot.js';
@@ -9,8 +9,6 @@ const RESPONSE_MS_MAX = 120_000;
 const VARIED = { laterMs: 1_100, extraMs: 3 };
 /** Long enough for a held message to reach its receiver. */
 const ARRIVAL_MS = 3;
-/** How long a crashed server stays down. */
-const DOWN_MS = 100;
 
 /**
  * Runs one trial on a boot. It starts the operations, counts the servers' messages until the planned one comes, and injects
@@ -108,9 +106,7 @@ export class TrialRunner {
     const faultFor = (message: Message): PlannedFault => {
       if (kind === 'hold') return holdFault(kind, message, Infinity);
       if (kind === 'reset') return resetFault(kind, message);
-      const { at } = message;
-      const target = { kind: 'node', node: at.node } as const;
-      return { name: kind, fault: kind, at, target, forMs: DOWN_MS, params: { loss: 'process' } };
+      return crashFault(message, message.at.node);
     };
     this.awaited = { place, faultFor };
     this.replyConnection = undefined;
