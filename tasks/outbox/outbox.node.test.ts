@@ -17,7 +17,8 @@ import { OUTBOX_TABLES, SchedulerUnavailable, TaskRejected, type Queryable } fro
 import { temporaryFolder, testScheduler } from '../open-schedulers.fixture.js';
 import { Client } from '../remote/client.js';
 import { driverOf } from './drivers.js';
-import { Forwarder, type Ask } from './forwarder.js';
+import type { AskScheduler } from '../../service/client/replies.js';
+import { Forwarder } from './forwarder.js';
 import { OutboxTable } from './table.js';
 
 const WAIT = { timeout: 60_000 };
@@ -65,7 +66,7 @@ async function committed<T>(work: (transaction: pg.PoolClient) => Promise<T>): P
 /** A cluster in virtual time with a short history, and relays that the test drives step by step. */
 class Cluster {
   readonly node = new WholeNode({ retentionMs: 60_000, dedupeKeyMs: 60_000 });
-  readonly ask: Ask = async (request) => ({ ok: true, result: this.node.request(request)! });
+  readonly ask: AskScheduler = async (request) => ({ ok: true, result: this.node.request(request)! });
 
   relay(ask = this.ask, database: Queryable = pool): Forwarder {
     return new Forwarder(new OutboxTable(driverOf(database)!), ask, ignore);

@@ -20,16 +20,8 @@ import {
   stuckReason,
   waitReason,
 } from './reasons.js';
-import {
-  isFailure,
-  labelOf,
-  type Ended,
-  type JournalRecord,
-  type Patch,
-  type Retrying,
-  type Started,
-  type Stopped,
-} from '../../service/journal/records.js';
+import { isFailure, labelOf } from '../../service/journal/records.js';
+import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from '../../service/journal/records.js';
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { StepWindow } from './step-window.js';
