@@ -32,3 +32,15 @@ export function exitCodeOf(found: {
   if (found.vacuous) return EXIT.vacuous;
   return found.interrupted ? EXIT.interrupted : EXIT.fine;
 }
+
+/**
+ * Makes the action of a command. The action loads the command's function only when it runs, passes it the arguments and
+ * the flags, and exits with the code that it returns.
+ */
+export function lazyAction<Args extends unknown[]>(
+  load: () => Promise<(...args: Args) => number | Promise<number>>,
+): (...args: [...Args, command: unknown]) => Promise<void> {
+  return async (...args) => {
+    process.exitCode = await (await load())(...(args.slice(0, -1) as Args));
+  };
+}

@@ -1,7 +1,8 @@
 import { Option, type Command } from 'commander';
 import { COMPARED_COORDINATORS } from '../../../props/trials/cluster/coordinators.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import { FAULT_KINDS, type ChaosFlags } from '../../../props/trials/chaos/options.js';
+import { FAULT_KINDS } from '../../../props/trials/chaos/options.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -32,8 +33,5 @@ export function register(program: Command): void {
     .option('--rate <N>', 'tasks per second', wholeNumber(1, 100), 10)
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
-    .action(async (flags: ChaosFlags) => {
-      const { runChaos } = await import('./run-chaos.js');
-      process.exitCode = await runChaos(flags);
-    });
+    .action(lazyAction(async () => (await import('./run-chaos.js')).runChaos));
 }

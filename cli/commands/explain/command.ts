@@ -1,7 +1,8 @@
 import { Option, type Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
-import { EXPLAIN_BUDGET_S, EXPLAIN_BUDGET_STEPS, type ExplainFlags } from './flags.js';
+import { EXPLAIN_BUDGET_S, EXPLAIN_BUDGET_STEPS } from './flags.js';
 import { seedNumber } from '../../runs/seed-option.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -40,8 +41,5 @@ export function register(program: Command): void {
     .option('-o, --out <file>', 'where to save the minimised run (default: in orrery-out/explained/)')
     .option('--json <file>', 'write the full explanation as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
-    .action(async (what: string, flags: ExplainFlags) => {
-      const { runExplain } = await import('./run-explain.js');
-      process.exitCode = await runExplain(what, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-explain.js')).runExplain));
 }

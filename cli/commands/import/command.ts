@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ImportFlags } from './flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -25,8 +25,5 @@ export function register(program: Command): void {
     .option('--prefix <name>', "the start of every task id (default: the file's name)")
     .option('--disabled', 'add "enabled: false" to every task, so that it runs only by hand')
     .addHelpText('after', EXAMPLES)
-    .action(async (file: string, flags: ImportFlags) => {
-      const { importCrontab } = await import('./import-crontab.js');
-      process.exitCode = await importCrontab(file, flags);
-    });
+    .action(lazyAction(async () => (await import('./import-crontab.js')).importCrontab));
 }

@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import { LOAD_MODES, type LoadFlags } from '../../../props/trials/load/options.js';
+import { LOAD_MODES } from '../../../props/trials/load/options.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -30,8 +31,5 @@ export function register(program: Command): void {
     .option('--report <file>', 'write a self-contained HTML report with plots')
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
-    .action(async (flags: LoadFlags) => {
-      const { runLoad } = await import('./run-load.js');
-      process.exitCode = await runLoad(flags);
-    });
+    .action(lazyAction(async () => (await import('./run-load.js')).runLoad));
 }

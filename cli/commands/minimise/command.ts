@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
-import { MINIMISE_DEFAULTS, type MinimiseFlags } from './flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
+import { MINIMISE_DEFAULTS } from './flags.js';
 
 const EXAMPLES = `
 Examples:
@@ -25,8 +26,5 @@ export function register(program: Command): void {
     .option('-o, --out <file>', 'the output artifact (default: the input name with -small added)')
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
-    .action(async (artifact: string, flags: MinimiseFlags) => {
-      const { runMinimise } = await import('./run-minimise.js');
-      process.exitCode = await runMinimise(artifact, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-minimise.js')).runMinimise));
 }

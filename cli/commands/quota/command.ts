@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { QUOTA_RANGES } from '../../../scheduler/model/index.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import { namespaceValue, addNodeOptions, type TaskFlags } from '../../client/flags.js';
+import { namespaceValue, addNodeOptions } from '../../client/flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 import type { QuotaFlags } from './run-quota.js';
 
 const EXAMPLES = `
@@ -41,13 +42,9 @@ export function register(program: Command): void {
     });
   addNodeOptions(quota.command('list'))
     .description('Lists the namespaces that have a quota, and how many runs each has pending or running.')
-    .action(async (flags: TaskFlags) => {
-      process.exitCode = await (await import('./run-quota.js')).listQuotas(flags);
-    });
+    .action(lazyAction(async () => (await import('./run-quota.js')).listQuotas));
   addNodeOptions(quota.command('remove'))
     .description("Removes a namespace's quota. Its tasks are kept.")
     .argument('<namespace>', 'the namespace', namespaceValue)
-    .action(async (namespace: string, flags: TaskFlags) => {
-      process.exitCode = await (await import('./run-quota.js')).removeQuota(namespace, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-quota.js')).removeQuota));
 }

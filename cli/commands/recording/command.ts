@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../../../terminal/option-values.js';
-import type { CheckFlags, ScenarioFlags, StateFlags } from './flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 To record a node, set "recording: true" in its configuration and restart it.
@@ -34,9 +34,7 @@ export function register(program: Command): void {
     )
     .addOption(ownProgram)
     .option('--json', 'print the result as JSON')
-    .action(async (directories: readonly string[], flags: CheckFlags) => {
-      process.exitCode = await (await import('./run-check.js')).checkRecordings(directories, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-check.js')).checkRecordings));
   recording
     .command('state')
     .description("show an actor's state after a step")
@@ -50,9 +48,7 @@ export function register(program: Command): void {
     )
     .option('--diff', 'show only what that step changed')
     .addOption(ownProgram)
-    .action(async (directory: string, actor: string, flags: StateFlags) => {
-      process.exitCode = await (await import('./show-state.js')).showState(directory, actor, flags);
-    });
+    .action(lazyAction(async () => (await import('./show-state.js')).showState));
   recording
     .command('scenario')
     .description('turn an incident into a scenario and a fault plan for orrery hunt')
@@ -60,7 +56,5 @@ export function register(program: Command): void {
     .option('--from <time>', 'start of the incident (default: two minutes before its end)', calendarTimeMs)
     .option('--to <time>', 'end of the incident (default: the end of the recordings)', calendarTimeMs)
     .option('-o, --out <folder>', 'output folder', 'orrery-out/incident')
-    .action(async (directories: readonly string[], flags: ScenarioFlags) => {
-      process.exitCode = await (await import('./make-scenario.js')).makeScenario(directories, flags);
-    });
+    .action(lazyAction(async () => (await import('./make-scenario.js')).makeScenario));
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
-import type { ReplayFlags } from './flags.js';
 import { seedNumber } from '../../runs/seed-option.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -69,8 +69,5 @@ export function register(program: Command): void {
     )
     .option('--to-ms <ms>', 'end time of the picture', wholeNumber(0, 1_000_000_000))
     .addHelpText('after', EXAMPLES)
-    .action(async (what: string, flags: ReplayFlags) => {
-      const { runReplay } = await import('./run-replay.js');
-      process.exitCode = await runReplay(what, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-replay.js')).runReplay));
 }

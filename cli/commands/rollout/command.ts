@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { addNodeOptions, type TaskFlags } from '../../client/flags.js';
+import { addNodeOptions } from '../../client/flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 import type { ChangeFlags } from './run-rollout.js';
 
 const EXAMPLES = `
@@ -23,9 +24,7 @@ export function register(program: Command): void {
       'Lists the versions that have a finished attempt. In RECENT, "." is a success, "s" is slow and "f" is a failure (newest last).',
     )
     .argument('[name]', 'show only this rollout')
-    .action(async (name: string | undefined, flags: TaskFlags) => {
-      process.exitCode = await (await import('./run-rollout.js')).listRollouts(name, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-rollout.js')).listRollouts));
   const changing = (verb: string, change: 'roll-back' | 'resume'): Command =>
     addNodeOptions(rollout.command(verb))
       .argument('<name>', "the rollout's name, which defaults to its task id")

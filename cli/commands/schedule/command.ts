@@ -1,16 +1,8 @@
 import type { Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../../../terminal/option-values.js';
-import {
-  namespaceValue,
-  addNodeOptions,
-  addRemoteNodeOptions,
-  type NamespaceFlags,
-  type TaskFlags,
-} from '../../client/flags.js';
-import type { BackfillFlags } from './backfill-schedule.js';
-import type { TicksFlags } from './list-ticks.js';
-import type { PreviewFlags } from './preview-schedules.js';
+import { namespaceValue, addNodeOptions, addRemoteNodeOptions, type TaskFlags } from '../../client/flags.js';
 import { TICKS_SHOWN } from '../../../testing/simulate/limits.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 import { registerWhatIfCommand } from './what-if/command.js';
 
 const EXAMPLES = `
@@ -47,16 +39,12 @@ export function register(program: Command): void {
     .summary('list schedules with their next ticks')
     .description('Lists all schedules, sorted by task id.')
     .option('--namespace <name>', 'list only schedules in this namespace', namespaceValue)
-    .action(async (flags: NamespaceFlags) => {
-      process.exitCode = await (await import('./list-schedules.js')).listSchedules(flags);
-    });
+    .action(lazyAction(async () => (await import('./list-schedules.js')).listSchedules));
   addNodeOptions(schedule.command('show'))
     .summary('show one schedule')
     .description("Shows a schedule's definition, next tick and last run.")
     .argument('<task>', "the schedule's task id")
-    .action(async (taskId: string, flags: TaskFlags) => {
-      process.exitCode = await (await import('./list-schedules.js')).showSchedule(taskId, flags);
-    });
+    .action(lazyAction(async () => (await import('./list-schedules.js')).showSchedule));
   registerTicks(schedule);
   addRemoteNodeOptions(schedule.command('preview'))
     .summary('show the next ticks, and how a change would move them')
@@ -74,9 +62,7 @@ export function register(program: Command): void {
     .option('--from <time>', 'show ticks after this time, such as 2026-03-28T12:00Z (default: now)', calendarTimeMs)
     .option('-n, --count <number>', 'number of ticks per schedule', wholeNumber(1, TICKS_SHOWN.max), TICKS_SHOWN.usual)
     .option('--json', 'print the result as JSON')
-    .action(async (file: string | undefined, flags: PreviewFlags) => {
-      process.exitCode = await (await import('./preview-schedules.js')).previewSchedules(file, flags);
-    });
+    .action(lazyAction(async () => (await import('./preview-schedules.js')).previewSchedules));
   registerWhatIfCommand(schedule);
   registerChanges(schedule);
 }
@@ -87,9 +73,7 @@ function registerTicks(schedule: Command): void {
     .description("Shows a schedule's recent ticks, newest first, with whether each one ran and if not, why.")
     .argument('<task>', "the schedule's task id")
     .option('-n, --count <number>', 'number of ticks', wholeNumber(1, 100), 10)
-    .action(async (taskId: string, flags: TicksFlags) => {
-      process.exitCode = await (await import('./list-ticks.js')).listTicks(taskId, flags);
-    });
+    .action(lazyAction(async () => (await import('./list-ticks.js')).listTicks));
 }
 
 /** Registers `diff` and the subcommands that change schedules. */
@@ -108,24 +92,18 @@ function registerChanges(schedule: Command): void {
     .summary("run a schedule's task now")
     .description("Runs a schedule's task once now, in addition to its regular ticks.")
     .argument('<task>', "the schedule's task id")
-    .action(async (taskId: string, flags: TaskFlags) => {
-      process.exitCode = await (await import('./change-schedule.js')).runSchedule(taskId, flags);
-    });
+    .action(lazyAction(async () => (await import('./change-schedule.js')).runSchedule));
   addNodeOptions(schedule.command('backfill'))
     .summary('run the ticks of a past time range')
     .description("Runs a schedule's task once for each tick in a past time range, in addition to its regular ticks.")
     .argument('<task>', "the schedule's task id")
     .requiredOption('--from <time>', 'start of the range, such as 2026-03-28T12:00Z', calendarTimeMs)
     .requiredOption('--to <time>', 'end of the range', calendarTimeMs)
-    .action(async (taskId: string, flags: BackfillFlags) => {
-      process.exitCode = await (await import('./backfill-schedule.js')).backfillSchedule(taskId, flags);
-    });
+    .action(lazyAction(async () => (await import('./backfill-schedule.js')).backfillSchedule));
   addNodeOptions(schedule.command('diff'))
     .summary('show what a definitions file would change')
     .description("Compares a YAML or JSON file with the cluster's current schedules. Changes nothing.")
     .argument('<file>', 'task definitions')
     .option('--namespace <name>', 'put the tasks in this namespace', namespaceValue)
-    .action(async (file: string, flags: NamespaceFlags) => {
-      process.exitCode = await (await import('./diff-schedules.js')).diffSchedules(file, flags);
-    });
+    .action(lazyAction(async () => (await import('./diff-schedules.js')).diffSchedules));
 }

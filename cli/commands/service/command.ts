@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import { addNodeOptions, type TaskFlags } from '../../client/flags.js';
-import type { ChooseFlags, ListFlags } from './find-instances.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 import type { RegisterFlags } from './register-instance.js';
 
 const EXAMPLES = `
@@ -52,9 +52,7 @@ export function register(program: Command): void {
     .description('Lists instances with their health.')
     .argument('[service]', "list only this service's instances")
     .option('--watch', 'print the list again after each change (with --json, one JSON object per line)')
-    .action(async (service: string | undefined, flags: ListFlags) => {
-      process.exitCode = await (await import('./find-instances.js')).listInstances(service, flags);
-    });
+    .action(lazyAction(async () => (await import('./find-instances.js')).listInstances));
   addNodeOptions(services.command('choose'))
     .summary('print the address of a healthy instance')
     .description('Chooses a healthy instance, round-robin by default.')
@@ -63,7 +61,5 @@ export function register(program: Command): void {
       new Option('--balance <how>', 'load-balancing strategy').choices(['round-robin', 'least-loaded', 'hash']),
     )
     .option('--hash-key <key>', 'always map this key to the same instance')
-    .action(async (service: string, flags: ChooseFlags) => {
-      process.exitCode = await (await import('./find-instances.js')).chooseInstance(service, flags);
-    });
+    .action(lazyAction(async () => (await import('./find-instances.js')).chooseInstance));
 }

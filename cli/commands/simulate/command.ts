@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
-import type { SimulateFlags } from './run-simulate.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Your commands, requests and functions are not executed. See docs/scheduler/simulating.md for how to describe their
@@ -27,7 +27,5 @@ export function register(program: Command): void {
     .option('-m, --minimise', 'minimise each failure by removing the faults and submissions it does not need')
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
-    .action(async (file: string, flags: SimulateFlags) => {
-      process.exitCode = await (await import('./run-simulate.js')).runSimulate(file, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-simulate.js')).runSimulate));
 }

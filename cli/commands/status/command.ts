@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { addNodeOptions, type TaskFlags } from '../../client/flags.js';
+import { addNodeOptions } from '../../client/flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -13,7 +14,5 @@ export function register(program: Command): void {
   addNodeOptions(program.command('status'))
     .description("Shows a running node's role, which peers it can reach, and anything that stops it from serving.")
     .addHelpText('after', EXAMPLES)
-    .action(async (flags: TaskFlags) => {
-      process.exitCode = await (await import('./show-status.js')).showStatus(flags);
-    });
+    .action(lazyAction(async () => (await import('./show-status.js')).showStatus));
 }

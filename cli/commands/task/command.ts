@@ -1,24 +1,14 @@
 import { Option, type Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { LIMITS } from '../../../scheduler/model/index.js';
-import {
-  namespaceValue,
-  addNodeOptions,
-  stateOption,
-  type ListFlags,
-  type SubmitFlags,
-  type TaskFlags,
-} from '../../client/flags.js';
+import { namespaceValue, addNodeOptions, stateOption, type TaskFlags } from '../../client/flags.js';
 import type { CancelFlags } from './cancel-task.js';
 import type { PauseFlags } from './pause-task.js';
 import type { RetryFlags } from './retry-run.js';
-import type { LogsFlags } from './show-logs.js';
-import type { ShowFlags } from './show-task.js';
-import type { SignalFlags } from './signal-run.js';
-import type { StatsFlags } from './task-stats.js';
 import { addRangeOptions, addRunOrFilters, addSearchOptions } from '../../client/search-options.js';
 import { TASK_ORDERS } from '../../../service/client/node-archive.js';
 import { addAttribute } from '../../client/attributes.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Select the node with --config, --folder or --url. Tables and JSON output call a run an "execution".
@@ -61,18 +51,14 @@ export function register(program: Command): void {
       "override the file's priority, also for schedules: 9 is highest, 1 is lowest",
       wholeNumber(1, LIMITS.priority),
     )
-    .action(async (file: string, flags: SubmitFlags) => {
-      process.exitCode = await (await import('./submit-tasks.js')).submitTasks(file, flags);
-    });
+    .action(lazyAction(async () => (await import('./submit-tasks.js')).submitTasks));
   registerHistoryCommands(task);
   addNodeOptions(task.command('show'))
     .summary('show a run and its attempts')
     .description("Shows a run's task and state, and the outcome of each attempt.")
     .argument('<execution>', 'the run id, as printed by `list`')
     .option('--steps <n>', 'how many of the last steps of a durable run to list', wholeNumber(1, 100_000), 50)
-    .action(async (runId: string, flags: ShowFlags) => {
-      process.exitCode = await (await import('./show-task.js')).showTask(runId, flags);
-    });
+    .action(lazyAction(async () => (await import('./show-task.js')).showTask));
   registerLogsCommand(task);
   addRunOrFilters(addNodeOptions(task.command('retry')), 'retry', ['with', 'input'])
     .summary('rerun a finished run, or all that match filters')
@@ -90,9 +76,7 @@ export function register(program: Command): void {
   addNodeOptions(task.command('workers'))
     .summary('list workers with their queues, labels and types of work')
     .description('Lists the active workers and the work that each one accepts.')
-    .action(async (flags: TaskFlags) => {
-      process.exitCode = await (await import('./list-workers.js')).listWorkers(flags);
-    });
+    .action(lazyAction(async () => (await import('./list-workers.js')).listWorkers));
   registerRunControls(task);
   registerPauseCommands(task);
 }
@@ -111,9 +95,7 @@ function registerRunControls(task: Command): void {
     .option('--key <key>', 'dedupe key: for 24 hours, the run ignores further signals with this key')
     .option('--run-key <key>', 'the dedupe key that the run was submitted with')
     .option('--submit <file>', "start the run from the task's definition in this file, unless its key exists")
-    .action(async (id: string, name: string, flags: SignalFlags) => {
-      process.exitCode = await (await import('./signal-run.js')).signalRun(id, name, flags);
-    });
+    .action(lazyAction(async () => (await import('./signal-run.js')).signalRun));
   addRunOrFilters(addNodeOptions(task.command('cancel')), 'cancel')
     .summary('cancel a run, or all that match filters')
     .description('Cancels a run. A running attempt is aborted, but may already have had its effect.')
@@ -135,9 +117,7 @@ function registerLogsCommand(task: Command): void {
     .option('--attempt <n>', 'print only this attempt', wholeNumber(1, 1_000_000))
     .option('--tail <n>', 'start with the last n lines', wholeNumber(1, 10_000))
     .option('--timestamps', 'start each line with its time')
-    .action(async (id: string, flags: LogsFlags) => {
-      process.exitCode = await (await import('./show-logs.js')).showLogs(id, flags);
-    });
+    .action(lazyAction(async () => (await import('./show-logs.js')).showLogs));
 }
 
 function registerPauseCommands(task: Command): void {
@@ -159,9 +139,7 @@ function registerPauseCommands(task: Command): void {
     .summary('list paused tasks')
     .description('Lists the names of the tasks that are paused.')
     .option('--namespace <name>', 'list only tasks in this namespace', namespaceValue)
-    .action(async (flags: PauseFlags) => {
-      process.exitCode = await (await import('./pause-task.js')).listPausedTasks(flags);
-    });
+    .action(lazyAction(async () => (await import('./pause-task.js')).listPausedTasks));
 }
 
 function registerHistoryCommands(task: Command): void {
@@ -173,9 +151,7 @@ function registerHistoryCommands(task: Command): void {
     .option('--namespace <name>', 'list only this namespace', namespaceValue)
     .option('--task <id>', 'list only runs of this task')
     .option('--before <place>', 'for paging: list runs after this run id, or older than this time or duration')
-    .action(async (flags: ListFlags) => {
-      process.exitCode = await (await import('./list-tasks.js')).listTasks(flags);
-    });
+    .action(lazyAction(async () => (await import('./list-tasks.js')).listTasks));
   addRangeOptions(addNodeOptions(task.command('stats')))
     .summary('show the results and typical duration of each task')
     .description(
@@ -184,7 +160,5 @@ function registerHistoryCommands(task: Command): void {
     .addOption(new Option('--sort <order>', 'which tasks come first').choices(TASK_ORDERS).default('failures'))
     .option('-n, --limit <n>', 'maximum number of tasks', wholeNumber(1, 1000), 100)
     .option('--namespace <name>', 'list only this namespace', namespaceValue)
-    .action(async (flags: StatsFlags) => {
-      process.exitCode = await (await import('./task-stats.js')).printTaskStats(flags);
-    });
+    .action(lazyAction(async () => (await import('./task-stats.js')).printTaskStats));
 }

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
-import type { UiFlags } from './flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -31,8 +31,5 @@ export function register(program: Command): void {
     .addOption(new Option('--html <file>', 'write a standalone HTML file and exit (- for stdout)').conflicts('port'))
     .option('--port <N>', 'the port to serve on 127.0.0.1 (default: any free port)', wholeNumber(1, 65_535))
     .addHelpText('after', EXAMPLES)
-    .action(async (what: readonly string[], flags: UiFlags) => {
-      const { runUi } = await import('./run-ui.js');
-      process.exitCode = await runUi(what, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-ui.js')).runUi));
 }

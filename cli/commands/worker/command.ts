@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { SESSION_LIMITS } from '../../../scheduler/remote-client/index.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import type { WorkerFlags } from './flags.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Examples:
@@ -48,7 +48,5 @@ export function register(program: Command): void {
     .option('--lease <duration>', 'how long attempts continue while no member responds (default: 15s)', leaseMs)
     .option('--drain-seconds <count>', 'how long running attempts may take after SIGTERM', wholeNumber(0, 86_400), 5)
     .addHelpText('after', EXAMPLES)
-    .action(async (flags: WorkerFlags) => {
-      process.exitCode = await (await import('./run-worker.js')).runWorkerCommand(flags);
-    });
+    .action(lazyAction(async () => (await import('./run-worker.js')).runWorkerCommand));
 }

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
-import { namespaceValue, addNodeOptions, stateOption, type ListFlags, type TaskFlags } from '../../client/flags.js';
+import { namespaceValue, addNodeOptions, stateOption } from '../../client/flags.js';
 import type { RetryFlags } from '../task/retry-run.js';
 import { addSearchOptions } from '../../client/search-options.js';
+import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 Select the node with --config or --url. Submit a workflow with "orrery task submit". Cancel a run and all its steps
@@ -30,16 +31,12 @@ export function register(program: Command): void {
     .option('--task <id>', 'list only runs of this workflow')
     .option('--namespace <name>', 'list only runs in this namespace', namespaceValue)
     .option('--before <run>', 'for paging: list runs after this run id, or older than this time or duration')
-    .action(async (flags: ListFlags) => {
-      process.exitCode = await (await import('./list-workflows.js')).listWorkflows(flags);
-    });
+    .action(lazyAction(async () => (await import('./list-workflows.js')).listWorkflows));
   addNodeOptions(workflow.command('show'))
     .summary('show a run and its steps')
     .description("Shows a run's progress and each of its steps, failed steps first.")
     .argument('<run>', 'the run id, as printed by `list`')
-    .action(async (runId: string, flags: TaskFlags) => {
-      process.exitCode = await (await import('./show-workflow.js')).showWorkflow(runId, flags);
-    });
+    .action(lazyAction(async () => (await import('./show-workflow.js')).showWorkflow));
   addNodeOptions(workflow.command('retry'))
     .summary('resume a run from the steps that failed')
     .description('Starts a new run that reuses the results of all steps that do not need to run again.')

@@ -1,8 +1,9 @@
 import { Option, type Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../../../../terminal/option-values.js';
 import { addRemoteNodeOptions } from '../../../client/flags.js';
-import { deadline, limitChange, spanMs, type WhatIfFlags } from './flags.js';
+import { deadline, limitChange, spanMs } from './flags.js';
 import { SLOTS_MAX, SPAN_MS, WORKERS_MAX } from '../../../../testing/simulate/limits.js';
+import { lazyAction } from '../../../../terminal/exit-code.js';
 
 const EXAMPLES = `
 --history, --with-limit and --deadline can be repeated. This command changes nothing in the cluster.
@@ -46,7 +47,5 @@ export function registerWhatIfCommand(schedule: Command): void {
     .addOption(new Option('--for <time>', 'length of the forecast').argParser(spanMs).default(SPAN_MS.usual, '7d'))
     .option('--json', 'print the result as JSON')
     .addHelpText('after', EXAMPLES)
-    .action(async (file: string | undefined, flags: WhatIfFlags) => {
-      process.exitCode = await (await import('./run-what-if.js')).runWhatIf(file, flags);
-    });
+    .action(lazyAction(async () => (await import('./run-what-if.js')).runWhatIf));
 }
