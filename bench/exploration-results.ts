@@ -3,6 +3,10 @@ import { z } from 'zod';
 const outcome = z.object({
   found: z.boolean(),
   runs: z.number(),
+  /**
+   * The CPU time of the search, including the JIT and GC threads. For a resumed search, this includes the time before
+   * it was resumed.
+   */
   cpuMs: z.number(),
   statesSeen: z.number(),
   budgetMs: z.number(),
@@ -35,41 +39,18 @@ export function describeOutcome(tried: Outcome | undefined): string {
 
 /** Returns a header and one row per strategy. A row shows how many bugs the strategy found and how long it took. */
 export function describeStrategies(comparison: ExplorationComparison): readonly (readonly string[])[] {
-  const rows = comparison.strategies.map((strategy) => {
-    const { found, tried, budgetMs, median, p90, totalMs } = summaryOf(comparison, strategy);
-    return [
-      strategy,
-      `${found} of ${tried}`,
-      inSeconds(median),
-      inSeconds(p90),
-      inSeconds(totalMs),
-      inSeconds(budgetMs),
-    ];
-  });
+  const rows = comparison.strategies.map((strategy) => rowOf(comparison, strategy));
   return [['strategy', 'found', 'median', 'p90', 'total', 'limit per bug'], ...rows];
 }
 
-function summaryOf({ bugs }: ExplorationComparison, strategy: string): StrategySummary {
+function rowOf({ bugs }: ExplorationComparison, strategy: string): readonly string[] {
   const tried = bugs.flatMap(({ outcomes }) => outcomes[strategy] ?? []);
   const times = tried.map(({ found, cpuMs }) => (found ? cpuMs : Infinity)).sort((a, b) => a - b);
   const within = (percent: number): number => times[Math.ceil((times.length * percent) / 100) - 1] ?? Infinity;
-  return {
-    found: tried.filter(({ found }) => found).length,
-    tried: tried.length,
-    budgetMs: tried.reduce((most, { budgetMs }) => Math.max(most, budgetMs), 0),
-    median: within(50),
-    p90: within(90),
-    totalMs: tried.reduce((sum, { cpuMs }) => sum + cpuMs, 0),
-  };
-}
-
-interface StrategySummary {
-  readonly found: number;
-  readonly tried: number;
-  readonly budgetMs: number;
-  readonly median: number;
-  readonly p90: number;
-  readonly totalMs: number;
+  const foundCount = tried.filter(({ found }) => found).length;
+  const totalMs = tried.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
+  const budgetMs = tried.reduce((most, { budgetMs }) => Math.max(most, budgetMs), 0);
+  return [strategy, `${foundCount} of ${tried.length}`, ...[within(50), within(90), totalMs, budgetMs].map(inSeconds)];
 }
 
 function inSeconds(ms: number): string {

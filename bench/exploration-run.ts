@@ -4,21 +4,13 @@ import { builtInReference } from '../props/built-in-scenarios.js';
 import { createCalendar } from '../runtime/node/calendar.js';
 import { exploreInline, findStrategy } from '../sim/exploration/index.js';
 import { loadScenario } from '../sim/loading/load-scenario.js';
+import type { Outcome } from './exploration-results.js';
 import { usedCpuMs } from './usage.js';
 
 const RUNS_MAX = 1_000_000;
 
 /** The result of one search. This process prints it to stdout, and `bench/exploration.ts` reads it. */
-export interface StrategyOutcome {
-  readonly found: boolean;
-  readonly runs: number;
-  /**
-   * The CPU time of the search, including the JIT and GC threads. For a resumed search, this includes the time before
-   * it was resumed.
-   */
-  readonly cpuMs: number;
-  readonly statesSeen: number;
-}
+export type StrategyOutcome = Omit<Outcome, 'budgetMs'>;
 
 const [, , scenarioName = '', strategyName = '', expects, budgetMs, firstSeed] = process.argv;
 const strategy = findStrategy(strategyName);

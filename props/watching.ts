@@ -14,7 +14,7 @@ import type { SubmissionObservation } from './scheduler/flow/observing-submissio
 import type { IntruderObservation } from './scheduler/workloads/intruder.js';
 import type { ScriptObservation } from './scheduler/durable/scripted-executor.js';
 import type { GossipObservation } from '../protocols/gossip/index.js';
-import type { Lookout } from '../sim/properties/property.js';
+import type { EndOfRun, Lookout, Monitor } from '../sim/properties/property.js';
 import type { ReplicaUserObservation } from './gossip/workloads/replica-user.js';
 import type { RangeObservation } from './lease/workloads/range-watcher.js';
 import type { TreeObservation } from './lease/workloads/tree-client.js';
@@ -76,4 +76,23 @@ export function watching<const Type extends Watched['type'], Result>(
 /** A `sometimes` property that any observation of this type reaches. */
 export function reachedBy(type: string): () => Lookout {
   return () => ({ watches: [type], observe: () => true });
+}
+
+/** Returns the first violation that `check` finds among the items. */
+export function firstViolation<T>(items: Iterable<T>, check: (item: T) => string | undefined): string | undefined {
+  for (const item of items) {
+    const violation = check(item);
+    if (violation !== undefined) return violation;
+  }
+  return undefined;
+}
+
+/** A property that needs no observations, and only checks the state at the end of the run. */
+export function checkedAtEnd(check: (end: EndOfRun) => string | undefined): () => Monitor {
+  return () => ({ end: check });
+}
+
+/** Like `checkedAtEnd`, but checks each healed node in turn. */
+export function checkedOnHealedNodes(check: (node: string, end: EndOfRun) => string | undefined): () => Monitor {
+  return checkedAtEnd((end) => firstViolation(end.core, (node) => check(node, end)));
 }

@@ -17,3 +17,21 @@ export class AssertionFailure extends Error {
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionFailure(message);
 }
+
+/**
+ * Returns a value that an invariant guarantees.
+ * @param what Names the value in the error, as in `the reply to a committed write`.
+ */
+export function required<T>(value: T | undefined, what: string): T {
+  if (value === undefined) throw new AssertionFailure(`${what} is missing`);
+  return value;
+}
+
+/** Returns what `read` returns, or undefined if it throws. For reads where the cause of a failure does not matter. */
+export function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

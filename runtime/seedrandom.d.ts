@@ -12,12 +12,5 @@ declare module 'seedrandom/lib/xor128.js' {
 }
 
 declare module 'seedrandom/lib/alea.js' {
-  interface Generator {
-    (): number;
-    int32(): number;
-    quick(): number;
-    double(): number;
-    state(): object;
-  }
-  export default function alea(seed?: string | number, options?: { state?: boolean | object }): Generator;
+  export { default } from 'seedrandom/lib/xor128.js';
 }

@@ -84,3 +84,7 @@ export function formatNumber(value: number): string {
 export function formatCount(count: number, noun: string): string {
   return `${formatNumber(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
+
+export function printTable(...[output, ...table]: Parameters<typeof renderTable>): void {
+  output.print(renderTable(output, ...table));
+}

@@ -1,4 +1,4 @@
-import { task } from '../../props/scheduler/workloads/tasks/default-tasks.js';
+import { task, cron } from '../../props/scheduler/workloads/tasks/default-tasks.js';
 import { DEFAULT_LEASE_MS, type Step, submittedRunId } from '../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import type { WorkItem } from '../../sim/index.js';
@@ -10,19 +10,11 @@ import type { WorkItem } from '../../sim/index.js';
 export function steadyLoad(to: string, forMs: number, everyMs: number, stretch: number): readonly WorkItem[] {
   const now = { schedule: { kind: 'now' }, leaseMs: DEFAULT_LEASE_MS * stretch, maxAttempts: 2 } as const;
   const step = (id: string, after: readonly string[]): Step => {
-    const { retry, timeoutMs, leaseMs, simulate } = task(id, now);
-    const executor = { kind: 'function', name: 'simulated', input: null } as const;
+    const { executor, retry, timeoutMs, leaseMs, simulate } = task(id, now);
     return { id, after, when: 'succeeded', executor, retry, timeoutMs, leaseMs, simulate };
   };
   const steps = [step('first', []), { ...step('each', ['first']), forEach: { step: '', list: [1, 2], atOnce: 1 } }];
-  const cron = {
-    kind: 'cron',
-    timeZone: 'Europe/Berlin',
-    misfire: 'run-once',
-    misfireGraceMs: 5000,
-    overlap: 'skip',
-  } as const;
-  const everyMinute = { ...now, schedule: { ...cron, expression: '0 * * * * *' } };
+  const everyMinute = { ...now, schedule: cron('0 * * * * *', { timeZone: 'Europe/Berlin', misfireGraceMs: 5000 }) };
   const kinds: readonly ((n: number) => TaskDefinition)[] = [
     (n) => task(`once-${n}`, now),
     (n) => task('keyed', { ...now, dedupeKey: `key-${n}` }),

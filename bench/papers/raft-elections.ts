@@ -3,7 +3,6 @@ import { journal } from '../../props/raft/index.js';
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { NodeId } from '../../runtime/actor/address.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
-import type { Random } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
 import { drawFate, foldWord, hashText, scaleFate } from '../../sim/fate.js';
 import type { ArrivalStrategy } from '../../sim/network/latency.js';
@@ -15,7 +14,8 @@ import {
   type Scenario,
   type WorkItem,
 } from '../../sim/index.js';
-import { membersOf } from './group.js';
+import { pickSome } from '../../props/scheduler/workloads/draws.js';
+import { membersOf, crashOf } from './group.js';
 import { estimate, medianRange, quantile, type Estimate } from './statistics.js';
 
 const calendar = createCalendar();
@@ -165,11 +165,6 @@ function proposals(leader: string, fromMs: number): readonly WorkItem[] {
   }));
 }
 
-function inDrawnOrder(nodes: readonly string[], random: Random): readonly string[] {
-  const left = [...nodes];
-  return nodes.map(() => left.splice(random.between(0, left.length - 1), 1)[0] ?? '');
-}
-
 /**
  * Runs one trial of figure 16 of the Raft paper. The leader crashes at a random time between two heartbeats, and the
  * result is the time until another member is elected. Results are capped at `AFTER_MS`.
@@ -187,32 +182,22 @@ export function measureDowntimeMs(range: TimeoutRange, seed: number): number {
   const elected = run(settledMs, [], []).at(-1);
   if (elected === undefined) return AFTER_MS;
   const leader = `n${elected.node}`;
-  const followers = inDrawnOrder(
-    membersOf(SERVERS).filter((node) => node !== leader),
-    random,
-  );
+  const others = membersOf(SERVERS).filter((node) => node !== leader);
+  const followers = pickSome(random, others, others.length);
   // The leader first sends its last entries. It then sends a heartbeat, which resets the election timers of all
   // followers. It crashes before the next heartbeat.
   const heartbeatMs = Math.floor(range.minMs / 2);
   const heartbeatAtMs = elected.atMs + Math.ceil((settledMs - elected.atMs) / heartbeatMs) * heartbeatMs;
   const fromMs = Math.floor(heartbeatAtMs) - entryMs(0, ENTRIES) - 1;
   const crashMs = heartbeatAtMs + 2 + random.between(0, heartbeatMs * 1000 - 1) / 1000;
-  const crash: PlannedFault = {
-    name: 'crash-1',
-    fault: 'crash',
-    at: { ms: crashMs },
-    params: {},
-    target: { kind: 'node', node: leader },
-  };
-  const faults = [...unequalLogs(leader, followers, fromMs), crash];
+  const faults = [...unequalLogs(leader, followers, fromMs), crashOf(leader, crashMs)];
   const elections = run(crashMs + AFTER_MS, faults, proposals(leader, fromMs));
   const next = elections.find(({ atMs, node }) => atMs > crashMs && node !== elected.node);
   return next === undefined ? AFTER_MS : next.atMs - crashMs;
 }
 
 export function measureDowntimes(range: TimeoutRange, trials: number): Downtimes {
-  const values: number[] = [];
-  for (let seed = 1; seed <= trials; seed++) values.push(measureDowntimeMs(range, seed));
+  const values = Array.from({ length: trials }, (_, n) => measureDowntimeMs(range, n + 1));
   return {
     range,
     trials,

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { generateToken, hashOf, writeTokenList } from '../../service/http/access/token-list.js';
 import { findPostgresql, postgresqlOptions } from '../../tasks/guards/servers.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
+import { singleEtcdArguments } from '../../props/trials/cluster/checked-cluster.js';
 import type { Place } from './place.js';
 
 const HOST = '127.0.0.1';
@@ -37,26 +38,9 @@ export async function startPostgresql(place: Place): Promise<number> {
 export async function startEtcd(place: Place): Promise<string> {
   const [port, peerUrl] = [await freePort(), `http://${HOST}:${await freePort()}`];
   const url = `http://${HOST}:${port}`;
-  const client = ['--listen-client-urls', url, '--advertise-client-urls', url];
-  const peer = [
-    '--listen-peer-urls',
-    peerUrl,
-    '--initial-advertise-peer-urls',
-    peerUrl,
-    '--initial-cluster',
-    `default=${peerUrl}`,
-  ];
   // etcd keeps its log in memory and on disk until a snapshot, which by default comes after 100,000 writes.
-  place.run('etcd', [
-    '--data-dir',
-    'etcd',
-    '--auto-compaction-retention',
-    '1m',
-    '--snapshot-count',
-    '5000',
-    ...client,
-    ...peer,
-  ]);
+  const flags = ['--auto-compaction-retention=1m', '--snapshot-count=5000'];
+  place.run('etcd', [...singleEtcdArguments('etcd', url, peerUrl), ...flags]);
   await place.until('etcd listens', () => isListening(port));
   return `${HOST}:${port}`;
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../../terminal/exit-code.js';
 import { interruptible } from '../../terminal/interruptible.js';
 import { processOutput } from '../../terminal/output.js';
@@ -29,3 +29,7 @@ export async function runDrill(drill: (trial: Trial) => Promise<void>): Promise<
     if (process.exitCode === EXIT.fine) output.print('PASSED');
   });
 }
+
+export const COORDINATOR_OPTION = new Option('--coordinator <name>', 'the coordinator that the nodes use')
+  .choices(['raft', 'etcd'])
+  .default('raft');

@@ -1,6 +1,7 @@
 // Checks that TypeScript resolves every export of an npm tarball as Node and bundlers do.
 import { readFileSync } from 'node:fs';
 import { checkPackage, createPackageFromTarballData, type Package } from '@arethetypeswrong/core';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 
 /** Only ES modules and bundlers are checked, because `orrery/vitest` cannot be required. */
 const IGNORED_RESOLUTIONS: readonly string[] = ['node10', 'node16-cjs'];
@@ -10,9 +11,7 @@ function cacheDirectoryLookups(packed: Package): Package {
   const scan = packed.directoryExists.bind(packed);
   const cache = new Map<string, boolean>();
   packed.directoryExists = (path) => {
-    const exists = cache.get(path) ?? scan(path);
-    cache.set(path, exists);
-    return exists;
+    return getOrInsert(cache, path, () => scan(path));
   };
   return packed;
 }

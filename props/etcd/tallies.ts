@@ -2,6 +2,7 @@ import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { DEFAULT_ETCD_PREFIX, ETCD_CHANGES_ACTOR, type Changes } from '../../protocols/etcd/index.js';
 import { LEASE_STORE_ACTOR } from '../../protocols/lease/index.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
+import { checkedOnHealedNodes } from '../watching.js';
 import { TALLY_PREFIX } from './workloads/tally-client.js';
 
 interface Answer {
@@ -60,15 +61,9 @@ function entriesOfEtcd(end: EndOfRun): ReadonlyMap<string, KeyValue> | undefined
 }
 
 /** Checks that every healthy member learns the outcome of its own transactions, once etcd is reachable again. */
-export function changesSettled(): Monitor {
-  return {
-    end(end) {
-      for (const node of end.core) {
-        const changes = end.state(node, ETCD_CHANGES_ACTOR) as Changes | undefined;
-        const [requestId] = changes?.underWay.keys() ?? [];
-        if (requestId !== undefined) return `${node}: the outcome of "${requestId}" is still unknown`;
-      }
-      return undefined;
-    },
-  };
-}
+export const changesSettled = checkedOnHealedNodes((node, end) => {
+  const changes = end.state(node, ETCD_CHANGES_ACTOR) as Changes | undefined;
+  const [requestId] = changes?.underWay.keys() ?? [];
+  if (requestId !== undefined) return `${node}: the outcome of "${requestId}" is still unknown`;
+  return undefined;
+});

@@ -14,7 +14,7 @@ import { observed } from './observed.js';
 import { describeVersion, isNewer } from './registers.js';
 import { ELECTION } from './workloads/replica-user.js';
 import { withExemptions, type Excuses } from '../exemptions.js';
-import { watching } from '../watching.js';
+import { watching, firstViolation } from '../watching.js';
 
 // Convergence properties of the gossip protocol, checked at the end of a simulated run. Before the end, the simulator
 // repairs the faults of a subset of the nodes, called the core (`end.core`). The other nodes may still be partially
@@ -53,11 +53,7 @@ function forEachOfCore(
   isChecked: (end: EndOfRun) => boolean = isCheckable,
 ): string | undefined {
   if (excuses('faulty node still up', !isChecked(end))) return undefined;
-  for (const node of end.core) {
-    const problem = check(node);
-    if (problem !== undefined) return problem;
-  }
-  return undefined;
+  return firstViolation(end.core, check);
 }
 
 /** Checks that, after the faults end, all healthy nodes see each other as alive. */

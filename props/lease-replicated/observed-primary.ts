@@ -78,8 +78,6 @@ export class ObservedPrimary {
         this.ended.add(observation.leaseId);
         this.leases.delete(observation.leaseId);
         break;
-      default:
-        break;
     }
   }
 

@@ -4,25 +4,22 @@ import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import { checkingStore } from '../lease/observed-store.js';
 import { shortValue } from '../../sim/explanation/format/short-value.js';
 import { changesBetween } from '../../sim/explanation/state/state-changes.js';
+import { checkedAtEnd } from '../watching.js';
 
 /** Replicas that have applied the same entries have identical state. */
-export function replicasAreEqual(): Monitor {
-  return {
-    end(end: EndOfRun) {
-      const first = new Map<number, { readonly node: string; readonly hash: string; readonly store: unknown }>();
-      for (const node of end.nodes) {
-        const raft = end.state(node, RAFT_ACTOR) as RaftState | undefined;
-        if (raft === undefined) continue;
-        const hash = stateHash(raft.replica.machine as Store);
-        const other = first.get(raft.applied);
-        if (other === undefined) first.set(raft.applied, { node, hash, store: raft.replica.machine });
-        else if (other.hash !== hash)
-          return `${other.node} and ${node} have applied ${raft.applied} entries and differ: ${describeDifference(other.store, raft.replica.machine)}`;
-      }
-      return undefined;
-    },
-  };
-}
+export const replicasAreEqual = checkedAtEnd((end) => {
+  const first = new Map<number, { readonly node: string; readonly hash: string; readonly store: unknown }>();
+  for (const node of end.nodes) {
+    const raft = end.state(node, RAFT_ACTOR) as RaftState | undefined;
+    if (raft === undefined) continue;
+    const hash = stateHash(raft.replica.machine as Store);
+    const other = first.get(raft.applied);
+    if (other === undefined) first.set(raft.applied, { node, hash, store: raft.replica.machine });
+    else if (other.hash !== hash)
+      return `${other.node} and ${node} have applied ${raft.applied} entries and differ: ${describeDifference(other.store, raft.replica.machine)}`;
+  }
+  return undefined;
+});
 
 /** Checks that, after the faults are healed, every server catches up with the acknowledged revisions. */
 export function replicasCatchUp(): Monitor {

@@ -86,8 +86,6 @@ export class ObservedLeases {
         this.ended.add(observation.leaseId);
         if (observation.type === 'lease-revoked') this.revoked.add(observation.leaseId);
         break;
-      default:
-        break;
     }
   }
 }

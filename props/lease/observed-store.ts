@@ -4,6 +4,7 @@ import type { ReplicaObservation } from '../../protocols/lease/replicated/index.
 import { isWithin, type WatchInterest } from '../../protocols/store/index.js';
 import type { ObservedRecord, Declared } from '../../runtime/actor/observation.js';
 import type { Monitor, Observer } from '../../sim/properties/property.js';
+import { append } from '../../runtime/collections/lists.js';
 
 /** What a lease store and its members report. */
 export type StoreObservation = LeaseObservation | ReplicaObservation;
@@ -119,9 +120,7 @@ export class ObservedStore {
     for (; this.indexed < this.revisions.length; this.indexed++) {
       const { revision, events } = this.revisions[this.indexed] as ObservedRevision;
       for (const { key, kind } of events) {
-        const changes = this.changesOf.get(key) ?? [];
-        this.changesOf.set(key, changes);
-        changes.push({ revision, isPut: kind === 'put' });
+        append(this.changesOf, key, { revision, isPut: kind === 'put' });
       }
     }
   }
@@ -138,16 +137,6 @@ export class ObservedStore {
 
 export function isObservedOfInterest(interest: WatchInterest, { key, kind }: ObservedEvent): boolean {
   return isWithin(interest, key) && interest.without?.includes(kind) !== true;
-}
-
-/** Extracts a watch's filter from an observation. */
-export function interestOf({ prefix, from, end, without }: WatchInterest): WatchInterest {
-  return {
-    prefix,
-    ...(from === undefined ? {} : { from }),
-    ...(end === undefined ? {} : { end }),
-    ...(without === undefined ? {} : { without }),
-  };
 }
 
 export function sameEvents(left: readonly ObservedEvent[], right: readonly ObservedEvent[]): boolean {

@@ -1,6 +1,7 @@
 import { COORDINATOR_ACTOR } from '../../protocols/coordinator/index.js';
 import type { Member } from '../../protocols/lease/member/state.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
+import { checkedAtEnd, checkedOnHealedNodes } from '../watching.js';
 import { LEADER_WATCHER } from './workloads/leader-watcher.js';
 import { checkingStore } from './observed-store.js';
 
@@ -34,36 +35,26 @@ export function transactionsSucceed(): Monitor {
 /**
  * Checks that, after the faults are healed, every healthy member has a session and sees all healthy members as alive.
  */
-export function membersSeeEachOther(): Monitor {
-  return {
-    end(end: EndOfRun) {
-      const members = end.core.filter((node) => end.state(node, COORDINATOR_ACTOR) !== undefined);
-      for (const node of members) {
-        const { session, membership } = end.state(node, COORDINATOR_ACTOR) as Member;
-        if (session.phase !== 'live') return `${node} has no session`;
-        const missing = members.find((other) => membership.alive?.has(other) !== true);
-        if (missing !== undefined) return `${node} does not see ${missing}`;
-      }
-      return undefined;
-    },
-  };
-}
+export const membersSeeEachOther = checkedAtEnd((end) => {
+  const members = end.core.filter((node) => end.state(node, COORDINATOR_ACTOR) !== undefined);
+  for (const node of members) {
+    const { session, membership } = end.state(node, COORDINATOR_ACTOR) as Member;
+    if (session.phase !== 'live') return `${node} has no session`;
+    const missing = members.find((other) => membership.alive?.has(other) !== true);
+    if (missing !== undefined) return `${node} does not see ${missing}`;
+  }
+  return undefined;
+});
 
 /** Checks that no request is retried forever. */
-export function requestsEnd(): Monitor {
-  return {
-    end(end: EndOfRun) {
-      for (const node of end.core) {
-        const member = end.state(node, COORDINATOR_ACTOR) as Member | undefined;
-        for (const pending of member?.pending.values() ?? []) {
-          if (pending.attempts > 10)
-            return `${node} has sent request ${pending.id} ${pending.attempts} times without a response`;
-        }
-      }
-      return undefined;
-    },
-  };
-}
+export const requestsEnd = checkedOnHealedNodes((node, end) => {
+  const member = end.state(node, COORDINATOR_ACTOR) as Member | undefined;
+  for (const pending of member?.pending.values() ?? []) {
+    if (pending.attempts > 10)
+      return `${node} has sent request ${pending.id} ${pending.attempts} times without a response`;
+  }
+  return undefined;
+});
 
 /** Checks that no watcher receives an older revision after a newer one. */
 export function watchersGoForward(): Monitor {

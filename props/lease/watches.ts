@@ -1,7 +1,6 @@
 import type { WatchInterest } from '../../protocols/store/index.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import {
-  interestOf,
   isObservedOfInterest,
   leaseObservation,
   ObservedStore,
@@ -31,7 +30,7 @@ class ObservedWatches {
     if (observation?.type === 'watch-ended') this.watches.delete(observation.watch);
     if (observation?.type !== 'watch-started') return;
     const { watch, fromRevision } = observation;
-    this.watches.set(watch, { node: record.node, interest: interestOf(observation), next: fromRevision });
+    this.watches.set(watch, { node: record.node, interest: observation, next: fromRevision });
   }
 
   /** Returns the first revision below `below` that the watch has yet to receive. */
@@ -188,7 +187,7 @@ function startWatch(
   name: string,
   asked: WatchInterest & { readonly fromRevision: number },
 ): void {
-  watches.set(name, { interest: interestOf(asked), next: asked.fromRevision, bookmark: 0 });
+  watches.set(name, { interest: asked, next: asked.fromRevision, bookmark: 0 });
 }
 
 function findMisgiven(

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { z } from 'zod';
+import { orUndefined } from '../../runtime/assert.js';
 import type { PlantedBug } from './corpus.js';
 import { scout, type ScoutedSeed } from './scout.js';
 
@@ -63,11 +64,7 @@ export function runCli(
 
 /** Parses what a command printed. Undefined if that is not JSON, for example because the command was killed. */
 export function readJson(stdout: string): unknown {
-  try {
-    return JSON.parse(stdout);
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => JSON.parse(stdout));
 }
 
 /** The time that a child process gets in addition to the search budget, for starting up and for writing its results. */

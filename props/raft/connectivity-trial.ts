@@ -1,8 +1,9 @@
 import type { NodeId } from '../../runtime/actor/address.js';
-import type { Calendar, Random } from '../../runtime/ports.js';
+import type { Calendar } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
 import { raftMember, type RaftParameters } from '../../protocols/raft/index.js';
 import { runInline, type Gauge, type RunResult, type Scenario, type Violation } from '../../sim/index.js';
+import { pickSome } from '../scheduler/workloads/draws.js';
 import { acknowledgedSurvives, linearizable } from './clients.js';
 import { journal } from './workloads/journal.js';
 import type { ConnectivityCase } from './partial-connectivity.js';
@@ -79,16 +80,9 @@ export function tryConnectivity(
   const before = runInline(scenario, { seed, plan: { faults: [] }, phases }, options);
   const leader = MEMBERS[(before.figures?.['leaders'] ?? []).at(-1) ?? -1];
   if (leader === undefined) throw new Error(`seed ${seed}: no leader after ${ms} ms without faults`);
-  const others = inDrawnOrder(
-    MEMBERS.filter((node) => node !== leader),
-    random,
-  );
+  const followers = MEMBERS.filter((node) => node !== leader);
+  const others = pickSome(random, followers, followers.length);
   return trialOf(runInline(scenario, { seed, plan: { faults: faults(leader, others, times) } }, options));
-}
-
-function inDrawnOrder(nodes: readonly NodeId[], random: Random): readonly NodeId[] {
-  const left = [...nodes];
-  return nodes.map(() => left.splice(random.between(0, left.length - 1), 1)[0] ?? '');
 }
 
 function cluster(timing: Timing, member: Parameters<typeof raftMember>[1], startMs: number, endMs: number): Scenario {

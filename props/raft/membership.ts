@@ -1,8 +1,9 @@
 import type { Monitor, Observer, Shared } from '../../sim/properties/property.js';
-import { configurationOf, type Configuration } from '../../protocols/raft/index.js';
+import { configurationOf, isVoter, type Configuration } from '../../protocols/raft/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Setup } from '../../sim/scenario.js';
 import { watching } from '../watching.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { ObservedLeaders, ObservedLogs, raftObservation, UNKNOWN_HASH } from './observed-log.js';
 
 // Safety properties of quorums and configurations, checked from observations only. Each member reports its
@@ -23,10 +24,6 @@ function isQuorum({ voters, outgoing }: Configuration, holds: (node: string) => 
 function nextOf({ voters, outgoing, ...rest }: Configuration): Configuration[] {
   if (outgoing.length > 0) return [{ ...rest, voters, outgoing: [] }];
   return voters.map((gone) => ({ ...rest, voters: voters.filter((voter) => voter !== gone), outgoing }));
-}
-
-function isVoterIn({ voters, outgoing }: Configuration, node: string): boolean {
-  return voters.includes(node) || outgoing.includes(node);
 }
 
 interface Placed {
@@ -121,7 +118,7 @@ export function leaderWasElected(_setup: Setup, shared: Shared): Monitor {
       if (observation.type === 'raft-became-candidate' && placed !== undefined) {
         // A node that is no longer a voter may still campaign until its removal is committed. It may be the only node
         // whose log is complete enough to win (Raft thesis §4.2.2).
-        const votes = isVoterIn(placed.configuration, node) || placed.index > (commits.get(node) ?? 0);
+        const votes = isVoter(placed.configuration, node) || placed.index > (commits.get(node) ?? 0);
         if (!votes) return `${node} started an election in term ${observation.term}, but is not a voter`;
       }
       if (observation.type !== 'raft-became-leader' || own === undefined) return undefined;
@@ -173,8 +170,7 @@ export function configurationsChangeSafely(_setup: Setup, shared: Shared): Monit
 export function snapshotsKeepConfigurations(): Monitor {
   const known = new Set<string>();
   const installed = new Set<string>();
-  return watching(['raft-configured', 'raft-snapshot-installed'], (observation, record) => {
-    const { node } = record;
+  return watching(['raft-configured', 'raft-snapshot-installed'], (observation, { node }) => {
     if (observation.type === 'raft-snapshot-installed') {
       installed.add(node);
       return undefined;
@@ -189,12 +185,8 @@ export function snapshotsKeepConfigurations(): Monitor {
 }
 
 function shareQuorums(before: Configuration, after: Configuration): boolean {
-  if (before.outgoing.length > 0) return after.outgoing.length === 0 && same(after.voters, before.voters);
-  if (after.outgoing.length > 0) return same(after.outgoing, before.voters);
+  if (before.outgoing.length > 0) return after.outgoing.length === 0 && plainEqual(after.voters, before.voters);
+  if (after.outgoing.length > 0) return plainEqual(after.outgoing, before.voters);
   const staying = before.voters.filter((voter) => after.voters.includes(voter)).length;
   return before.voters.length + after.voters.length - 2 * staying <= 1;
-}
-
-function same(one: readonly string[], other: readonly string[]): boolean {
-  return one.length === other.length && one.every((node, i) => node === other[i]);
 }

@@ -1,6 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { RaftObservation } from '../../protocols/raft/index.js';
 import type { Observer } from '../../sim/properties/property.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 
 /** Returns the record's observation if it is a Raft observation, otherwise undefined. */
 export function raftObservation(record: ObservedRecord): RaftObservation | undefined {
@@ -24,12 +25,7 @@ export class ObservedLogs implements Observer {
   private readonly logs = new Map<string, ObservedLog>();
 
   of(node: string): ObservedLog {
-    let log = this.logs.get(node);
-    if (log === undefined) {
-      log = { terms: [0], hashes: [0] };
-      this.logs.set(node, log);
-    }
-    return log;
+    return getOrInsert(this.logs, node, () => ({ terms: [0], hashes: [0] }));
   }
 
   observe(record: ObservedRecord): void {

@@ -1,6 +1,7 @@
 import type { Monitor, Shared } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/scenario.js';
-import { watching } from '../watching.js';
+import { watching, firstViolation } from '../watching.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { ObservedLeaders, ObservedLogs, UNKNOWN_HASH } from './observed-log.js';
 
 // The five properties in Figure 3 of the Raft paper, and the invariants that they depend on, checked from observations
@@ -63,11 +64,8 @@ export function leaderAppendOnly(): Monitor {
 export function logMatching(): Monitor {
   const hashesOfTerm = new Map<number, Map<number, number>>();
   const differs = (index: number, term: number, hash: number): boolean => {
-    let hashes = hashesOfTerm.get(term);
-    if (hashes === undefined) hashesOfTerm.set(term, (hashes = new Map()));
-    const known = hashes.get(index);
-    if (known === undefined) hashes.set(index, hash);
-    return known !== undefined && known !== hash;
+    const hashes = getOrInsert(hashesOfTerm, term, () => new Map());
+    return getOrInsert(hashes, index, () => hash) !== hash;
   };
   return watching(['raft-appended', 'raft-recovered'], (observation, record) => {
     const { terms, hashes } = observation;
@@ -106,20 +104,12 @@ export function leaderCompleteness(_setup: Setup, shared: Shared): Monitor {
     if (observation.type === 'raft-became-leader') {
       const { term, lastIndex } = observation;
       leaders.set(term, { node: record.node, hashes: logs.of(record.node).hashes.slice(0, lastIndex + 1) });
-      for (const commitTerm of commits.keys()) {
-        const message = commitTerm < term ? missing(term, commitTerm) : undefined;
-        if (message !== undefined) return message;
-      }
-    } else {
-      const { index, term, hash } = observation;
-      if (index <= (commits.get(term)?.index ?? 0)) return undefined;
-      commits.set(term, { index, hash, node: record.node });
-      for (const leaderTerm of leaders.keys()) {
-        const message = leaderTerm > term ? missing(leaderTerm, term) : undefined;
-        if (message !== undefined) return message;
-      }
+      return firstViolation(commits.keys(), (earlier) => (earlier < term ? missing(term, earlier) : undefined));
     }
-    return undefined;
+    const { index, term, hash } = observation;
+    if (index <= (commits.get(term)?.index ?? 0)) return undefined;
+    commits.set(term, { index, hash, node: record.node });
+    return firstViolation(leaders.keys(), (later) => (later > term ? missing(later, term) : undefined));
   });
 }
 

@@ -2,7 +2,7 @@ import { heldShards } from '../../protocols/recipes/locks/campaigns.js';
 import type { LocksState } from '../../protocols/recipes/locks/state.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import { LOCK_USER, LOCKS, type LockUserState } from './workloads/lock-user.js';
-import { watching } from '../watching.js';
+import { watching, checkedAtEnd } from '../watching.js';
 
 type Written = { readonly node: string; readonly token: number; readonly revision: number };
 
@@ -36,31 +36,27 @@ export function oneOwnerWrites(): Monitor {
  * Checks that, after the faults are healed, every shard has exactly one owner, and that owner has been notified. The
  * shards are spread evenly over the healthy members, whose shard counts differ by at most one.
  */
-export function shardsAreShared(): Monitor {
-  return {
-    end(end) {
-      const ownersOf = new Map<number, string[]>();
-      const counts: number[] = [];
-      let shards = 0;
-      for (const node of end.core) {
-        const state = end.state(node, LOCKS) as LocksState | undefined;
-        const user = end.state(node, LOCK_USER) as LockUserState | undefined;
-        if (state === undefined || user === undefined) continue;
-        shards = state.shards;
-        const held = heldShards(state);
-        if (held.length !== user.held.length)
-          return `${node} owns ${held.length} shards, but notified its subscriber of ${user.held.length}`;
-        for (const { shard } of held) ownersOf.set(shard, [...(ownersOf.get(shard) ?? []), node]);
-        if (state.leaving === undefined) counts.push(held.length);
-        else if (held.length > 0) return `${node} has left, but still owns ${held.length} shards`;
-      }
-      for (let shard = 0; shard < shards; shard++) {
-        const owners = ownersOf.get(shard) ?? [];
-        if (owners.length !== 1) return `shard ${shard} is owned by ${owners.join(' and ') || 'nobody'}`;
-      }
-      return Math.max(...counts) - Math.min(...counts) > 1
-        ? `the shards are unbalanced: members own ${counts.join(', ')} shards`
-        : undefined;
-    },
-  };
-}
+export const shardsAreShared = checkedAtEnd((end) => {
+  const ownersOf = new Map<number, string[]>();
+  const counts: number[] = [];
+  let shards = 0;
+  for (const node of end.core) {
+    const state = end.state(node, LOCKS) as LocksState | undefined;
+    const user = end.state(node, LOCK_USER) as LockUserState | undefined;
+    if (state === undefined || user === undefined) continue;
+    shards = state.shards;
+    const held = heldShards(state);
+    if (held.length !== user.held.length)
+      return `${node} owns ${held.length} shards, but notified its subscriber of ${user.held.length}`;
+    for (const { shard } of held) ownersOf.set(shard, [...(ownersOf.get(shard) ?? []), node]);
+    if (state.leaving === undefined) counts.push(held.length);
+    else if (held.length > 0) return `${node} has left, but still owns ${held.length} shards`;
+  }
+  for (let shard = 0; shard < shards; shard++) {
+    const owners = ownersOf.get(shard) ?? [];
+    if (owners.length !== 1) return `shard ${shard} is owned by ${owners.join(' and ') || 'nobody'}`;
+  }
+  return Math.max(...counts) - Math.min(...counts) > 1
+    ? `the shards are unbalanced: members own ${counts.join(', ')} shards`
+    : undefined;
+});

@@ -3,6 +3,7 @@ import { MIRROR, type ViewState } from '../../protocols/recipes/view/state.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import { VIEW, VIEW_USER, type ViewUserState } from './workloads/view-user.js';
 import { watching } from '../watching.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 
 type Write = { readonly node: string; readonly value: string; readonly revision: number };
 type Shown = Write & { readonly modRevision: number; readonly atLeast: number };
@@ -44,9 +45,7 @@ const NOTHING: Write = Object.freeze({ node: '', value: '', revision: 0 });
 export function viewsShowTheStore(isEventual: boolean): Monitor {
   const histories = new Map<string, KeyHistory>();
   const historyOf = (key: string): KeyHistory => {
-    const history = histories.get(key) ?? new KeyHistory();
-    histories.set(key, history);
-    return history;
+    return getOrInsert(histories, key, () => new KeyHistory());
   };
   return {
     ...watching(['view-write-asked', 'view-write-done', 'view-shown'], (observation, { node }): undefined => {

@@ -5,6 +5,7 @@ import { Judge, type EndOfRun, type Setup, type Violation } from '../../sim/inde
 import { etcdProperties } from '../etcd/index.js';
 import { raftSafety } from '../raft/index.js';
 import { schedulerProperties, SINK_NODE } from '../scheduler/index.js';
+import { uniqueBy } from '../../runtime/collections/lists.js';
 
 /** The observations from a run of real scheduler processes. */
 export interface RealRun {
@@ -54,12 +55,8 @@ export function checkRealRun(run: RealRun): RealRunCheck {
   const endUs = run.records.reduce((latest, { atUs }) => Math.max(latest, atUs), 0);
   const throughout = checkUntil(run, { always, sometimes }, endUs);
   const afterwards = checkUntil(run, { eventually }, run.settledUs ?? 0);
-  const first = new Map<string, Violation>();
-  for (const violation of [...throughout.violations, ...afterwards.violations]) {
-    if (!first.has(violation.property)) first.set(violation.property, violation);
-  }
   return {
-    violations: [...first.values()],
+    violations: uniqueBy([...throughout.violations, ...afterwards.violations], ({ property }) => property),
     judged: [...Object.keys(always), ...Object.keys(eventually)],
     notJudged,
     seen: Object.keys(sometimes).filter((property) => throughout.reached[property] === 1),

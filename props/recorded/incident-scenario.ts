@@ -1,11 +1,6 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import type { NodePlan, Scenario, WorkItem } from '../../sim/index.js';
-import {
-  schedulerEtcdScenario,
-  schedulerGossipScenario,
-  schedulerLeaseScenario,
-  schedulerRaftScenario,
-} from '../scenarios/scheduler/basic.js';
+import { SCHEDULER_SCENARIOS } from '../scenarios/scheduler/basic.js';
 import { SINK_NODE } from '../scheduler/index.js';
 import { INCIDENT_CLIENT } from './incident-workload.js';
 
@@ -25,13 +20,6 @@ export interface Incident {
 /** The node that runs the `lease` store, or the simulated etcd, in the scheduler scenarios. */
 export const STORE_NODE = 'store';
 
-const SCENARIOS = Object.freeze({
-  raft: schedulerRaftScenario,
-  lease: schedulerLeaseScenario,
-  etcd: schedulerEtcdScenario,
-  gossip: schedulerGossipScenario,
-});
-
 /**
  * Builds a scheduler scenario with the cluster and workload of an incident. The seed varies latencies, durations and
  * the order in which actors handle messages. The seed also varies the faults, unless a fault plan is given.
@@ -41,7 +29,7 @@ export function incidentScenario(incident: Incident): Scenario {
   const { version, coordinator, members, options, newestVersion, faultMs, workload } = incident;
   if (version !== 1)
     throw new RangeError(`unsupported incident version ${version}; regenerate the incident with this build`);
-  const usual = SCENARIOS[coordinator];
+  const usual = SCHEDULER_SCENARIOS[coordinator];
   const params = { members, options, newestVersion };
   const stores = coordinator === 'lease' || coordinator === 'etcd' ? [STORE_NODE] : [];
   const nodes: readonly NodePlan[] = [

@@ -1,4 +1,5 @@
 import type { Monitor, Properties } from '../../sim/index.js';
+import { reachedBy } from '../watching.js';
 import { PROMISES, type RuntimePromise } from './broken-promise.js';
 
 export { keeper } from './workloads/keeper.js';
@@ -60,6 +61,6 @@ export const runtimeProperties: Properties = {
       watches: ['keeper-began'],
       observe: ({ observation }) => Number(observation['writes']) > 0,
     }),
-    answered: () => ({ watches: ['keeper-answered'], observe: () => true }),
+    answered: reachedBy('keeper-answered'),
   },
 };

@@ -6,7 +6,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, type NodePlan, type Scenario, type Setup } from '../../sim/index.js';
+import { scenario, type Scenario, type Setup } from '../../sim/index.js';
 import {
   LEASE_KEEPER,
   leaseKeeper,
@@ -23,6 +23,7 @@ import {
   storePrograms,
   type StoreNodeParams,
 } from '../lease/index.js';
+import { nodesWith } from './nodes.js';
 
 const FAULT_MS = 15_000;
 const HEAL_MS = 10_000;
@@ -30,21 +31,16 @@ const SINK = 'sink';
 /** The maximum clock drift that Raft's lease reads tolerate. */
 const LEASE_READS_DRIFT_MAX_PPM = 100_000;
 
-type Timing = {
-  readonly electionTimeoutMs: { readonly min: number; readonly max: number };
-  readonly heartbeatMs: number;
-};
-
 /**
  * The Raft timings to pick from. Short election timeouts cause frequent leader changes. With a wide timeout range, a
  * leader takes a long time to notice that it has been replaced.
  */
-const TIMINGS: readonly [Timing, ...Timing[]] = [
+const TIMINGS = [
   { electionTimeoutMs: { min: 150, max: 300 }, heartbeatMs: 60 },
   { electionTimeoutMs: { min: 300, max: 600 }, heartbeatMs: 100 },
   { electionTimeoutMs: { min: 150, max: 3000 }, heartbeatMs: 60 },
   { electionTimeoutMs: { min: 250, max: 5000 }, heartbeatMs: 100 },
-];
+] as const;
 
 /**
  * `keeper` configures a test client that keeps renewing a lease. It is optional because older saved regression cases
@@ -174,12 +170,7 @@ function setup(random: Random): Setup {
       keepAlives: pickOne(random, [3, 10, 30]),
     },
   };
-  const node = (id: string, program: string, role: NodePlan['role']): NodePlan => ({
-    id,
-    program,
-    params: nodeParams,
-    role,
-  });
+  const node = nodesWith(nodeParams);
   return {
     nodes: [
       ...stores.map((id) => node(id, 'store', 'server')),

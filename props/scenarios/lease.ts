@@ -3,7 +3,7 @@ import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { LEASE_FAULT_POINTS, leaseCoordinator } from '../../protocols/lease/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, smallerMemberships, type NodePlan, type Scenario, type Setup } from '../../sim/index.js';
+import { scenario, smallerMemberships, type Scenario, type Setup } from '../../sim/index.js';
 import {
   bearableDriftPpm,
   drawLeaseWorkload,
@@ -14,6 +14,7 @@ import {
   storePrograms,
   type StoreNodeParams,
 } from '../lease/index.js';
+import { nodesWith } from './nodes.js';
 
 const FAULT_MS = 15_000;
 const HEAL_MS = 10_000;
@@ -72,12 +73,7 @@ function setup(random: Random, params: Plain): Setup {
     },
     ...drawUse(random, SINK),
   };
-  const node = (id: string, program: string, role: NodePlan['role']): NodePlan => ({
-    id,
-    program,
-    params: nodeParams,
-    role,
-  });
+  const node = nodesWith(nodeParams);
   return {
     nodes: [
       node(STORE, 'store', 'store'),

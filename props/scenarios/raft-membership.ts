@@ -139,8 +139,7 @@ function drawChanges(random: Random): WorkItem[] {
   const workload: WorkItem[] = [];
   const pauseMs = pickOne(random, [100, 500, 1500]);
   const add = (id: string, atMs: number, changes: readonly ConfigurationChange[], transition: Transition): void => {
-    const plain = changes;
-    workload.push({ atMs, to: 'admin/administrator', message: { type: 'change', id, changes: plain, transition } });
+    workload.push({ atMs, to: 'admin/administrator', message: { type: 'change', id, changes, transition } });
   };
   let n = 0;
   for (let atMs = random.between(100, 800); atMs < FAULT_MS; atMs += random.between(1, 2 * pauseMs)) {

@@ -10,8 +10,9 @@ import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/ind
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import { RAFT_FAULT_POINTS } from '../../protocols/raft/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, type NodePlan, type Scenario, type Setup } from '../../sim/index.js';
+import { scenario, type Scenario, type Setup } from '../../sim/index.js';
 import { drawRecipesWorkload, recipesProperties, recipesUsers } from '../recipes/index.js';
+import { nodesWith } from './nodes.js';
 
 const FAULT_MS = 8_000;
 const HEAL_MS = 20_000;
@@ -44,7 +45,7 @@ function recipesScenario(coordinator: Coordinator, world: World): Scenario {
     },
     setup(random): Setup {
       const params = { coordinator: drawOptions(random), resyncMs: pickOne(random, [1000, 5000]) };
-      const node = (id: string, program: string, role: NodePlan['role']): NodePlan => ({ id, program, params, role });
+      const node = nodesWith(params);
       return {
         nodes: [
           ...stores.map((id) => node(id, 'store', 'store')),

@@ -1,6 +1,7 @@
 import type { Monitor } from '../../sim/properties/property.js';
 import type { AttemptFields } from '../../scheduler/index.js';
 import { watching } from '../watching.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { GUARD_TTL_MS, type GuardObservation } from './workloads/guarded-resource.js';
 
 /** A run's side effect is applied at most once, however many attempts the run takes. */
@@ -41,9 +42,8 @@ export function submissionIsOneRun(): Monitor {
   const made = new Map<string, string>();
   return watching(['task-accepted'], (fact) => {
     const submission = `${fact.taskId} ${fact.submissionId}`;
-    const first = made.get(submission);
-    made.set(submission, first ?? fact.executionId);
-    if (first === undefined || first === fact.executionId) return undefined;
+    const first = getOrInsert(made, submission, () => fact.executionId);
+    if (first === fact.executionId) return undefined;
     return `submission ${submission} created two runs: ${first} and ${fact.executionId}`;
   });
 }

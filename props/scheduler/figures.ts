@@ -134,6 +134,5 @@ function plannerTimes(): Gauge {
 }
 
 function isEndOfPlanner(record: ObservedRecord): boolean {
-  const end = factOf(record, 'planner-inactive', 'node-crashed', 'node-halted');
-  return end !== undefined;
+  return factOf(record, 'planner-inactive', 'node-crashed', 'node-halted') !== undefined;
 }

@@ -2,7 +2,8 @@ import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { entriesOf } from '../../protocols/recipes/client/mirror.js';
 import type { AuditorState } from '../../scheduler/schedules/index.js';
 import { doneKey, holdIn, isPlace, KEYS, lastPartOf, openKey, placeIn } from '../../scheduler/store/index.js';
-import type { EndOfRun, Monitor } from '../../sim/index.js';
+import type { EndOfRun } from '../../sim/index.js';
+import { checkedOnHealedNodes } from '../watching.js';
 
 const AUDITOR = 'auditor';
 const MIRROR = 'all';
@@ -12,17 +13,10 @@ const MIRROR = 'all';
  * assigned. An index entry holds the current key. The record and the index entry must both exist and have the same
  * revision. This shows that they were written atomically. The check reads each node's final snapshot of the store.
  */
-export function runsHaveOnePlace(): Monitor {
-  return {
-    end(end) {
-      for (const node of end.core) {
-        const violation = findMisplaced(auditedRecords(end, node));
-        if (violation !== undefined) return `${node}: ${violation}`;
-      }
-      return undefined;
-    },
-  };
-}
+export const runsHaveOnePlace = checkedOnHealedNodes((node, end) => {
+  const violation = findMisplaced(auditedRecords(end, node));
+  return violation && `${node}: ${violation}`;
+});
 
 /** Returns the final copy of the store held by a node's auditor. The map is empty if the node has no auditor. */
 export function auditedRecords({ state }: EndOfRun, node: string): ReadonlyMap<string, KeyValue> {

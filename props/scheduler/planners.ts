@@ -2,6 +2,7 @@ import { revisionOfToken } from '../../scheduler/store/index.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { watching } from '../watching.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { factOf } from './facts.js';
 
 interface Commit {
@@ -74,9 +75,8 @@ export function mandatesExclusive(): Monitor {
   const holders = new Map<string, string>();
   return watching(['planner-active', 'dispatcher-active', 'conductor-active'], ({ type, token }, { node }) => {
     const leadership = `${type} ${token}`;
-    const holder = holders.get(leadership);
-    holders.set(leadership, holder ?? node);
-    if (holder === undefined || holder === node) return undefined;
+    const holder = getOrInsert(holders, leadership, () => node);
+    if (holder === node) return undefined;
     return `${holder} and ${node} both hold the same leadership: ${leadership}`;
   });
 }

@@ -5,6 +5,7 @@ import { isTerminal, type ExecutionChanged, type ScheduleChanged } from '../../s
 import { factOf } from './facts.js';
 import { tasksOf } from './workloads/workload.js';
 import { withExemptions, type Excuses } from '../exemptions.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 
 /** A run does not have to finish if it became due in this final period of the simulation. */
 export const DUE_BEFORE_END_MS = 15_000;
@@ -248,9 +249,7 @@ export function schedulesKeepUp(setup: Setup): Monitor {
     observe(record) {
       const time = factOf(record, 'cluster-time');
       if (time !== undefined) {
-        const seen = times.get(record.node) ?? new ClusterTimeSeen();
-        times.set(record.node, seen);
-        seen.observe(record.atUs, time.clusterMs);
+        getOrInsert(times, record.node, () => new ClusterTimeSeen()).observe(record.atUs, time.clusterMs);
       }
       const cursor = factOf(record, 'schedule-changed');
       if (cursor !== undefined && cursor.revision >= (cursors.get(cursor.taskId)?.revision ?? 0)) {

@@ -4,6 +4,7 @@ import type { AttemptReported } from '../../scheduler/observations.js';
 import { rootRunIdOf, type AttemptResult } from '../../scheduler/model/index.js';
 import type { Observer, Setup } from '../../sim/index.js';
 import type { LifecycleObservation } from '../../sim/world/host/node-recorder.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { WorkObservation } from './workloads/instrumented.js';
 import type { AdminObservation } from './workloads/node-admin.js';
 
@@ -158,9 +159,7 @@ export class RunLog implements Observer {
   }
 
   #runOf(executionId: string): LoggedRun {
-    const run = this.#runs.get(executionId) ?? { executionId, states: [], works: [], snoozes: [] };
-    this.#runs.set(executionId, run);
-    return run;
+    return getOrInsert(this.#runs, executionId, () => ({ executionId, states: [], works: [], snoozes: [] }));
   }
 
   #addState(seen: SeenState): void {
@@ -192,15 +191,6 @@ export class RunLog implements Observer {
 /** Returns the last known stored state of the run before the given simulated time. */
 export function stateBefore(run: LoggedRun | undefined, atMs: number): SeenState | undefined {
   return run?.states.findLast(({ seenMs }) => seenMs < atMs);
-}
-
-/** Returns the first violation that `check` finds among the items. */
-export function firstViolation<T>(items: Iterable<T>, check: (item: T) => string | undefined): string | undefined {
-  for (const item of items) {
-    const violation = check(item);
-    if (violation !== undefined) return violation;
-  }
-  return undefined;
 }
 
 /** A tolerance for clock drift, and for corrections of cluster time that are too small to be reported. */

@@ -2,6 +2,7 @@ import type { Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
 import { isTerminal, mayFollow, type ExecutionChanged, type TaskDefinition } from '../../scheduler/index.js';
 import { watching } from '../watching.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { tasksOf } from './workloads/workload.js';
 
 /**
@@ -14,8 +15,7 @@ export function transitionsLegal(): Monitor {
   return watching(['execution-changed'], (changed) => {
     const fact = countingSnoozes(changed);
     if (isKeyAlone(fact)) return undefined;
-    const history = histories.get(fact.executionId) ?? [];
-    histories.set(fact.executionId, history);
+    const history = getOrInsert(histories, fact.executionId, () => []);
     const at = history.findLastIndex(({ revision }) => revision <= fact.revision);
     const same = history[at];
     if (same?.revision === fact.revision) return findDifference(same, fact);
@@ -87,9 +87,8 @@ export function runEndsOnce(): Monitor {
   const ends = new Map<string, ExecutionChanged>();
   return watching(['execution-changed'], (fact) => {
     if (!isTerminal(fact.state) || isKeyAlone(fact)) return undefined;
-    const first = ends.get(fact.executionId);
-    if (first === undefined) ends.set(fact.executionId, fact);
-    if (first === undefined || first.revision === fact.revision) return undefined;
+    const first = getOrInsert(ends, fact.executionId, () => fact);
+    if (first.revision === fact.revision) return undefined;
     return `${fact.executionId} ended twice: ${describe(first)} and ${describe(fact)}`;
   });
 }
@@ -121,8 +120,7 @@ export function tokensDiffer(): Monitor {
   const holders = new Map<number, string>();
   return watching(['attempt-claimed'], ({ executionId, attempt, token }) => {
     const holder = `${executionId}, attempt ${attempt}`;
-    const first = holders.get(token) ?? holder;
-    holders.set(token, first);
+    const first = getOrInsert(holders, token, () => holder);
     return first === holder ? undefined : `${first} and ${holder} both have the fencing token ${token}`;
   });
 }
@@ -175,10 +173,8 @@ export function overlapsSkipped(setup: Setup): Monitor {
   return {
     ...watching(['execution-changed'], (fact) => {
       if (fact.nominalMs === 0 || !isAlone(tasks.get(fact.taskId))) return undefined;
-      const ofTask = spans.get(fact.taskId) ?? new Map<string, { from: number; to: number }>();
-      spans.set(fact.taskId, ofTask);
-      const span = ofTask.get(fact.executionId) ?? { from: Infinity, to: Infinity };
-      ofTask.set(fact.executionId, span);
+      const ofTask = getOrInsert(spans, fact.taskId, () => new Map());
+      const span = getOrInsert(ofTask, fact.executionId, () => ({ from: Infinity, to: Infinity }));
       span.from = Math.min(span.from, fact.revision);
       if (isTerminal(fact.state)) span.to = fact.revision;
       return undefined;

@@ -1,10 +1,10 @@
 import type { Monitor, Properties } from '../../sim/properties/property.js';
-import { watching } from '../watching.js';
+import { watching, firstViolation } from '../watching.js';
 import { leastTrueMs } from './limits/rates.js';
 import { POOL, SERVICE, UNHEALTHY_URL, STEADY } from './workloads/instances.js';
 import type { SchedulerRequest } from '../../scheduler/index.js';
 import { ofEachOperation, possibleValues } from './clients/operation-log.js';
-import { firstViolation } from './run-log.js';
+import {} from './run-log.js';
 
 function isOfService(request: SchedulerRequest): boolean {
   return request.type === 'instances' && request.service === SERVICE;

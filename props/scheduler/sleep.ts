@@ -2,6 +2,7 @@ import { COORDINATOR_ACTOR } from '../../protocols/coordinator/index.js';
 import type { Lessor } from '../../protocols/replicated-store/index.js';
 import { CLOCK_ACTOR, type ClockState } from '../../scheduler/clock/index.js';
 import type { Monitor } from '../../sim/index.js';
+import { checkedAtEnd } from '../watching.js';
 import { factOf } from './facts.js';
 import { HOST_ACTOR, type HostState } from './workloads/sole-host.js';
 
@@ -46,41 +47,29 @@ export function sleeperWakesOnTime(faultMs: number): () => Monitor {
 const CLOCK_ERROR_MS = 350;
 
 /** The cluster time of a sole node follows its wall clock, although the clock actor does not poll it. */
-export function sleeperFollowsItsClock(): Monitor {
-  return {
-    end(end) {
-      const { offsetMs } = end.state('n1', HOST_ACTOR) as HostState;
-      const errorMs = ((end.state('n1', CLOCK_ACTOR) as ClockState).time.epochMs ?? 0) - offsetMs;
-      return Math.abs(errorMs) > CLOCK_ERROR_MS ? `the cluster time is off by ${Math.round(errorMs)} ms` : undefined;
-    },
-  };
-}
+export const sleeperFollowsItsClock = checkedAtEnd((end) => {
+  const { offsetMs } = end.state('n1', HOST_ACTOR) as HostState;
+  const errorMs = ((end.state('n1', CLOCK_ACTOR) as ClockState).time.epochMs ?? 0) - offsetMs;
+  return Math.abs(errorMs) > CLOCK_ERROR_MS ? `the cluster time is off by ${Math.round(errorMs)} ms` : undefined;
+});
 
 /** A pin does not survive a restart, so the leases of the earlier incarnations of a sole node expire. */
-export function oldLeasesExpire(): Monitor {
-  return {
-    end(end) {
-      const { size } = (end.state('n1', COORDINATOR_ACTOR) as Lessor).store.leases;
-      return size === 1 ? undefined : `the store has ${size} leases, but the worker needs exactly one`;
-    },
-  };
-}
+export const oldLeasesExpire = checkedAtEnd((end) => {
+  const { size } = (end.state('n1', COORDINATOR_ACTOR) as Lessor).store.leases;
+  return size === 1 ? undefined : `the store has ${size} leases, but the worker needs exactly one`;
+});
 
 const POLLING_ACTORS = Object.freeze(['clock', 'planner', 'dispatcher', 'conductor', 'runner', 'auditor', 'upgrader']);
 
 /** Once the cluster has grown, no actor sleeps, and every member receives the clock of every other member. */
-export function grownClusterIsAwake(): Monitor {
-  return {
-    end(end) {
-      const members = end.setup.nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
-      for (const node of members) {
-        const asleep = POLLING_ACTORS.find((name) => (end.state(node, name) as ClockState).store.maySleep === true);
-        if (asleep !== undefined) return `${node}/${asleep} still sleeps`;
-        const { clocks } = (end.state(node, CLOCK_ACTOR) as ClockState).time;
-        const unheard = members.find((member) => !clocks.has(member));
-        if (unheard !== undefined) return `${node} does not receive the clock of ${unheard}`;
-      }
-      return undefined;
-    },
-  };
-}
+export const grownClusterIsAwake = checkedAtEnd((end) => {
+  const members = end.setup.nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
+  for (const node of members) {
+    const asleep = POLLING_ACTORS.find((name) => (end.state(node, name) as ClockState).store.maySleep === true);
+    if (asleep !== undefined) return `${node}/${asleep} still sleeps`;
+    const { clocks } = (end.state(node, CLOCK_ACTOR) as ClockState).time;
+    const unheard = members.find((member) => !clocks.has(member));
+    if (unheard !== undefined) return `${node} does not receive the clock of ${unheard}`;
+  }
+  return undefined;
+});

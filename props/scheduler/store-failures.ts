@@ -11,19 +11,14 @@ import { oneIn } from './workloads/draws.js';
  * or third request of an operation, and the store client usually retries until they are over.
  */
 export function drawStoreFailures(random: Random): readonly PlannedFault[] {
-  return STORE_CLIENT_FAULT_POINTS.map((point) => ({
-    name: point,
-    fault: 'fault-point',
-    at: { ms: random.between(0, 3_000) },
-    target: { kind: 'all' },
-    params: {
-      point,
-      ppm: pickOne(random, point === 'store.shorten-pages' ? [100_000, 1_000_000] : [20_000, 80_000, 200_000]),
-    },
-  }));
+  return STORE_CLIENT_FAULT_POINTS.map((point) => {
+    const ms = random.between(0, 3_000);
+    const ppms = point === 'store.shorten-pages' ? [100_000, 1_000_000] : [20_000, 80_000, 200_000];
+    return everywhere(point, pickOne(random, ppms), ms);
+  });
 }
 
-function everywhere(point: string, ppm: number, ms: number): PlannedFault {
+export function everywhere(point: string, ppm: number, ms: number): PlannedFault {
   return { name: point, fault: 'fault-point', at: { ms }, target: { kind: 'all' }, params: { point, ppm } };
 }
 

@@ -1,4 +1,4 @@
-import { assert } from '../../runtime/assert.js';
+import { assert, required } from '../../runtime/assert.js';
 import type { StoreRequest } from '../lease/index.js';
 import type { StoreCommand } from '../store/index.js';
 import { cancellation, markedTransaction } from './markers.js';
@@ -45,9 +45,7 @@ function recoveryReadsOf({ command, happened }: Change): NonNullable<ReturnType<
     command.kind === 'txn' && happened !== undefined,
     'only a committed transaction can have its results recovered',
   );
-  const reads = recoveryReads(command[happened.branch], happened.revision);
-  assert(reads !== undefined, 'the results of this transaction must be recoverable');
-  return reads;
+  return required(recoveryReads(command[happened.branch], happened.revision), 'a way to recover the results');
 }
 
 /** Retries the writes whose backoff has elapsed. Cancels any write that the client has stopped retrying. */

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { orUndefined } from '../assert.js';
 import { replaceFile } from './durable-files.js';
 import { NodeSetupError } from './setup-error.js';
 
@@ -77,12 +78,7 @@ function readVersion(file: string): number {
 }
 
 function parseVersion(text: string): number | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const value = orUndefined((): unknown => JSON.parse(text));
   const { format, version } = (value ?? {}) as Record<string, unknown>;
   return format === FORMAT && Number.isSafeInteger(version) && Number(version) >= FIRST_VERSION
     ? Number(version)

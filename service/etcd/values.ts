@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { isPlain, type Plain } from '../../runtime/schema/data.js';
+import { orUndefined } from '../../runtime/assert.js';
 
 /*
  * Encodes plain data as etcd values. Equal data gives equal bytes, the bytes sort like the data, and an operator can
@@ -93,12 +94,7 @@ function canonicalJson(value: Plain): string {
 }
 
 function findJson(text: string): Plain | undefined {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const parsed = orUndefined((): unknown => JSON.parse(text));
   return isPlain(parsed) ? unescaped(parsed) : undefined;
 }
 

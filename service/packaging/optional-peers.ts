@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NodeSetupError } from '../../runtime/node/setup-error.js';
+import { orUndefined } from '../../runtime/assert.js';
 import { IS_BUNDLED, requireInstalled } from './package-files.js';
 
 /**
@@ -63,11 +64,9 @@ function installedVersion(name: string, load: NodeJS.Require): string | undefine
   const manifest = (load.resolve.paths(name) ?? [])
     .map((folder) => join(folder, name, 'package.json'))
     .find(existsSync);
-  try {
-    return (JSON.parse(readFileSync(manifest ?? load.resolve(`${name}/package.json`), 'utf8')) as Manifest).version;
-  } catch {
-    return undefined;
-  }
+  return orUndefined(
+    () => (JSON.parse(readFileSync(manifest ?? load.resolve(`${name}/package.json`), 'utf8')) as Manifest).version,
+  );
 }
 
 type Manifest = { readonly version: string };

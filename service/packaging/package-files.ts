@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { NodeSetupError } from '../../runtime/node/setup-error.js';
+import { orUndefined } from '../../runtime/assert.js';
 
 /** The URL of this module, or of the bundle that contains it. A CommonJS bundle has no `import.meta.url`. */
 const MODULE_URL = (import.meta.url as string | undefined) ?? pathToFileURL(__filename).href;
@@ -15,11 +16,7 @@ export const IS_BUNDLED = !PATH_IN_PACKAGE.test(MODULE_URL);
 /** The URL of a file of the package, such as `dist/dashboard/index.html`. Undefined in a bundle that cannot resolve the package. */
 export function findPackageFile(path: string): URL | undefined {
   if (!IS_BUNDLED) return new URL(path, MODULE_URL.replace(PATH_IN_PACKAGE, ''));
-  try {
-    return new URL(path, pathToFileURL(requireInstalled.resolve('orrery/package.json')));
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => new URL(path, pathToFileURL(requireInstalled.resolve('orrery/package.json'))));
 }
 
 /** Like `findPackageFile`, but throws a NodeSetupError naming the `feature` and the fix if there is no such file. */

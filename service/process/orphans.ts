@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-time.js';
 import { thrownText } from './user-code.js';
 import type { Log } from '../log/log.js';
+import { orUndefined } from '../../runtime/assert.js';
 
 /** Node.js reaps the children it spawned quickly, so a zombie process older than this must be an adopted orphan. */
 const ORPHAN_AFTER_MS = 5000;
@@ -70,7 +71,7 @@ async function loadWaitpid(): Promise<Collect> {
 }
 
 function deadChildren(): readonly DeadChild[] {
-  const listed = readOrNothing(`/proc/self/task/${process.pid}/children`) ?? '';
+  const listed = orUndefined(() => readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8')) ?? '';
   const pids = listed.split(' ').filter((pid) => pid !== '');
   return pids.flatMap((pid) => {
     const found = statOf(pid);
@@ -79,16 +80,8 @@ function deadChildren(): readonly DeadChild[] {
 }
 
 function statOf(process: string): { readonly state: string; readonly session: number } | undefined {
-  const stat = readOrNothing(`/proc/${process}/stat`);
+  const stat = orUndefined(() => readFileSync(`/proc/${process}/stat`, 'utf8'));
   // The name of the program, in parentheses, may contain spaces.
   const [state, , , session] = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
   return state === undefined ? undefined : { state, session: Number(session) };
-}
-
-function readOrNothing(file: string): string | undefined {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,7 @@
 import type * as Api from '@opentelemetry/api';
 import { traceIn, type TraceHeaders } from '../../scheduler/model/index.js';
 import { requireInstalled } from '../packaging/package-files.js';
+import { orUndefined } from '../../runtime/assert.js';
 
 /** The OpenTelemetry API, or undefined if it is not installed. Without it, trace headers are passed on unchanged. */
 const api = loadApi();
@@ -17,11 +18,7 @@ function loadApi(): typeof Api | undefined {
 
 /** Loads the OpenTelemetry API when Orrery runs as an unbundled ES module, which has no `require`. */
 function loadInstalledApi(): typeof Api | undefined {
-  try {
-    return requireInstalled('@opentelemetry/api') as typeof Api;
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => requireInstalled('@opentelemetry/api') as typeof Api);
 }
 
 /** Whether this process has set up OpenTelemetry, detected by a registered propagator. */

@@ -22,7 +22,7 @@ export interface InitCommand {
 
 const COMMAND_OPTIONS = ['command', 'inputs', 'cwd', 'env', 'timeoutMs', 'isolate'];
 
-export function isRecord(value: unknown): boolean {
+export function isRecord(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../runtime/actor/address.js';
-import { assert } from '../../runtime/assert.js';
+import { assert, required } from '../../runtime/assert.js';
 import type { Setup } from '../setup.js';
 import type { PlacedActivity } from './aiming/activity.js';
 import { mayCrash } from './draws.js';
@@ -186,9 +186,7 @@ export class FaultSchedule {
 
   private indexesOf(ids: readonly string[]): readonly number[] {
     return ids.map((id) => {
-      const index = this.indexes.get(id);
-      assert(index !== undefined, `a validated plan names the unknown node ${id}`);
-      return index;
+      return required(this.indexes.get(id), `node ${id} of a validated plan`);
     });
   }
 }

@@ -1,4 +1,4 @@
-import { assert } from '../../runtime/assert.js';
+import { required } from '../../runtime/assert.js';
 import type { FaultEntry } from './fault-entry.js';
 import { clockFaults } from './kinds/clock.js';
 import { databaseFaults } from './kinds/database.js';
@@ -38,7 +38,5 @@ export const faultRegistry: ReadonlyMap<string, FaultEntry> = new Map(
 );
 
 export function faultEntry(name: string): FaultEntry {
-  const entry = faultRegistry.get(name);
-  assert(entry !== undefined, `the registry has no fault named ${name}`);
-  return entry;
+  return required(faultRegistry.get(name), `the fault named ${name}`);
 }

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { orUndefined } from '../../runtime/assert.js';
 
 const SCRIPT_NAME = /["'`]([^"'`\n]+\.(?:[cm]?[jt]s|tsx))["'`]/g;
 
@@ -24,11 +25,7 @@ function findScript(path: string): readonly string[] {
 }
 
 function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
+  return orUndefined(() => statSync(path).isFile()) === true;
 }
 
 async function withImports(main: string): Promise<readonly string[]> {

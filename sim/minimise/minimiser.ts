@@ -1,5 +1,5 @@
 import { nodeOf } from '../../runtime/actor/address.js';
-import { assert } from '../../runtime/assert.js';
+import { assert, required } from '../../runtime/assert.js';
 import { drawSetup } from '../draw-setup.js';
 import type { PlannedFault } from '../faults/plan.js';
 import type { Violation } from '../properties/property.js';
@@ -207,9 +207,7 @@ export class Minimiser {
 
   /** The violation that is being minimised, as it occurs in the smallest failing run so far. */
   get violation(): Violation {
-    const found = findTarget(this.bestResult?.violations ?? [], this.target);
-    assert(found !== undefined, 'the best case must violate the property');
-    return found;
+    return required(findTarget(this.bestResult?.violations ?? [], this.target), 'the violation of the best case');
   }
 
   private *reduce(): Search<void> {

@@ -1,5 +1,6 @@
 import { isDate } from '../../runtime/schema/lost-contents.js';
 import { setField } from '../../runtime/schema/set-field.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 
 /**
  * Deep-copies an actor's state, which can contain plain data, Maps, Sets, Dates and typed arrays. Shared objects and
@@ -13,9 +14,7 @@ export function copyState(state: unknown, node: string, actorPath: string): unkn
       throw new TypeError(`${node}/${actorPath}: its state contains a ${typeof value}; ${remedy}`);
     }
     if (typeof value !== 'object' || value === null) return value;
-    let copy = copies.get(value);
-    if (copy === undefined) copies.set(value, (copy = shellOf(value)));
-    return copy;
+    return getOrInsert(copies, value, () => shellOf(value));
   };
   const root = copyOf(state);
   // The loop also visits the objects that it adds to the Map, so depth does not matter.

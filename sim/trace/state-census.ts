@@ -3,6 +3,7 @@ import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { foldWord, finishHash, hashText } from '../fate.js';
 import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { StateAbstraction } from './state-abstraction.js';
 
 /**
@@ -120,9 +121,7 @@ class DefaultAbstraction {
   }
 
   private hashOf(text: string): number {
-    let hash = this.texts.get(text);
-    if (hash === undefined) this.texts.set(text, (hash = hashText(text)));
-    return hash;
+    return getOrInsert(this.texts, text, () => hashText(text));
   }
 }
 

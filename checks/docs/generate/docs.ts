@@ -31,7 +31,8 @@ export function pictureDocuments(root: string): readonly Document[] {
   try {
     return Object.entries(PICTURES).map(([path, part]) => {
       const file = join(folder, 'picture.svg');
-      run(root, 'dist/cli/main.js', 'replay', 'raft', '--seed', '2', '--lines', '0', '--picture', file, ...part);
+      const args = ['dist/cli/main.js', 'replay', 'raft', '--seed', '2', '--lines', '0', '--picture', file, ...part];
+      execFileSync(process.execPath, args, { cwd: root, stdio: ['ignore', 'pipe', 'pipe'], timeout: TIMEOUT_MS });
       return { path, text: readFileSync(file, 'utf8') };
     });
   } finally {
@@ -61,15 +62,6 @@ export function connectivityDocuments(root: string): readonly Document[] {
 /** Returns the page that lists the guarantees of each coordinator. */
 export function promisesDocument(): Document {
   return { path: 'docs/reference/coordinators.md', text: promisesPage() };
-}
-
-function run(root: string, program: string, ...args: readonly string[]): string {
-  return execFileSync(process.execPath, [join(root, program), ...args], {
-    cwd: root,
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: TIMEOUT_MS,
-  });
 }
 
 function main(): void {

@@ -52,7 +52,7 @@ function describeFamily({ name, entries }: FaultFamily): string {
       describeTarget(entry),
       describeCost(entry),
       describeDuration(entry),
-      describeDefault(entry),
+      entry.inSwarm ? 'yes' : 'no',
     ];
     return `| ${[...cells, entry.mayHalt ? 'yes' : 'no'].join(' | ')} |`;
   });
@@ -126,10 +126,6 @@ function describeCost({ costPerNode, costClass }: FaultEntry): string {
 function describeDuration({ lasts: isLasting, proceed }: FaultEntry): string {
   if (!isLasting) return 'instant';
   return proceed === undefined ? 'set by `forMs`' : 'several stages, limited by `forMs`';
-}
-
-function describeDefault({ inSwarm }: FaultEntry): string {
-  return inSwarm ? 'yes' : 'no';
 }
 
 function describeEnd(entry: FaultEntry): string {

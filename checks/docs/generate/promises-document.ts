@@ -72,24 +72,18 @@ function schedulerTable(): string {
 
 function section(stated: StatedCoordinator): string {
   const rows = (Object.keys(GUARANTEES) as (keyof Guarantees)[]).map((row) => rowOf(stated, row));
-  return [
-    `### ${stated.name}`,
-    '',
-    '| topic | guarantee | scenario | properties |',
-    '| --- | --- | --- | --- |',
-    ...rows,
-  ].join('\n');
+  return `### ${stated.name}\n\n${table(['topic', 'guarantee', 'scenario', 'properties'], rows)}`;
 }
 
-function rowOf({ coordinator, backing }: StatedCoordinator, row: keyof Guarantees): string {
+function rowOf({ coordinator, backing }: StatedCoordinator, row: keyof Guarantees): readonly string[] {
   const { title, words } = GUARANTEES[row];
   const value = String(coordinator.guarantees[row]);
   const { scenario, properties, test, bound } = backing[row];
   const promise = words?.[value] ?? value;
-  const cells = `| ${title} | ${bound === undefined ? promise : `${promise}, ${bound}`} |`;
-  if (test !== undefined) return `${cells} \`${test.file}\` | ${test.name} |`;
+  const cells = [title, bound === undefined ? promise : `${promise}, ${bound}`];
+  if (test !== undefined) return [...cells, `\`${test.file}\``, test.name];
   const named = properties.map((property) =>
     property in (scenario.properties.sometimes ?? {}) ? `*${property}*` : property,
   );
-  return `${cells} \`${scenario.name}\` | ${named.join(', ')} |`;
+  return [...cells, `\`${scenario.name}\``, named.join(', ')];
 }

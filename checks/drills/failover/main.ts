@@ -1,10 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { Option } from 'commander';
 import { factOf } from '../../../props/scheduler/index.js';
 import { durationMs } from '../../../terminal/option-values.js';
 import { TrialFailure, until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
 import { EXAMPLE_TASKS, ExampleWorkload, NODES, TASKS_FILE } from '../example-workload.js';
-import { drillCommand, runDrill } from '../run-drill.js';
+import { drillCommand, runDrill, COORDINATOR_OPTION } from '../run-drill.js';
 import { EtcdFaults, type EtcdFlags } from './etcd-faults.js';
 
 /** The drill submits the long tasks again at most this often, until one of them runs on the leader. */
@@ -13,9 +12,7 @@ const IMPORTS = EXAMPLE_TASKS.map(({ id }) => id).filter(isImport);
 
 const command = drillCommand('cluster')
   .description('Runs the example tasks on three nodes, kills the leader during a command, and checks the observations.')
-  .addOption(
-    new Option('--coordinator <name>', 'the coordinator that the nodes use').choices(['raft', 'etcd']).default('raft'),
-  )
+  .addOption(COORDINATOR_OPTION)
   .option('--compact', "compact etcd's history continuously")
   .option('--slow', 'delay the traffic of one etcd member')
   .option('--outage <time>', 'stop all etcd members for this long, such as 60s', durationMs)

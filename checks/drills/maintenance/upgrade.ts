@@ -4,7 +4,6 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { Option } from 'commander';
 import { builtClone } from '../../../bench/release/built-clone.js';
 import { MAIN } from '../../../props/trials/cluster/process-group.js';
 import type { Trial } from '../../../props/trials/cluster/trial.js';
@@ -13,7 +12,7 @@ import { OLDEST_VERSION } from '../../../scheduler/model/index.js';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { startEtcd } from '../../../test-support/etcd-cluster.js';
 import { EXAMPLE_TASKS, ExampleWorkload, NODES } from '../example-workload.js';
-import { drillCommand, mainOf, runDrill } from '../run-drill.js';
+import { drillCommand, mainOf, runDrill, COORDINATOR_OPTION } from '../run-drill.js';
 import { Operator } from './operator.js';
 import { KEEP_ALL } from './procedures.js';
 import { RemoteWorkload, WORKERS } from './remote-workload.js';
@@ -32,9 +31,7 @@ const WAITING_MIN = 20;
 const command = drillCommand('upgrade')
   .description('Upgrades three nodes and two remote workers under load, and rolls a node back on the way.')
   .argument('<release>', 'a built clone or the commit of the release to upgrade from, 0.4.0 or later')
-  .addOption(
-    new Option('--coordinator <name>', 'the coordinator that the nodes use').choices(['raft', 'etcd']).default('raft'),
-  )
+  .addOption(COORDINATOR_OPTION)
   .option('--rate <n>', 'tasks per second for the remote workers', wholeNumber(1, 1000), 10)
   .parse();
 const [release] = command.processedArgs as [string];

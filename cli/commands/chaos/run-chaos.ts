@@ -1,7 +1,7 @@
 import { interruptible } from '../../../terminal/interruptible.js';
 import { openOutputs } from '../../files/output-files.js';
 import { orreryCommand } from '../../../terminal/orrery-command.js';
-import { formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, formatNumber, printTable, type Output } from '../../../terminal/output.js';
 import { reportVerdicts, trialDocument } from '../../../props/trials/cluster/report.js';
 import { Trial, type Verdict } from '../../../props/trials/cluster/trial.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -54,7 +54,7 @@ function printRounds(output: Output, rounds: readonly Round[]): void {
     ),
     failures.length === 0 ? 'passed' : 'failed',
   ]);
-  output.print(renderTable(output, heads, rows, [0, 1, 2, 3, 4, 5, 6]));
+  printTable(output, heads, rows, [0, 1, 2, 3, 4, 5, 6]);
   const reached = new Set(rounds.flatMap((round) => round.reached ?? []));
   if (reached.size > 0) output.print(`situations reached: ${[...reached].join(', ')}`);
 }

@@ -1,5 +1,5 @@
 import { describeOperation } from '../../../sim/checkers/linearizability/index.js';
-import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
+import { formatCount, formatDuration, formatNumber, printTable, type Output } from '../../../terminal/output.js';
 import type { CheckedHistory } from './checked-history.js';
 import { anomaliesInShort, printAnomalies } from './print-transactions.js';
 
@@ -12,13 +12,11 @@ const NUMBERS = [2, 3, 4, 5, 6];
 
 /** Prints a table of all histories, details of the first few that failed the check, and a summary line. */
 export function printChecked(output: Output, checked: readonly CheckedHistory[]): void {
-  output.print(
-    renderTable(
-      output,
-      HEADS,
-      checked.map((one) => rowOf(output, one)),
-      NUMBERS,
-    ),
+  printTable(
+    output,
+    HEADS,
+    checked.map((one) => rowOf(output, one)),
+    NUMBERS,
   );
   const illegal = checked.filter(({ result }) => result.verdict === 'illegal');
   for (const one of illegal.slice(0, SHOWN_MAX)) printExplanation(output, one);

@@ -1,12 +1,12 @@
 import { checkedSeed, type CoordinatorFigures, type PlacementCheck } from '../../../web/report/comparison.js';
 import { SUMMARY_NOTES, SUMMARY_ROWS } from '../../../web/report/summary-rows.js';
-import { renderTable, type Output } from '../../../terminal/output.js';
+import { printTable, type Output } from '../../../terminal/output.js';
 
 /** Prints the comparison as a table with one column per coordinator. */
 export function printComparison(output: Output, figures: readonly CoordinatorFigures[]): void {
   const heads = ['', ...figures.map(({ coordinator }) => coordinator)];
   const rows = SUMMARY_ROWS.map(({ name, read }) => [name, ...figures.map((one: CoordinatorFigures) => read(one))]);
-  output.print(renderTable(output, heads, rows));
+  printTable(output, heads, rows);
   for (const note of SUMMARY_NOTES) output.print(output.colours.dim(note));
 }
 
@@ -16,12 +16,10 @@ export function printPlacementChecks(output: Output, placements: readonly Placem
   const different = placements.filter(({ inline, threads }) => inline !== threads);
   if (different.length === 0) {
     const rows = placements.map((check) => [check.scenario, checkedSeed(check), check.inline, check.threads]);
-    output.print(
-      renderTable(
-        output,
-        ['scenario', 'seed', 'fingerprint (hash of all events) on one thread', 'with one thread per node'],
-        rows,
-      ),
+    printTable(
+      output,
+      ['scenario', 'seed', 'fingerprint (hash of all events) on one thread', 'with one thread per node'],
+      rows,
     );
     const seeds = placements.map(({ scenario, seed }) => `${scenario} ${seed}`).join(', ');
     output.print(

@@ -64,7 +64,9 @@ export async function runCompare(flags: CompareFlags, pool: HuntPool): Promise<n
   }
   return interruptible(async (signal) => {
     const hunted = await huntAll(pool, contestants, flags, output, files, signal);
-    const figures = hunted.reports.map((report, index) => figuresOf(contestants[index]!, report, hunted));
+    const figures = hunted.reports.map((report, index) =>
+      coordinatorFigures(contestants[index]!.coordinator, report, hunted.runsOf.get(report.scenario.name) ?? []),
+    );
     printComparison(output, figures);
     const { placements, traced } = await rerunSeeds(contestants, hunted, flags, output, signal);
     const different = placements.filter(({ inline, threads }) => inline !== threads);
@@ -146,7 +148,7 @@ async function huntAll(
           : files.attempt(flags.out, () =>
               writeFailure(flags.out, scenario, { placement: 'inline' }, madeBy, run, details),
             );
-      reportArtifact(output, artifact, replayCommand(artifact ?? `${name} --seed ${run.seed}`));
+      reportArtifact(output, artifact, `${orreryCommand()} replay ${artifact ?? `${name} --seed ${run.seed}`}`);
     },
     onProgress: ({ scenario, seedsWanted, totals }) => {
       const { seeds: done, simulatedMs, failed, nondeterministic } = totals;
@@ -155,14 +157,6 @@ async function huntAll(
     onScenario: () => display.clear(),
   });
   return { reports, runsOf, rerun: rerunOn(pool, LIMITS) };
-}
-
-function replayCommand(what: string): string {
-  return `${orreryCommand()} replay ${what}`;
-}
-
-function figuresOf({ coordinator }: Contestant, report: ScenarioReport, { runsOf }: Hunted): CoordinatorFigures {
-  return coordinatorFigures(coordinator, report, runsOf.get(report.scenario.name) ?? []);
 }
 
 /** Reruns each coordinator's first seeds with a thread per node, and its worst seed with tracing. */

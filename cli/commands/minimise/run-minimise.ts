@@ -8,7 +8,7 @@ import { minimisedArtifact } from '../../../sim/saved-run/failure-artifact.js';
 import { interruptible } from '../../../terminal/interruptible.js';
 import type { MinimiseFlags } from './flags.js';
 import { minimiseWithProgress } from './progress.js';
-import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
+import { formatCount, formatDuration, formatNumber, printTable, type Output } from '../../../terminal/output.js';
 import { openOutputs, type OutputFiles } from '../../files/output-files.js';
 import { orreryCommand, quoted, shortest } from '../../../terminal/orrery-command.js';
 import { causeOfRun } from '../../runs/run-cause.js';
@@ -108,8 +108,7 @@ function report(output: Output, before: Artifact, small: Artifact, found: Minimi
     describeTarget(fault),
     Object.keys(fault.params).length === 0 ? '' : JSON.stringify(fault.params),
   ]);
-  if (rows.length > 0)
-    output.print(renderTable(output, ['fault', 'kind', 'starts', 'duration', 'target', 'parameters'], rows));
+  if (rows.length > 0) printTable(output, ['fault', 'kind', 'starts', 'duration', 'target', 'parameters'], rows);
   output.print(
     `  ${colours.bold(violation.property)} ${describePlace(violation)}, ${formatNumber(violation.atMs)} ms: ${violation.message}`,
   );

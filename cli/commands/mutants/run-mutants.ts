@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { MutantsFlags } from './flags.js';
-import { formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, formatNumber, printTable, type Output } from '../../../terminal/output.js';
 import { openOutputs } from '../../files/output-files.js';
 import { corpusFilesUnder, readCorpus, type PlantedBug } from '../../../props/mutation/corpus.js';
 import { huntMutant, type MutantOutcome } from '../../../props/mutation/mutant-hunt.js';
@@ -43,7 +43,7 @@ export async function runMutants(flags: MutantsFlags): Promise<number> {
 
 function printCorpus(output: Output, bugs: readonly PlantedBug[]): void {
   const rows = bugs.map((bug) => [bug.name, bug.scenario, bug.expects, bug.source]);
-  output.print(renderTable(output, ['bug', 'scenario', 'expects', 'source'], rows));
+  printTable(output, ['bug', 'scenario', 'expects', 'source'], rows);
 }
 
 async function reportAll(
@@ -118,7 +118,7 @@ function printReports(output: Output, reports: readonly MutantReport[]): void {
     report.found ? (report.isCleanPassing ? 'passes' : red('FAILS')) : '',
   ]);
   const heads = ['bug', 'property', 'verdict', 'seed', 'step', 'steps run', 'time', 'replay', 'unmodified build'];
-  output.print(renderTable(output, heads, rows, [3, 5, 6]));
+  printTable(output, heads, rows, [3, 5, 6]);
   const found = reports.filter(isProven).length;
   output.print(
     `${found} of ${reports.length} planted bugs were caught by the expected property, replayed, and absent from the unmodified build`,
@@ -136,5 +136,5 @@ function printMinimised(output: Output, reports: readonly MutantReport[]): void 
     return [bug.name, ...counts, ...effort, found ? verdict : ''];
   });
   const heads = ['bug', 'original faults', 'faults', 'fewest known', 'requests', 'nodes', 'runs', 'time', 'verdict'];
-  output.print(renderTable(output, heads, rows, [1, 2, 3, 4, 5, 6, 7]));
+  printTable(output, heads, rows, [1, 2, 3, 4, 5, 6, 7]);
 }

@@ -1,6 +1,6 @@
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { MutantsFlags } from './flags.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { openOutputs } from '../../files/output-files.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import {
@@ -36,7 +36,7 @@ export async function runTrials(flags: MutantsFlags): Promise<number> {
   const bugs = selectBugs(all, flags);
   if (flags.list === true) {
     const rows = bugs.map((bug) => [bug.name, checkOf(bug), bug.expects, bug.source]);
-    output.print(renderTable(output, ['mutation', 'test', 'expects', 'source'], rows));
+    printTable(output, ['mutation', 'test', 'expects', 'source'], rows);
     writeDocument(files, flags.json, bugs);
     return files.exitCode(EXIT.fine);
   }
@@ -87,7 +87,5 @@ function printReports(output: Output, reports: readonly Report[]): void {
     String(report.failed.length),
     formatDuration(report.wallMs),
   ]);
-  output.print(
-    renderTable(output, ['mutation', 'test', 'expected to fail', 'verdict', 'failed', 'time'], rows, [4, 5]),
-  );
+  printTable(output, ['mutation', 'test', 'expected to fail', 'verdict', 'failed', 'time'], rows, [4, 5]);
 }

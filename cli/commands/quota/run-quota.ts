@@ -1,7 +1,7 @@
 import { formatDuration } from '../../../runtime/parsing/duration.js';
 import type { Quota } from '../../../scheduler/index.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { renderTable, type Output } from '../../../terminal/output.js';
+import { renderTable, printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -51,8 +51,7 @@ async function applyQuota(
   const result = await client.ask({ verb: 'set-quota', namespace, quota });
   if (json === true) output.print(JSON.stringify(result, null, 2));
   else if (result.type === 'rejected') output.note(`the quota of ${namespace} was not changed: ${result.reason}`);
-  else
-    output.print(renderTable(output, [...HEADS, 'WEIGHT'], [[...rowOf(namespace, quota), String(quota.weight ?? 1)]]));
+  else printTable(output, [...HEADS, 'WEIGHT'], [[...rowOf(namespace, quota), String(quota.weight ?? 1)]]);
   return result.type === 'quota-set' ? EXIT.fine : REFUSED;
 }
 

@@ -13,7 +13,7 @@ import { trafficOf, type Span } from '../../../sim/recording/incarnation-traffic
 import { planOfIncident } from '../../../sim/recording/recorded-faults.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { orreryCommand, quoted } from '../../../terminal/orrery-command.js';
-import { formatCount, formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
+import { formatCount, formatDuration, processOutput, printTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { describeDifference } from './describe-difference.js';
 import type { ScenarioFlags } from './flags.js';
@@ -138,7 +138,7 @@ function printFaults(output: Output, { faults }: FaultPlan): void {
       target.kind === 'links' ? `${target.from.join()} to ${target.to.join()}` : 'node' in target ? target.node : '',
       formatDuration(forMs),
     ]);
-  if (rows.length > 0) output.print(renderTable(output, ['at', 'fault', 'target', 'duration'], rows, [0, 3]));
+  if (rows.length > 0) printTable(output, ['at', 'fault', 'target', 'duration'], rows, [0, 3]);
   if (faults.length > rows.length) output.print(`and ${formatCount(faults.length - rows.length, 'shorter fault')}`);
 }
 

@@ -8,7 +8,7 @@ import { isSameFailure } from '../../../sim/properties/broken-property.js';
 import { readRegressions, type KeptRegression } from '../../../sim/artifact/regressions.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { originOf } from '../../../sim/saved-run/failure-artifact.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { quoted } from '../../../terminal/orrery-command.js';
 import { openOutputs } from '../../files/output-files.js';
 import type { RegressionsFlags } from './flags.js';
@@ -32,7 +32,7 @@ export async function runRegressions(given: string | undefined, flags: Regressio
   if (all.length === 0) throw new UsageError(`${folder} contains no artifacts. Add one with --keep ARTIFACT.`);
   if (flags.list === true) {
     const rows = all.map(({ name, artifact, broke }) => [name, artifact.scenario.name, faultsOf(artifact), broke]);
-    output.print(renderTable(output, ['regression', 'scenario', 'faults', 'original bug'], rows, [2]));
+    printTable(output, ['regression', 'scenario', 'faults', 'original bug'], rows, [2]);
     return EXIT.fine;
   }
   const reports: RegressionReport[] = [];
@@ -74,7 +74,7 @@ function print(output: Output, reports: readonly RegressionReport[]): void {
     const text = hang === undefined ? ended : 'hangs';
     return [kept.name, kept.artifact.scenario.name, faultsOf(kept.artifact), formatDuration(wallMs), colour(text)];
   });
-  output.print(renderTable(output, ['regression', 'scenario', 'faults', 'time', 'verdict'], rows, [2, 3]));
+  printTable(output, ['regression', 'scenario', 'faults', 'time', 'verdict'], rows, [2, 3]);
   for (const { kept, hang } of reports) if (hang !== undefined) output.print(red(`${kept.name}: ${hang}`));
   const unfailed = reports.filter(({ isFailing }) => !isFailing);
   const inconclusive = unfailed.filter(({ verdict }) => verdict?.kind === 'diverged').length;

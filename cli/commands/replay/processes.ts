@@ -8,7 +8,7 @@ import {
 import { stepSummary } from '../../../sim/explanation/process/step-lines.js';
 import type { RunResult, TraceRecord } from '../../../sim/run.js';
 import { formatMs } from '../../../sim/trace/trace-lines.js';
-import { formatCount, renderTable, type Output } from '../../../terminal/output.js';
+import { formatCount, printTable, type Output } from '../../../terminal/output.js';
 
 /** One line that a process wrote to its console. */
 export interface ConsoleLine {
@@ -33,7 +33,7 @@ export function reportConsole(output: Output, { narration = [] }: RunResult, cou
   const lines = consoleOf(narration);
   if (lines.length === 0 || count === 0) return;
   const rows = lines.slice(-count).map(({ atMs, step, stream, text }) => [formatMs(atMs * 1000), step, stream, text]);
-  output.print(renderTable(output, ['ms', 'step', '', 'console output'], rows, [0]));
+  printTable(output, ['ms', 'step', '', 'console output'], rows, [0]);
   if (lines.length > count)
     output.print(
       output.colours.dim(`Use --console to see all ${formatCount(lines.length, 'line')} of console output.`),

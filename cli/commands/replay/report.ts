@@ -10,7 +10,7 @@ import type { RunResult, TraceRecord } from '../../../sim/run.js';
 import type { TraceDifference } from '../../../sim/trace/first-difference.js';
 import { aroundStep, describeMoment, describeTarget, formatMs, traceLine } from '../../../sim/trace/trace-lines.js';
 import { reportDeadLetters } from '../../runs/dead-letter-report.js';
-import { formatCount, formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatCount, formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { reportStory } from '../../runs/story-report.js';
 import { describeSteps, describeVerdict, type ReplayVerdict } from '../../../sim/saved-run/verdict.js';
 import { readableTrace, reportConsole } from './processes.js';
@@ -117,7 +117,7 @@ function reportFaults(output: Output, { plan, trace }: RunResult): void {
     }
   }
   if (rows.length === 0) return output.print('no faults');
-  output.print(renderTable(output, ['ms', 'fault', 'kind', 'event', 'target'], rows, [0]));
+  printTable(output, ['ms', 'fault', 'kind', 'event', 'target'], rows, [0]);
 }
 
 function reportTrace(output: Output, result: RunResult, { lines = LINES, until }: Shown): void {
@@ -137,9 +137,7 @@ function reportTrace(output: Output, result: RunResult, { lines = LINES, until }
           : line.text;
     return [line.atMs, line.step, line.kind, line.step === step && step !== '' ? colours.bold(text) : text];
   });
-  output.print(
-    renderTable(output, ['ms', 'step', '', isAtEnd ? 'last lines of the trace' : `trace around ${step}`], rows, [0]),
-  );
+  printTable(output, ['ms', 'step', '', isAtEnd ? 'last lines of the trace' : `trace around ${step}`], rows, [0]);
 }
 
 /** Prints whether the artifact's failure was reproduced. */
@@ -156,7 +154,7 @@ export function reportVerdict(output: Output, artifact: Artifact, result: RunRes
     ['fingerprint', artifact.fingerprint, result.fingerprint],
     ['steps', String(artifact.steps), String(result.steps)],
   ];
-  output.print(renderTable(output, ['', 'recorded', 'now'], rows));
+  printTable(output, ['', 'recorded', 'now'], rows);
   if (divergence === undefined) return;
   const { atMs, then: recorded, now: done } = divergence;
   const when = atMs === undefined ? 'which this run did not reach' : `at ${formatMs(atMs * 1000)} ms`;
@@ -194,5 +192,5 @@ export function reportDifference(
   };
   const rows = [row('first', difference.first), row('second', difference.second)];
   const place = difference.step === '' ? 'a fault' : `step ${difference.step}`;
-  output.print(renderTable(output, ['run', 'ms', 'step', `first difference: ${place}`], rows));
+  printTable(output, ['run', 'ms', 'step', `first difference: ${place}`], rows);
 }

@@ -1,6 +1,6 @@
 import type { RolloutStatus, VersionChange, VersionStatus } from '../../../scheduler/requests/index.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { expectResult } from '../../client/expect-result.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { formatTime } from '../task/list-tasks.js';
@@ -29,13 +29,11 @@ export async function listRollouts(name: string | undefined, flags: TaskFlags): 
     else if (rollouts.length === 0)
       output.note(name === undefined ? NONE_COUNTED : `no attempts have been recorded for ${name}; ${BY_ITS_NAME}`);
     else
-      output.print(
-        renderTable(
-          output,
-          HEADS,
-          rollouts.flatMap((rollout) => rowsOf(output, rollout)),
-          [2, 3, 4],
-        ),
+      printTable(
+        output,
+        HEADS,
+        rollouts.flatMap((rollout) => rowsOf(output, rollout)),
+        [2, 3, 4],
       );
     return EXIT.fine;
   });

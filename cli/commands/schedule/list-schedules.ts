@@ -2,7 +2,7 @@ import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import type { SchedulerAnswer } from '../../../scheduler/index.js';
 import { allSchedules, type readChanges } from '../../../service/definitions/declared-schedules.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { renderTable, type Output } from '../../../terminal/output.js';
+import { printTable, type Output } from '../../../terminal/output.js';
 import type { NamespaceFlags, TaskFlags } from '../../client/flags.js';
 import { formatCron } from '../task/list-tasks.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
@@ -62,5 +62,5 @@ function printSchedules(output: Output, schedules: readonly KnownSchedule[]): vo
     String(schedule.consecutiveFailures ?? ''),
   ]);
   const heads = ['SCHEDULE', 'CRON', 'NEXT', 'LAST EXECUTION', 'LAST RESULT', 'LAST SUCCESS', 'FAILURES'];
-  output.print(renderTable(output, heads, rows));
+  printTable(output, heads, rows);
 }

@@ -1,6 +1,6 @@
 import { withRunStates } from '../../../service/client/ticks.js';
 import { EXIT } from '../../../terminal/exit-code.js';
-import { renderTable } from '../../../terminal/output.js';
+import { printTable } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode, type Result } from '../../client/with-node.js';
 import { noSchedule, readSchedule } from './list-schedules.js';
@@ -27,7 +27,7 @@ export async function listTicks(taskId: string, flags: TicksFlags): Promise<numb
       tick.state ?? '',
     ]);
     if (flags.json === true) output.print(JSON.stringify(ticks, null, 2));
-    else if (rows.length > 0) output.print(renderTable(output, ['TICK', 'OUTCOME', 'EXECUTION', 'RESULT'], rows));
+    else if (rows.length > 0) printTable(output, ['TICK', 'OUTCOME', 'EXECUTION', 'RESULT'], rows);
     if (rows.length > 0) return EXIT.fine;
     const isThere = (await readSchedule(client, taskId)) !== undefined;
     output.note(isThere ? `${taskId} has no ticks in the retained history` : noSchedule(taskId));

@@ -5,7 +5,7 @@ import { adviceOn, clusterNodes, type NodeStatus } from '../../../service/status
 import { readConfig } from '../../../service/config/config.js';
 import type { Diagnosis } from '../../../service/status/diagnosis.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, renderTable, printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import type { RemoteWorkers } from '../../../service/status/remote-workers.js';
@@ -36,7 +36,7 @@ export async function showStatus(flags: TaskFlags): Promise<ExitCode> {
       address,
       NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
     ]);
-    if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
+    if (rows.length > 1) printTable(output, ['NODE', 'ADDRESS', 'STATE'], rows);
     const releases = status.releases.map(({ node, release }) => `${node} ${release ?? 'unknown'}`);
     output.print(`releases: ${releases.join(', ')}`);
     for (const line of describeLoad(diagnosis)) output.print(line);
@@ -91,7 +91,7 @@ function printRemoteWorkers(output: Output, { count, slots, listed }: RemoteWork
   const rows = listed
     .slice(0, REMOTE_WORKERS_SHOWN)
     .map((one) => [stripControls(one.worker), stripControls(one.member), String(one.slots), String(one.given ?? '')]);
-  output.print(renderTable(output, ['REMOTE WORKER', 'MEMBER', 'SLOTS', 'IN FLIGHT'], rows, [2, 3]));
+  printTable(output, ['REMOTE WORKER', 'MEMBER', 'SLOTS', 'IN FLIGHT'], rows, [2, 3]);
   if (count > rows.length)
     output.note(`${count} remote workers have ${slots} slots; "orrery task workers" lists them all`);
 }

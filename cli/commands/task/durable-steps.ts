@@ -4,7 +4,7 @@ import type { ControlRequestBody } from '../../../service/control/control-protoc
 import type { StepSummary } from '../../../service/journal/describe-journal.js';
 import { readSteps, type RunSteps } from '../../../service/journal/read-steps.js';
 import { jsonOf } from '../../../service/values/json.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { stripControls } from '../../client/format.js';
 import type { NodeClient, Result } from '../../client/with-node.js';
 
@@ -29,7 +29,7 @@ export function printSteps(output: Output, { steps, signals, hasMoreSignals }: R
   if (hidden > 0) output.print(`  the last ${count} of ${steps.length} steps; use --steps ${steps.length} to see all`);
   if (steps.length > 0) {
     const heads = ['STEP', 'KIND', 'STATE', 'STARTED', 'TOOK', 'ATTEMPTS', 'DETAIL'];
-    output.print(renderTable(output, heads, steps.slice(hidden).map(rowOf), [4, 5]));
+    printTable(output, heads, steps.slice(hidden).map(rowOf), [4, 5]);
   }
   for (const { name, payload, sentMs } of signals)
     output.print(`  buffered signal ${oneLine(name)}, sent at ${timeOf(sentMs)}: ${oneLine(jsonOf(payload))}`);

@@ -8,7 +8,7 @@ import { placeInList, type PlaceInList } from '../../../scheduler/requests/index
 import { isPaused } from '../../../scheduler/store/index.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { noteGaps } from '../../client/missing-history.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { ListFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
@@ -75,7 +75,7 @@ function printList(
     isTerminal(run.state) ? formatTime(output, run.finishedMs) : '',
     heldBack.get(run.executionId) ?? [dueOf(run), reasonOf(output, run)].filter(Boolean).join('; '),
   ]);
-  output.print(renderTable(output, heads, rows, [2]));
+  printTable(output, heads, rows, [2]);
   if (next !== undefined) output.note(`next page: --before ${formatPlace(next)}`);
   if (schedules.length === 0) return;
   const scheduleRows = schedules.map((cursor) => [
@@ -84,7 +84,7 @@ function printList(
     String(cursor.generation),
     isPaused(cursor) ? 'paused' : new Date(cursor.throughMs).toISOString(),
   ]);
-  output.print(renderTable(output, ['SCHEDULE', 'CRON', 'GENERATION', 'PLANNED THROUGH'], scheduleRows, [2]));
+  printTable(output, ['SCHEDULE', 'CRON', 'GENERATION', 'PLANNED THROUGH'], scheduleRows, [2]);
 }
 
 /** Formats a cursor for `--before`. A search that has stopped early has only a time. */

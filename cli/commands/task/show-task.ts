@@ -3,7 +3,7 @@ import type { Attempt } from '../../../scheduler/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
 import { fetchRetry, fetchSteps, printSteps } from './durable-steps.js';
@@ -72,9 +72,7 @@ function printRun(output: Output, run: RunRecord, heldBack: string | undefined):
     stripControls(reasonOf(a)).replace(/\t/g, ' '),
   ];
   if (history.length > 0) {
-    output.print(
-      renderTable(output, ['ATTEMPT', 'WORKER', 'STARTED', 'TOOK', 'OUTCOME', 'DETAIL'], history.map(row), [0, 3]),
-    );
+    printTable(output, ['ATTEMPT', 'WORKER', 'STARTED', 'TOOK', 'OUTCOME', 'DETAIL'], history.map(row), [0, 3]);
   }
   for (const { attempt, detail } of history) {
     const written = stripControls(detail).split('\n').slice(1);

@@ -9,7 +9,7 @@ import { mapInBatches } from '../../../service/client/map-in-batches.js';
 import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../../scheduler/model/index.js';
 import { traceOfProcess } from '../../../service/tracing/variables.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { renderTable } from '../../../terminal/output.js';
+import { printTable } from '../../../terminal/output.js';
 import { readSchedule } from '../schedule/list-schedules.js';
 import { IN_FILE, nextOf } from '../schedule/format-schedule.js';
 import { noteZoneWarnings } from '../schedule/zone-warnings.js';
@@ -37,7 +37,7 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<Exi
     const rows = results.map((result, i) => submitRow(tasks[i], result));
     if (flags.json === true) output.print(JSON.stringify(results, null, 2));
     else {
-      output.print(renderTable(output, ['TASK', 'RESULT', 'EXECUTION'], rows));
+      printTable(output, ['TASK', 'RESULT', 'EXECUTION'], rows);
       for (const warning of await readWarnings(client, results)) output.note(warning);
     }
     for (const warning of fileWarnings) output.note(warning);

@@ -1,6 +1,6 @@
 import type { TaskStats, TaskStatsQuery } from '../../../service/client/node-archive.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { expectResult } from '../../client/expect-result.js';
 import type { NamespaceFlags } from '../../client/flags.js';
@@ -27,13 +27,11 @@ export async function printTaskStats(flags: StatsFlags): Promise<ExitCode> {
     const stats = await expectResult(client, request, 'task-stats');
     if (flags.json === true) output.print(JSON.stringify(stats, null, 2));
     else
-      output.print(
-        renderTable(
-          output,
-          HEADS,
-          stats.tasks.map((task) => rowOf(output, task)),
-          [1, 2, 3, 4, 5, 6],
-        ),
+      printTable(
+        output,
+        HEADS,
+        stats.tasks.map((task) => rowOf(output, task)),
+        [1, 2, 3, 4, 5, 6],
       );
     if (stats.total > limit)
       output.note(`${limit} of ${stats.total} tasks are listed; use --limit or --name to see others`);

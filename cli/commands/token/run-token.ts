@@ -22,7 +22,7 @@ import { withNode } from '../../client/with-node.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { configHere } from '../../client/node-config.js';
 import { shortest } from '../../../terminal/orrery-command.js';
-import { processOutput, renderTable } from '../../../terminal/output.js';
+import { processOutput, printTable } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 
 export interface TokenFlags extends TaskFlags {
@@ -91,9 +91,7 @@ function printTokens(tokens: readonly (Omit<TokenSummary, 'source'> & { source?:
     expires,
     ...(source === undefined ? [] : [source]),
   ]);
-  output.print(
-    renderTable(output, ['NAME', 'ROLE', 'CREATED', 'EXPIRES', ...(isForCluster(flags) ? ['SOURCE'] : [])], rows),
-  );
+  printTable(output, ['NAME', 'ROLE', 'CREATED', 'EXPIRES', ...(isForCluster(flags) ? ['SOURCE'] : [])], rows);
 }
 
 export async function revokeToken(name: string, flags: TokenFlags): Promise<void> {

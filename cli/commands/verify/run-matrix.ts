@@ -10,7 +10,7 @@ import { BUILT_IN_NAMES } from '../../../props/built-in-scenarios.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { interruptible } from '../../../terminal/interruptible.js';
 import { madeByThis } from '../../../sim/artifact/made-by.js';
-import { formatDuration, processOutput, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, processOutput, printTable, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
 import { checkOutputFile } from '../../files/output-path.js';
 import { progressDisplay } from '../../../terminal/progress.js';
@@ -249,7 +249,7 @@ function print(output: Output, summaries: readonly Summary[]): void {
     String(different.length),
     formatDuration(wallMs),
   ]);
-  output.print(renderTable(output, ['scenario', 'seeds', 'runs', 'different', 'time'], rows, [1, 2, 3, 4]));
+  printTable(output, ['scenario', 'seeds', 'runs', 'different', 'time'], rows, [1, 2, 3, 4]);
   for (const { scenario, different } of summaries) {
     for (const line of different.slice(0, 50)) output.print(output.colours.red(`  ${scenario}: ${line}`));
   }

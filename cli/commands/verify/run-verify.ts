@@ -9,7 +9,7 @@ import { traceLine } from '../../../sim/trace/trace-lines.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import { openScenario } from '../../runs/open-run.js';
-import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { openOutputs } from '../../files/output-files.js';
 import { progressDisplay, type ProgressDisplay } from '../../../terminal/progress.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -187,7 +187,7 @@ function printModes(output: Output, found: Compared): void {
     formatDuration(wallMs),
   ]);
   output.print(output.colours.bold(found.scenario.name));
-  output.print(renderTable(output, ['run mode', 'seeds', 'different', 'time'], rows, [1, 2, 3]));
+  printTable(output, ['run mode', 'seeds', 'different', 'time'], rows, [1, 2, 3]);
 }
 
 /** Returns the seeds with a mismatch. The reference is the fingerprint and violations from the first mode. */

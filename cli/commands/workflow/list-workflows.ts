@@ -1,6 +1,6 @@
 import { isTerminal, reasonOf, type RunRecord } from '../../../scheduler/model/index.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { renderTable } from '../../../terminal/output.js';
+import { printTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';
 import { noteGaps } from '../../client/missing-history.js';
 import { fetchList, colouredState, formatPlace, formatTime } from '../task/list-tasks.js';
@@ -23,7 +23,7 @@ export async function listWorkflows(flags: ListFlags): Promise<ExitCode> {
       isTerminal(run.state) ? formatTime(output, run.finishedMs) : '',
       stripControls(run.history.map(reasonOf).join('')).replace(/\s+/g, ' '),
     ]);
-    output.print(renderTable(output, ['RUN', 'STATE', 'STEPS', 'CREATED', 'ENDED', 'REASON'], rows));
+    printTable(output, ['RUN', 'STATE', 'STEPS', 'CREATED', 'ENDED', 'REASON'], rows);
     if (next !== undefined) output.note(`next page: --before ${formatPlace(next)}`);
     return EXIT.fine;
   });

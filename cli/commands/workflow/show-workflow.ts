@@ -1,7 +1,7 @@
 import { reasonOf, stepsIn, type RunRecord } from '../../../scheduler/model/index.js';
 import { stepsOf } from '../../../service/client/run-facts.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { renderTable, type Output } from '../../../terminal/output.js';
+import { printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { colouredState } from '../task/list-tasks.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
@@ -60,7 +60,7 @@ function printRun(output: Output, run: RunRecord, rows: readonly Row[]): void {
   const undoColumn = run.undo === undefined ? [] : (['UNDO'] as const);
   const columns: (keyof Row)[] = ['STEP', 'STATE', ...undoColumn, 'AFTER', 'TOOK', 'EXECUTION', 'REASON'];
   const cells = rows.map((row) => columns.map((name) => row[name]));
-  output.print(renderTable(output, columns, cells, [columns.indexOf('TOOK')]));
+  printTable(output, columns, cells, [columns.indexOf('TOOK')]);
   if (run.state !== 'FAILED' && run.state !== 'CANCELLED') return;
   const advice =
     run.undo?.state === 'UNDO_FAILED'

@@ -39,11 +39,7 @@ const orders = messages('replica-user', {
   depart: {},
   'come-back': {},
 });
-const understood = combineMessages(
-  'replica-user',
-  orders,
-  combineMessages('answers', registerAnswers, combineMessages('told', coordinatorAnswers, leaveAnswers)),
-);
+const understood = combineMessages('replica-user', orders, registerAnswers, coordinatorAnswers, leaveAnswers);
 type UserMessage = MessageOf<typeof understood>;
 type UserContext = Context<UserMessage>;
 

@@ -15,7 +15,8 @@ export const LEASE_KEEPER = 'keeper';
 const understood = combineMessages(
   'lease-keeper',
   messages('lease-keeper', { begin: {}, keep: {} }),
-  combineMessages('lease-keeper', coordinatorAnswers, storeAnswers),
+  coordinatorAnswers,
+  storeAnswers,
 );
 type KeeperMessage = MessageOf<typeof understood>;
 type KeeperContext = Context<KeeperMessage>;

@@ -9,7 +9,8 @@ import { LOCK } from './lock-worker.js';
 const understood = combineMessages(
   'leader-watcher',
   messages('leader-watcher', { again: {} }),
-  combineMessages('leader-watcher', coordinatorAnswers, leaseAnswers),
+  coordinatorAnswers,
+  leaseAnswers,
 );
 type WatcherMessage = MessageOf<typeof understood>;
 type WatcherContext = Context<WatcherMessage>;

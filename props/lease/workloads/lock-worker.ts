@@ -23,7 +23,8 @@ export const SLOW_WRITE = 'slow-write';
 const understood = combineMessages(
   'lock-worker',
   messages('lock-worker', { stand: {}, try: {}, write: {}, release: {} }),
-  combineMessages('lock-worker', coordinatorAnswers, leaseAnswers),
+  coordinatorAnswers,
+  leaseAnswers,
 );
 type WorkerMessage = MessageOf<typeof understood>;
 type WorkerContext = Context<WorkerMessage>;

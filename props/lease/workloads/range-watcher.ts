@@ -9,7 +9,8 @@ import { combineMessages, messages, type MessageOf } from '../../../runtime/sche
 const understood = combineMessages(
   'range-watcher',
   messages('range-watcher', { 'ask-progress': {} }),
-  combineMessages('range-watcher', coordinatorAnswers, leaseAnswers),
+  coordinatorAnswers,
+  leaseAnswers,
 );
 type RangeWatcherMessage = MessageOf<typeof understood>;
 type RangeContext = Context<RangeWatcherMessage>;

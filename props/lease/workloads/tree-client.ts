@@ -14,7 +14,8 @@ import { leaseAnswers, type LeaseRequest } from '../../../protocols/lease/index.
 const understood = combineMessages(
   'tree-client',
   messages('tree-client', { act: {} }),
-  combineMessages('tree-client', coordinatorAnswers, leaseAnswers),
+  coordinatorAnswers,
+  leaseAnswers,
 );
 type TreeMessage = MessageOf<typeof understood>;
 type TreeContext = Context<TreeMessage>;

@@ -2,10 +2,11 @@
 import { taskOf } from '../application/application.js';
 import { expectedOf } from '../application/expected.js';
 import type { Effect } from '../application/observations.js';
-import { groupBy, type History } from './history.js';
+import { type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
 import { itemAt } from '../../required.js';
 import { isUndo, isWithin, parsePath, undoOf } from '../application/path.js';
+import { groupBy } from '../../../runtime/collections/lists.js';
 
 /** The compensations of the work `path`, or of a child that contains it. */
 function compensationsOf(effects: readonly Effect[], path: string): Effect[] {

@@ -1,9 +1,10 @@
 // When work starts. A paused worker may act late, so upper bounds on time apply only in calm periods.
 import { POSTPONE_MS, taskOf, type Statement } from '../application/application.js';
-import { groupBy, type Attempt, type History } from './history.js';
+import { type Attempt, type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
 import { itemAt } from '../../required.js';
 import { isUndo, parsePath, rootOf } from '../application/path.js';
+import { groupBy } from '../../../runtime/collections/lists.js';
 
 /** Times are rounded to milliseconds in several places. */
 const ROUNDING_MS = 5;

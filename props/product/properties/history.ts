@@ -17,6 +17,7 @@ import type { CallName, ValueOf } from '../programs/user/hosts.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
 import { itemAt, lastOf, required } from '../../required.js';
 import { isWithin, parsePath, rootOf } from '../application/path.js';
+import { append, groupBy } from '../../../runtime/collections/lists.js';
 
 type Seen = ProductObservation | { type: 'node-started' } | { type: 'process-exited'; code: number };
 type Stamped<Type> = Seen & { type: Type; node: string; atMs: number };
@@ -201,16 +202,6 @@ export class History {
   }
 }
 
-export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, [T, ...T[]]> {
-  const groups = new Map<string, [T, ...T[]]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return groups;
-}
-
 /** Records the observations up to the end of the audit. All properties share one. */
 export class Recorder {
   readonly #seen = new Map<string, object[]>();
@@ -221,9 +212,7 @@ export class Recorder {
     // What the operator does after the audit must not excuse anything.
     this.#isAudited ||= observation['phase'] === 'audited';
     if (this.#isAudited && observation.type !== 'user-finished') return;
-    const ofType = this.#seen.get(observation.type) ?? [];
-    ofType.push({ ...observation, node, atMs: atUs / 1000 });
-    this.#seen.set(observation.type, ofType);
+    append(this.#seen, observation.type, { ...observation, node, atMs: atUs / 1000 });
   }
 
   /** Undefined unless the user has finished the audit, because most checks need the whole history. */

@@ -3,10 +3,11 @@ import { hasFewAttempts, reusesKeys } from '../application/application.js';
 import { expectedOf } from '../application/expected.js';
 import { NOT_KEPT } from '../application/values.js';
 import type { ValueOf } from '../programs/user/hosts.js';
-import { groupBy, type Call, type History } from './history.js';
+import { type Call, type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
 import { itemAt } from '../../required.js';
 import { copyOf, parsePath, rootOf } from '../application/path.js';
+import { groupBy } from '../../../runtime/collections/lists.js';
 
 type Result = Call<ValueOf<'result'>>;
 

@@ -3,10 +3,11 @@ import type { StepList } from '../../../service/http/api/durable-routes.js';
 import type { Series, TaskStatsList } from '../../../service/http/api/history-routes.js';
 import type { Search } from '../programs/host/calls.js';
 import type { ValueOf } from '../programs/user/hosts.js';
-import { groupBy, type Attempt, type History } from './history.js';
+import { type Attempt, type History } from './history.js';
 import type { RunRecord } from '../../../scheduler/model/index.js';
 import type { Excuses } from '../../exemptions.js';
 import { itemAt, lastOf, required } from '../../required.js';
+import { groupBy } from '../../../runtime/collections/lists.js';
 
 type Status = { capacity: { used: number; limit: number }; archiveStall?: { reason: string } };
 type Listed = ValueOf<'list'>['runs'][number];

@@ -1,5 +1,6 @@
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import type { TraceChange, TraceEvent } from './event.js';
-import { ensureStateMatches, inForce, isSame, termAt, type ModelNode, type ModelState } from './model-state.js';
+import { ensureStateMatches, inForce, termAt, type ModelNode, type ModelState } from './model-state.js';
 import { ensure } from './refusal.js';
 
 /**
@@ -30,10 +31,10 @@ function validateChange([voters, outgoing]: TraceEvent['conf'], change: TraceCha
   if (newconf.length === 0) return 'the configuration has no voters';
   if (outgoing.length > 0) {
     if (joint.length > 0) return 'a joint configuration cannot be followed by another joint configuration';
-    return isSame(voters, newconf) ? undefined : 'a joint configuration must be followed by its incoming voters';
+    return plainEqual(voters, newconf) ? undefined : 'a joint configuration must be followed by its incoming voters';
   }
   if (joint.length > 0)
-    return isSame(voters, joint)
+    return plainEqual(voters, joint)
       ? undefined
       : 'the outgoing voters of a joint configuration must be the current voters';
   const staying = voters.filter((voter) => newconf.includes(voter)).length;

@@ -1,5 +1,5 @@
-import type { TraceEvent, TraceMessage } from './event.js';
-import { NO_VOTE } from './event.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
+import { NO_VOTE, type TraceEvent, type TraceMessage } from './event.js';
 import { ensure } from './refusal.js';
 
 /** An immutable list of entry terms. Index and term identify an entry (Log Matching, §5.3). */
@@ -13,13 +13,7 @@ export interface Kept {
 }
 
 /** The response that a member must send for the request that it just received. */
-export interface PendingResponse {
-  readonly type: string;
-  readonly to: string;
-  readonly term: number;
-  readonly reject: boolean;
-  readonly index: number;
-}
+export type PendingResponse = Pick<TraceMessage, 'type' | 'to' | 'term' | 'reject' | 'index'>;
 
 export interface ModelNode {
   readonly id: string;
@@ -112,15 +106,10 @@ export function ensureStateMatches(node: Shown, event: TraceEvent): void {
 }
 
 export function ensureConfigurationMatches(node: Pick<Shown, 'conf'>, conf: TraceEvent['conf']): void {
-  const [voters, outgoing] = node.conf;
   ensure(
-    isSame(conf[0], voters) && isSame(conf[1], outgoing),
+    plainEqual(conf, node.conf),
     () => `its voters are ${describe(conf)}, expected ${describe(node.conf)} (thesis, §4.1)`,
   );
-}
-
-export function isSame(some: readonly string[], others: readonly string[]): boolean {
-  return some.length === others.length && some.every((member, i) => member === others[i]);
 }
 
 function describe([incoming, outgoing]: TraceEvent['conf']): string {

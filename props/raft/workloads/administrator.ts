@@ -17,9 +17,7 @@ const understood = combineMessages('administrator', administratorMessages, raftA
 type AdministratorMessage = MessageOf<typeof understood>;
 type AdministratorContext = Context<AdministratorMessage>;
 
-interface AdministratorState {
-  readonly members: readonly string[];
-  readonly timeoutMs: number;
+interface AdministratorState extends AdministratorParameters {
   readonly open: Map<string, OpenChange>;
 }
 
@@ -32,11 +30,7 @@ interface OpenChange {
   timesLagging: number;
 }
 
-interface AdministratorParameters {
-  readonly [name: string]: number | readonly string[];
-  readonly members: readonly string[];
-  readonly timeoutMs: number;
-}
+type AdministratorParameters = { readonly members: readonly string[]; readonly timeoutMs: number };
 
 /** A learner's promotion is abandoned after this many rejections. */
 const TIMES_LAGGING_MAX = 20;
@@ -50,11 +44,7 @@ const TIMES_LAGGING_MAX = 20;
 export const administrator: Actor<AdministratorState, AdministratorMessage, AdministratorParameters> = actor(
   understood,
   {
-    init: ({ members, timeoutMs }: AdministratorParameters): AdministratorState => ({
-      members,
-      timeoutMs,
-      open: new Map(),
-    }),
+    init: (params: AdministratorParameters): AdministratorState => ({ ...params, open: new Map() }),
     on: {
       change(context, state, { id, changes, transition }) {
         const member = context.random('member').between(0, state.members.length - 1);

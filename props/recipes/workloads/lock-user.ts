@@ -13,11 +13,7 @@ import {
 export const LOCKS = 'locks';
 export const LOCK_USER = 'lock-user';
 
-const understood = combineMessages(
-  LOCK_USER,
-  combineMessages(LOCK_USER, messages(LOCK_USER, { work: {} }), locksAnswers),
-  coordinatorAnswers,
-);
+const understood = combineMessages(LOCK_USER, messages(LOCK_USER, { work: {} }), locksAnswers, coordinatorAnswers);
 type UserMessage = MessageOf<typeof understood>;
 
 /** The outcomes of writes guarded by a shard lock. */

@@ -18,11 +18,8 @@ export const VIEW_PREFIX = 'viewed/';
 
 const understood = combineMessages(
   VIEW_USER,
-  combineMessages(
-    VIEW_USER,
-    messages(VIEW_USER, { write: { key: t.string, deletes: t.bool }, look: { key: t.string }, 'subscribe-again': {} }),
-    viewAnswers,
-  ),
+  messages(VIEW_USER, { write: { key: t.string, deletes: t.bool }, look: { key: t.string }, 'subscribe-again': {} }),
+  viewAnswers,
   coordinatorAnswers,
 );
 type UserMessage = MessageOf<typeof understood>;

@@ -1,7 +1,6 @@
 import { actor } from '../../../runtime/actor/actor.js';
 import type { Context } from '../../../runtime/actor/context.js';
-import type { MessageOf } from '../../../runtime/schema/schema.js';
-import { messages, t } from '../../../runtime/schema/schema.js';
+import { messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
 import { brokenPromise } from '../broken-promise.js';
 import { listener } from './listener.js';
 
@@ -14,9 +13,7 @@ const keeperMessages = messages('keeper', {
 
 type KeeperContext = Context<MessageOf<typeof keeperMessages>>;
 
-interface KeeperState {
-  readonly peers: readonly string[];
-  readonly tickMaxMs: number;
+interface KeeperState extends KeeperParams {
   /** The number of handler calls (actor turns) that wrote to storage, counted across restarts. */
   writes: number;
   /** A counter that gives each timer and each `ask` request a number. It resets on restart. */

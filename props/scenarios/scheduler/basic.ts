@@ -50,6 +50,7 @@ import { drawFailingTasks } from '../../scheduler/workloads/tasks/failing-tasks.
 import { observingWork } from '../../scheduler/workloads/instrumented.js';
 import { withLongIntervals } from '../../scheduler/drawn-options.js';
 import { pickOne } from '../../../sim/faults/draws.js';
+import { nodesWith } from '../nodes.js';
 
 const FAULT_MS = 30_000;
 const HEAL_MS = 30_000;
@@ -219,12 +220,7 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
   const { count, ...settings } = tasks === undefined ? drawn : { count: MEMBERS, ...DEFAULT_PARAMS };
   const members = Array.from({ length: count }, (_, n) => `n${n + 1}`);
   const ofAll = { members, ...settings, observesWork: true };
-  const node = (id: string, program: string, role: NodePlan['role']): NodePlan => ({
-    id,
-    program,
-    params: ofAll,
-    role,
-  });
+  const node = nodesWith(ofAll);
   const workload = drawWorkload(random, {
     tasks: tasks ?? drawTasks(random, DEFAULT_TASKS),
     operations: tasks === undefined ? drawOperations(random) : ALL_OPERATIONS,
@@ -334,4 +330,12 @@ export const schedulerFailuresScenario: Scenario = Object.freeze<Scenario>({
   faults: withStoreFailures(schedulerLeaseScenario),
   setup: (random) => schedulerLeaseScenario.setup(random, { tasks: drawFailingTasks(random), copies: 4 }),
   properties: withFailureProperties(simulatedProperties(leaseCoordinator.guarantees)),
+});
+
+/** The scheduler's scenario for each coordinator. */
+export const SCHEDULER_SCENARIOS = Object.freeze({
+  raft: schedulerRaftScenario,
+  lease: schedulerLeaseScenario,
+  etcd: schedulerEtcdScenario,
+  gossip: schedulerGossipScenario,
 });

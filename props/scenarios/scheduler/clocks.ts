@@ -3,7 +3,7 @@ import { isTerminal, LIMITS, type TaskDefinition } from '../../../scheduler/inde
 import { pickOne } from '../../../sim/faults/draws.js';
 import type { Monitor, PlannedFault, Scenario, Setup, Shared } from '../../../sim/index.js';
 import { simulatedProperties } from '../../scheduler/index.js';
-import { firstViolation, RunLog } from '../../scheduler/run-log.js';
+import { RunLog } from '../../scheduler/run-log.js';
 import { requester, type Cluster } from '../../scheduler/workloads/client-workload.js';
 import { step, subWorkflow, work, workflowTask } from '../../scheduler/workloads/workflows/dataflow-cases.js';
 import { task } from '../../scheduler/workloads/tasks/default-tasks.js';
@@ -11,7 +11,7 @@ import { oneIn, sometimes } from '../../scheduler/workloads/draws.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
 import { drawVariedSchedule } from '../../scheduler/workloads/tasks/varied-tasks.js';
 import { submissionsOf } from '../../scheduler/workloads/workload.js';
-import { watching } from '../../watching.js';
+import { watching, firstViolation } from '../../watching.js';
 import { onAnyCoordinator, withOptions } from './any-coordinator.js';
 import { withExemptions } from '../../exemptions.js';
 import type { SchedulerOptions } from '../../../scheduler/options.js';

@@ -16,7 +16,7 @@ import { drawFailingTasks } from '../../scheduler/workloads/tasks/failing-tasks.
 import { drawLongTasks, PROGRESS_REPORTER, simulateLongWork } from '../../scheduler/workloads/tasks/long-tasks.js';
 import { drawManagedSchedules } from '../../scheduler/workloads/managed-schedules.js';
 import { drawNestedWorkflows } from '../../scheduler/workloads/workflows/nested-workflows.js';
-import { withOperator } from '../../scheduler/workloads/operator.js';
+import { withOperator, withItems } from '../../scheduler/workloads/operator.js';
 import { drawRolloutTasks } from '../../scheduler/workloads/tasks/rollout-tasks.js';
 import { drawRouting } from '../../scheduler/workloads/tasks/routed-tasks.js';
 import { schedulerRaftScenario, DISPATCHED_WORLDS, inWorld, ofWorld } from './basic.js';
@@ -40,10 +40,7 @@ function setup(random: Random, worlds: readonly Scenario[]): Setup {
   const nested = isDrawn() || tasks.length === 0 ? drawNestedWorkflows(random, clients, world.faultMs) : [];
   const members = nodes.filter(({ role }) => role === 'server').length;
   const managed = isDrawn() ? drawManagedSchedules(random, members, world.faultMs) : [];
-  const drawn = {
-    nodes: inWorld(world, nodes),
-    workload: [...workload, ...nested, ...managed].sort((left, right) => left.atMs - right.atMs),
-  };
+  const drawn = withItems({ nodes: inWorld(world, nodes), workload }, [...nested, ...managed]);
   const routed = isDrawn() ? drawRouting(random, drawn, world.faultMs) : drawn;
   return drawBacklog(random, routed, { faultMs: world.faultMs, isDispatched: true });
 }

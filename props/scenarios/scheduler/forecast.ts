@@ -4,7 +4,7 @@ import type { TickRecorded } from '../../../scheduler/index.js';
 import { rootRunIdOf } from '../../../scheduler/model/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
 import { scenario, type Monitor, type Scenario, type Setup, type Shared } from '../../../sim/index.js';
-import { firstViolation, RunLog } from '../../scheduler/run-log.js';
+import { RunLog } from '../../scheduler/run-log.js';
 import {
   FORECAST_CASES,
   FORECASTER,
@@ -13,7 +13,7 @@ import {
 } from '../../scheduler/workloads/forecaster.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
 import { simulateScriptedWork } from '../../scheduler/workloads/tasks/scripted-work.js';
-import { watching } from '../../watching.js';
+import { watching, firstViolation } from '../../watching.js';
 import { alone, withOptions } from './any-coordinator.js';
 import { schedulerLeaseScenario } from './basic.js';
 

@@ -8,7 +8,7 @@ import { ignoring } from '../../scheduler/ignoring.js';
 import { drawWorkflows, simulatedProperties } from '../../scheduler/index.js';
 import { auditedRecords } from '../../scheduler/places.js';
 import { requester, type Cluster } from '../../scheduler/workloads/client-workload.js';
-import { task } from '../../scheduler/workloads/tasks/default-tasks.js';
+import { task, cron } from '../../scheduler/workloads/tasks/default-tasks.js';
 import {
   drawIntrusions,
   INTRUDER,
@@ -27,8 +27,7 @@ const USE_CALENDAR: readonly string[] = Object.freeze(['planner', 'auditor', SCH
 const HISTORY: readonly string[] = Object.freeze([KEYS.schedules, KEYS.ticks, KEYS.doneRuns]);
 
 function schedule(id: string, timeZone: string): TaskDefinition {
-  const policies = { misfire: 'skip', misfireGraceMs: 2_000, overlap: 'allow' } as const;
-  return task(id, { schedule: { kind: 'cron', expression: '*/2 * * * * *', timeZone, ...policies } });
+  return task(id, { schedule: cron('*/2 * * * * *', { timeZone, misfire: 'skip', overlap: 'allow' }) });
 }
 
 function setup(random: Random, idle: Setup, cluster: Cluster): Setup {

@@ -15,7 +15,7 @@ import { drawCommands, type Cluster } from '../../scheduler/workloads/client-wor
 import { oneIn, sometimes } from '../../scheduler/workloads/draws.js';
 import { localOperation, withItems } from '../../scheduler/workloads/operator.js';
 import { HOST_ACTOR, SOLE_HOST } from '../../scheduler/workloads/sole-host.js';
-import { task } from '../../scheduler/workloads/tasks/default-tasks.js';
+import { task, cron } from '../../scheduler/workloads/tasks/default-tasks.js';
 import { NEVER_MS, step, workflowTask } from '../../scheduler/workloads/workflows/dataflow-cases.js';
 import { submissionsOf } from '../../scheduler/workloads/workload.js';
 import { alone, onAnyCoordinator, withParams } from './any-coordinator.js';
@@ -69,15 +69,7 @@ function setupSleep(random: Random, idle: Setup): Setup {
     submit(random.between(5_000, SLEEP_FAULT_MS + 8 * MINUTE_MS), drawWaitingTask(random, `t${n}`, 8 * MINUTE_MS)),
   );
   const misfire = pickOne(random, ['skip', 'run-once', 'run-all'] as const);
-  const expression = `*/${random.between(3, 9)} * * * *`;
-  const schedule = {
-    kind: 'cron',
-    expression,
-    timeZone: 'UTC',
-    misfire,
-    misfireGraceMs: 1_000,
-    overlap: 'skip',
-  } as const;
+  const schedule = cron(`*/${random.between(3, 9)} * * * *`, { misfire, misfireGraceMs: 1_000 });
   const ticks = oneIn(random, 3) ? [] : [submit(5_000, task('cron', { schedule }))];
   return withItems(foundedAlone(alone(idle)), [...runs, ...ticks]);
 }

@@ -29,8 +29,8 @@ export const schedulerStoppingScenario: Scenario = Object.freeze<Scenario>({
 });
 
 function notifying(task: TaskDefinition, maxAttempts: number): TaskDefinition {
-  const { retry, timeoutMs, leaseMs, simulate } = failing('', {});
   const executor = { kind: 'function', name: 'simulated', input: null } as const;
+  const { retry, timeoutMs, leaseMs, simulate } = failing('', {});
   const onFailure = { executor, retry, timeoutMs, leaseMs, simulate };
   return { ...task, retry: { ...task.retry, maxAttempts }, onFailure };
 }

@@ -5,6 +5,7 @@ import { lateRequests } from '../../scheduler/clients/late-requests.js';
 import { pacedByTwoDispatchers } from '../../scheduler/limits/rates.js';
 import { sagaUndone } from '../../scheduler/workflows/sagas.js';
 import { DEFAULT_TASKS, task } from '../../scheduler/workloads/tasks/default-tasks.js';
+import { everywhere } from '../../scheduler/store-failures.js';
 import { schedulerLeaseScenario } from './basic.js';
 
 const NOW = Object.freeze({ kind: 'now' } as const);
@@ -28,27 +29,14 @@ function drawTasks(random: Random): readonly TaskDefinition[] {
 
 /** A step with a single attempt. If its worker is lost, the scheduler cannot know whether the step had an effect. */
 function stepOf(id: string, after: readonly string[]): Step {
+  const executor = { kind: 'function', name: 'simulated', input: null } as const;
   const { retry, timeoutMs, leaseMs, simulate } = task(id, { schedule: NOW });
-  const undo = {
-    executor: { kind: 'function', name: 'simulated', input: null },
-    retry,
-    timeoutMs,
-    leaseMs,
-    simulate,
-  } as const;
+  const undo = { executor, retry, timeoutMs, leaseMs, simulate };
   return { ...undo, id, after, when: 'succeeded', retry: { ...retry, maxAttempts: 1 }, undo };
 }
 
 function drawTakeovers(setup: Setup, random: Random): readonly PlannedFault[] {
   const crashing = ['server', 'store'].flatMap((role) => setup.nodes.filter((node) => node.role === role));
-  const at = { ms: EARLIEST_MS };
-  const firing = (point: string, ppm: number): PlannedFault => ({
-    name: point,
-    fault: 'fault-point',
-    at,
-    target: { kind: 'all' },
-    params: { point, ppm },
-  });
   const late = { ppm: random.between(50_000, 250_000), extraMs: random.between(100, 600) };
   const crashes = crashing.map(({ id: node }): PlannedFault => ({
     name: `crash-of-${node}`,
@@ -59,9 +47,9 @@ function drawTakeovers(setup: Setup, random: Random): readonly PlannedFault[] {
     params: {},
   }));
   return [
-    firing('dispatcher.resign-early', 500_000),
-    firing('planner.resign-early', 300_000),
-    firing('lease.snapshot-early', 50_000),
+    everywhere('dispatcher.resign-early', 500_000, EARLIEST_MS),
+    everywhere('planner.resign-early', 300_000, EARLIEST_MS),
+    everywhere('lease.snapshot-early', 50_000, EARLIEST_MS),
     lateRequests(setup, EARLIEST_MS, late),
     ...crashes,
   ];

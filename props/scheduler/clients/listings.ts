@@ -3,11 +3,11 @@ import { isTerminal, type Quota, type SchedulerAnswer, type TickRecorded } from 
 import type { ListQuery } from '../../../scheduler/requests/index.js';
 import { rootRunIdOf, type RunRecord } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
-import { watching } from '../../watching.js';
+import { watching, firstViolation } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';
 import { ofEachResponse, possibleValues, type Evidence, type Operation } from './operation-log.js';
 import { findMisreported, mayBeRemoved } from './responses.js';
-import { clockErrorMs, firstViolation, stateBefore, type LoggedRun } from '../run-log.js';
+import { clockErrorMs, stateBefore, type LoggedRun } from '../run-log.js';
 import { tasksOf } from '../workloads/workload.js';
 
 function pagesOf<Type extends SchedulerAnswer['type']>({ answers }: Operation, type: Type) {

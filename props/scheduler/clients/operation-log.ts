@@ -2,8 +2,9 @@ import { observationReader, type ObservedRecord } from '../../../runtime/actor/o
 import type { SchedulerAnswer, SchedulerRequest } from '../../../scheduler/index.js';
 import type { EndOfRun, Monitor, Observer, Setup, Shared } from '../../../sim/index.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
-import { firstViolation, RunLog } from '../run-log.js';
+import { RunLog } from '../run-log.js';
 import type { OperatorObservation } from '../workloads/operator.js';
+import { firstViolation } from '../../watching.js';
 
 const read = observationReader<OperatorObservation>();
 

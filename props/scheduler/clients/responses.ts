@@ -5,9 +5,10 @@ import type { Properties } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
 import { ofEachOperation, ofEachResponse, wasRefused, type Evidence, type Operation } from './operation-log.js';
 import { keysLastTheirTime, keysLastWhileOpen } from './reusable-keys.js';
-import { clockErrorMs, firstViolation, stateBefore, type LoggedRun } from '../run-log.js';
+import { clockErrorMs, stateBefore, type LoggedRun } from '../run-log.js';
 import { TRACEPARENT } from '../workloads/client-workload.js';
 import { whyNotKept, submittedRunId, type RunRecord } from '../../../scheduler/model/index.js';
+import { firstViolation } from '../../watching.js';
 
 /** A result with more characters than this may be too large to be stored together with the task's definition. */
 const ALWAYS_KEPT_LENGTH = 100_000;

@@ -1,6 +1,7 @@
 import { isTerminal, type SchedulerRequest } from '../../../scheduler/index.js';
 import { ofEachResponse, type Operation } from './operation-log.js';
-import { clockErrorMs, firstViolation, stateBefore } from '../run-log.js';
+import { clockErrorMs, stateBefore } from '../run-log.js';
+import { firstViolation } from '../../watching.js';
 
 type Submission = Extract<SchedulerRequest, { type: 'submit' }>;
 

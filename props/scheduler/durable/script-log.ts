@@ -2,11 +2,12 @@ import { observationReader, type ObservedRecord } from '../../../runtime/actor/o
 import type { SchedulerObservation } from '../../../scheduler/index.js';
 import { taskIdOf, withExpandedInput } from '../../../scheduler/model/index.js';
 import type { EndOfRun, Monitor, Observer, Setup, Shared } from '../../../sim/index.js';
-import { firstViolation, RunLog } from '../run-log.js';
+import { RunLog } from '../run-log.js';
 import type { MessageObservation } from './client.js';
 import type { Instruction, ScriptRecord } from './script.js';
 import type { ScriptObservation } from './scripted-executor.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
+import { firstViolation } from '../../watching.js';
 
 const read = observationReader<ScriptObservation | MessageObservation | SchedulerObservation>();
 

@@ -4,10 +4,11 @@ import { taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor, Setup } from '../../../sim/index.js';
 import { submissionIsOneRun } from '../effects.js';
 import { factOf } from '../facts.js';
-import { clockErrorMs, firstViolation } from '../run-log.js';
+import { clockErrorMs } from '../run-log.js';
 import { submissionsOf, tasksOf } from '../workloads/workload.js';
 import { isLongAgo, ofEachRun, type ScriptedRun } from './script-log.js';
 import { optionsOf } from '../drawn-options.js';
+import { firstViolation } from '../../watching.js';
 
 /** A resent submission stays a duplicate of the same run for this long. */
 const RETRY_WINDOW_MS = 120_000;

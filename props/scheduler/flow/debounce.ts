@@ -1,6 +1,6 @@
 import type { Monitor, Shared } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { watching, firstViolation } from '../../watching.js';
 import {
   arrivesBefore,
   isStoredBefore,
@@ -9,7 +9,7 @@ import {
   submissionsWhere,
   type Submitted,
 } from './submission-times.js';
-import { CLOCK_SLACK_MS, firstViolation, RunLog } from '../run-log.js';
+import { CLOCK_SLACK_MS, RunLog } from '../run-log.js';
 import { submittedRunId } from '../../../scheduler/model/index.js';
 
 /**

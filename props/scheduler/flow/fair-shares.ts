@@ -3,9 +3,10 @@ import { namespaceOf } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
-import { watching } from '../../watching.js';
+import { watching, firstViolation } from '../../watching.js';
 import { tasksOf } from '../workloads/workload.js';
-import { firstViolation } from '../run-log.js';
+import {} from '../run-log.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { LimitUsage } from './limit-usage.js';
 
 /** The dispatcher of a healthy cluster knows of a waiting run, or of room in a limit, after this long. */
@@ -77,10 +78,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
         if (state !== 'RUNNING') return undefined;
         if (!seenMs.has(revision)) seenMs.set(revision, atUs / 1000);
         tenant.startedAt.set(executionId, Math.min(revision, tenant.startedAt.get(executionId) ?? Infinity));
-        tenant.starts.set(
-          revision,
-          (tenant.starts.get(revision) ?? new Map<number, string>()).set(fact.token, executionId),
-        );
+        getOrInsert(tenant.starts, revision, () => new Map()).set(fact.token, executionId);
       }
       return undefined;
     }),
@@ -106,7 +104,7 @@ function tenantOf(tenants: Map<string, Tenant>, task: TaskDefinition | undefined
   if (name === undefined) return undefined;
   const kind = namespace === '' ? 'fairness key' : 'namespace';
   const weight = task?.fairnessWeight ?? 1;
-  const fresh: Tenant = {
+  return getOrInsert(tenants, `${kind} ${name}`, () => ({
     name,
     kind,
     weight,
@@ -115,8 +113,7 @@ function tenantOf(tenants: Map<string, Tenant>, task: TaskDefinition | undefined
     startedAt: new Map(),
     starts: new Map(),
     limits: new Map(),
-  };
-  return tenants.get(`${kind} ${name}`) ?? tenants.set(`${kind} ${name}`, fresh).get(`${kind} ${name}`);
+  }));
 }
 
 /**

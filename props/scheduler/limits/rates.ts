@@ -2,10 +2,11 @@ import { rootRunIdOf, type StartLimit } from '../../../scheduler/model/index.js'
 import { paceOf } from '../../../scheduler/dispatcher/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { watching, firstViolation } from '../../watching.js';
 import { PacedStarts, START_FACTS, type Start } from './paced-starts.js';
 import { tasksOf } from '../workloads/workload.js';
 import { onTwoNodes } from '../reachability.js';
+import { groupBy } from '../../../runtime/collections/lists.js';
 
 /**
  * The fraction by which a dispatcher's clock may run fast. One drift fault adds 0.05%, and a node can get several in
@@ -34,17 +35,12 @@ export function ratesKept(setup: Setup): Monitor {
   return {
     ...watching(START_FACTS, (fact, record) => starts.add(fact, record)),
     end() {
-      const byKey = new Map<string, Start[]>();
-      for (const start of starts.all()) {
-        const key = limitOf(start)?.key;
-        if (key !== undefined) byKey.set(key, [...(byKey.get(key) ?? []), start]);
-      }
-      for (const [key, ofKey] of byKey) {
-        const limit = limitOf(ofKey[0]!)!;
-        const tooFast = findTooFast(ofKey, limit);
-        if (tooFast !== undefined) return `limit ${key}: ${tooFast}`;
-      }
-      return undefined;
+      const limited = starts.all().filter((start) => limitOf(start) !== undefined);
+      const byKey = groupBy(limited, (start) => limitOf(start)!.key);
+      return firstViolation(byKey, ([key, ofKey]) => {
+        const tooFast = findTooFast(ofKey, limitOf(ofKey[0]!)!);
+        return tooFast && `limit ${key}: ${tooFast}`;
+      });
     },
   };
 }

@@ -1,7 +1,7 @@
 import { isIn } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
-import { watching } from '../../watching.js';
-import { CLOCK_SLACK_MS, firstViolation, RunLog, type LoggedRun } from '../run-log.js';
+import { watching, firstViolation } from '../../watching.js';
+import { CLOCK_SLACK_MS, RunLog, type LoggedRun } from '../run-log.js';
 import { ofEachWork } from '../workers/real-work.js';
 import { offerOf } from '../workloads/tasks/routed-tasks.js';
 

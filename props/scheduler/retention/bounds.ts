@@ -8,6 +8,7 @@ import { watching } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';
 import { auditedRecords } from '../places.js';
 import { ClusterTimeSeen } from '../progress.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 
 /**
  * How long an expired record may remain. It allows for two cleanup passes and for clock differences between members.
@@ -25,8 +26,7 @@ export function historyKeepsToItsBounds(setup: Setup): Monitor {
   const times = new Map<string, ClusterTimeSeen>();
   return {
     ...watching(['cluster-time'], ({ clusterMs }, { node, atUs }) => {
-      const time = times.get(node) ?? new ClusterTimeSeen();
-      times.set(node, time);
+      const time = getOrInsert(times, node, () => new ClusterTimeSeen());
       time.observe(atUs, clusterMs);
       return undefined;
     }),
@@ -67,8 +67,7 @@ export function backlogOutgrewMemory(setup: Setup): Lookout {
   const { dueInMemory } = optionsOf(setup);
   const waiting = new Map<string, Set<string>>();
   return watching(['execution-changed'], ({ executionId, state }, { node }) => {
-    const seen = waiting.get(node) ?? new Set();
-    waiting.set(node, seen);
+    const seen = getOrInsert(waiting, node, () => new Set());
     if (state === 'PENDING') seen.add(executionId);
     else seen.delete(executionId);
     return seen.size > 2 * dueInMemory;

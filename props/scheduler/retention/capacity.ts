@@ -16,10 +16,10 @@ import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { decodePlaced, detachedBytesOf, runIn, isPlace, KEYS, lastPartOf } from '../../../scheduler/store/index.js';
 import type { EndOfRun, Monitor, Properties, Setup } from '../../../sim/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { watching } from '../../watching.js';
+import { watching, firstViolation } from '../../watching.js';
 import { ofEachOperation, ofEachResponse } from '../clients/operation-log.js';
 import { optionsOf } from '../drawn-options.js';
-import { clockErrorMs, firstViolation } from '../run-log.js';
+import { clockErrorMs } from '../run-log.js';
 import type { WorkObservation } from '../workloads/instrumented.js';
 import { DEBOUNCED_TASK, LATE_TASK } from './payloads.js';
 

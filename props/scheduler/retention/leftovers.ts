@@ -3,7 +3,8 @@ import { SCHEDULER_ACTOR } from '../../../scheduler/index.js';
 import { KEYS, openKey } from '../../../scheduler/store/index.js';
 import type { Monitor, Setup, Shared } from '../../../sim/index.js';
 import { auditedRecords } from '../places.js';
-import { firstViolation, RunLog } from '../run-log.js';
+import { RunLog } from '../run-log.js';
+import { firstViolation } from '../../watching.js';
 
 type ApiState = Readonly<Record<'orderLines' | 'debounceLines' | 'signalLines', ReadonlyMap<string, unknown>>>;
 

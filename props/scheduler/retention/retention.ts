@@ -7,7 +7,8 @@ import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
 import { ofEachResponse, type Operation } from '../clients/operation-log.js';
 import { auditedRecords } from '../places.js';
-import { clockErrorMs, firstViolation, RunLog } from '../run-log.js';
+import { clockErrorMs, RunLog } from '../run-log.js';
+import { firstViolation } from '../../watching.js';
 
 /** How long an expired record may remain. It allows for several cleanup passes. */
 const GRACE_MS = 8_000;

@@ -5,6 +5,7 @@ import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';
 import { tasksOf } from '../workloads/workload.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 
 /** Every tick must have been observed, unless it is due in this final period of the simulation. */
 const OBSERVED_WITHIN_MS = 10_000;
@@ -42,8 +43,7 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
     const key = `${taskId}/${nominalMs}/${generation}`;
     if (taken.has(key)) return undefined;
     taken.add(key);
-    const ofTask = ticks.get(taskId) ?? new Map<number, ObservedTick>();
-    ticks.set(taskId, ofTask);
+    const ofTask = getOrInsert(ticks, taskId, () => new Map());
     const other = ofTask.get(nominalMs);
     ofTask.set(nominalMs, tick);
     if (other === undefined || editions.isPutBack(taskId, Math.max(other.generation, generation))) return undefined;
@@ -155,10 +155,8 @@ class Editions {
   constructor(private readonly clocks: Clocks) {}
 
   observe({ taskId, generation, startMs, throughMs }: ScheduleChanged): undefined {
-    const ofTask = this.known.get(taskId) ?? new Map<number, Edition>();
-    this.known.set(taskId, ofTask);
-    const edition = ofTask.get(generation) ?? { startMs, keptFromMs: startMs, throughMs, lastTickMs: 0 };
-    ofTask.set(generation, edition);
+    const ofTask = getOrInsert(this.known, taskId, () => new Map());
+    const edition = getOrInsert(ofTask, generation, () => ({ startMs, keptFromMs: startMs, throughMs, lastTickMs: 0 }));
     if (startMs > edition.keptFromMs) {
       const range = { fromMs: edition.throughMs, toMs: startMs };
       this.passedOver.set(taskId, [...(this.passedOver.get(taskId) ?? []), range]);

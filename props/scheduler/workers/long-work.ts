@@ -3,16 +3,15 @@ import type { AuditorState } from '../../../scheduler/schedules/index.js';
 import { taskIdOf, wasGivenBack } from '../../../scheduler/model/index.js';
 import { runIn, KEYS, lastPartOf, openKey, revisionOfToken } from '../../../scheduler/store/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
-import { watching } from '../../watching.js';
+import { watching, checkedAtEnd } from '../../watching.js';
 import { HANDED_OVER_TASK } from '../workloads/tasks/long-tasks.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 
 type Checkpoint = { readonly attempt: number; readonly sequence: number };
 type Copy = ReturnType<typeof entriesOf>;
 
 function listOf<T>(lists: Map<string, T[]>, key: string): T[] {
-  const list = lists.get(key) ?? [];
-  lists.set(key, list);
-  return list;
+  return getOrInsert(lists, key, () => []);
 }
 
 /**
@@ -64,43 +63,37 @@ function checkpointsAreLatest(): Monitor {
  * Each auditor actor keeps a copy of the store. This function builds a property that checks every copy at the end of
  * the simulation.
  */
-function atLast(check: (copy: Copy) => string | undefined): Monitor {
-  return {
-    end({ core, state }) {
-      const auditors = [...core].map((node) => state(node, 'auditor') as AuditorState | undefined);
-      return auditors.map((auditor) => auditor && check(entriesOf(auditor.store, 'all'))).find(Boolean);
-    },
-  };
-}
-
-function progressIsCleanedUp(): Monitor {
-  return atLast((copy) => {
-    const left = [...copy.keys()].find((key) => key.startsWith(KEYS.progress) && !copy.has(openKey(lastPartOf(key))));
-    return left && `${left} was left behind by a run that has ended`;
+function atLast(check: (copy: Copy) => string | undefined): () => Monitor {
+  return checkedAtEnd(({ core, state }) => {
+    const auditors = [...core].map((node) => state(node, 'auditor') as AuditorState | undefined);
+    return auditors.map((auditor) => auditor && check(entriesOf(auditor.store, 'all'))).find(Boolean);
   });
 }
+
+const progressIsCleanedUp = atLast((copy) => {
+  const left = [...copy.keys()].find((key) => key.startsWith(KEYS.progress) && !copy.has(openKey(lastPartOf(key))));
+  return left && `${left} was left behind by a run that has ended`;
+});
 
 /**
  * An attempt that is handed over to another worker does not count towards `maxAttempts`. A run never exceeds
  * `maxAttempts`, and fails only after using all of its attempts.
  */
-function handOversCostNoAttempt(): Monitor {
-  return atLast((copy) => {
-    for (const entry of copy.values()) {
-      const isMeant = entry.key.startsWith(KEYS.doneRuns) && taskIdOf(lastPartOf(entry.key)) === HANDED_OVER_TASK;
-      const run = isMeant ? runIn(entry)?.value : undefined;
-      if (run === undefined) continue;
-      const { executionId, state, history, task } = run;
-      const allowed = task.retry.maxAttempts;
-      const attempted = history.filter((attempt) => !wasGivenBack(attempt));
-      // A task with a single attempt must never start twice, so for such a task a handed-over attempt does count.
-      const spent = attempted.filter(({ outcome }) => allowed === 1 || outcome !== 'handed-over').length;
-      if (state === 'FAILED' ? spent !== allowed : spent > allowed)
-        return `${executionId} is ${state} after ${spent} of ${allowed} attempts`;
-    }
-    return undefined;
-  });
-}
+const handOversCostNoAttempt = atLast((copy) => {
+  for (const entry of copy.values()) {
+    const isMeant = entry.key.startsWith(KEYS.doneRuns) && taskIdOf(lastPartOf(entry.key)) === HANDED_OVER_TASK;
+    const run = isMeant ? runIn(entry)?.value : undefined;
+    if (run === undefined) continue;
+    const { executionId, state, history, task } = run;
+    const allowed = task.retry.maxAttempts;
+    const attempted = history.filter((attempt) => !wasGivenBack(attempt));
+    // A task with a single attempt must never start twice, so for such a task a handed-over attempt does count.
+    const spent = attempted.filter(({ outcome }) => allowed === 1 || outcome !== 'handed-over').length;
+    if (state === 'FAILED' ? spent !== allowed : spent > allowed)
+      return `${executionId} is ${state} after ${spent} of ${allowed} attempts`;
+  }
+  return undefined;
+});
 
 function resumedAfterTakingBack(): Lookout {
   const taken = new Set<string>();

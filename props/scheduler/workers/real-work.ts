@@ -12,12 +12,13 @@ import type { EndOfRun, Monitor, Properties, Setup, Shared } from '../../../sim/
 import { ancestryOf } from '../workflows/ancestry.js';
 import { optionsOf } from '../drawn-options.js';
 import { DUE_BEFORE_END_MS } from '../progress.js';
-import { CLOCK_SLACK_MS, clockErrorMs, firstViolation, RunLog, type LoggedRun, type Work } from '../run-log.js';
+import { CLOCK_SLACK_MS, clockErrorMs, RunLog, type LoggedRun, type Work } from '../run-log.js';
 import { findTooMany } from '../limits/spans.js';
 import { isRetriedRun } from '../workloads/workflows/retried-runs.js';
 import { submissionsOf, tasksOf } from '../workloads/workload.js';
 import { isStep } from '../workflows/workflows.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
+import { firstViolation } from '../../watching.js';
 
 /** These faults can prevent a node from stopping its work in time, or delay its report that the work has stopped. */
 const STALLS = /slow-node|disk|sync/;

@@ -1,4 +1,4 @@
-import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
+import type { Monitor, Properties } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
 import { ofEachWork } from './real-work.js';
 import { clockErrorMs } from '../run-log.js';
@@ -17,8 +17,8 @@ const SLOTS_MIN = 2;
  * A run starts soon after it is due, provided that the cluster is healthy and has free slots. Runs with a concurrency
  * or rate limit are exempt.
  */
-function dueWorkStartsPromptly(): (setup: Setup, shared: Shared) => Monitor {
-  return ofEachWork(({ input, startedMs }, { executionId, states }, { log, end, tasks, excuses }) => {
+const dueWorkStartsPromptly = ofEachWork(
+  ({ input, startedMs }, { executionId, states }, { log, end, tasks, excuses }) => {
     const { notBeforeMs, seenMs } = states.find(({ attempt }) => attempt === input.attempt) ?? {};
     const waiting = states.find(({ state, attempt }) => state === 'PENDING' && attempt === input.attempt - 1);
     if (notBeforeMs === undefined || seenMs === undefined || waiting === undefined || isStep(executionId))
@@ -38,8 +38,8 @@ function dueWorkStartsPromptly(): (setup: Setup, shared: Shared) => Monitor {
     return busy.length >= SLOTS_MIN * workers.length
       ? undefined
       : `started ${Math.round(startedMs - dueMs)} ms after it was due`;
-  });
-}
+  },
+);
 
 /** A node that has reported itself drained starts no more work, so it can be stopped without losing an attempt. */
 function drainedNodesStartNothing(): Monitor {
@@ -66,6 +66,6 @@ export function withWorkerProperties(properties: Properties, isLinearizable: boo
   return {
     ...properties,
     always: { ...always, 'checkpoints-reach-the-retry': checkpointsReachTheRetry },
-    eventually: { ...properties.eventually, 'due-work-starts-promptly': dueWorkStartsPromptly() },
+    eventually: { ...properties.eventually, 'due-work-starts-promptly': dueWorkStartsPromptly },
   };
 }

@@ -6,6 +6,7 @@ import { watching } from '../../watching.js';
 import { ancestryOf, type Ancestor } from './ancestry.js';
 import { DUE_BEFORE_END_MS } from '../progress.js';
 import { tasksOf } from '../workloads/workload.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 
 /** Adds properties about sub-workflows, shards and broadcasts. */
 export function withNestingProperties({ always, eventually, sometimes }: Properties): Properties {
@@ -139,10 +140,8 @@ function allShardsRun(setup: Setup): Monitor {
         if (step.broadcast !== undefined) break;
         if (step.shards === undefined) continue;
         if (index >= step.shards.count) return `${stepId} has no shard ${index}`;
-        steps.set(stepId, {
-          count: step.shards.count,
-          done: (steps.get(stepId)?.done ?? new Set<number>()).add(index),
-        });
+        const { count } = step.shards;
+        getOrInsert(steps, stepId, () => ({ count, done: new Set<number>() })).done.add(index);
       }
       return undefined;
     }),

@@ -4,10 +4,11 @@ import { whyNotKept, rootRunIdOf, taskIdOf } from '../../../scheduler/model/inde
 import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { ignoring } from '../ignoring.js';
 import { ofEachWork } from '../workers/real-work.js';
-import { firstViolation, RunLog, type LoggedRun } from '../run-log.js';
+import { RunLog, type LoggedRun } from '../run-log.js';
 import { DATAFLOW_CASES, DATE, ON_GPU, type Outcome } from '../workloads/workflows/dataflow-cases.js';
 import { REPLAY_INPUT, REPLAYED } from '../workloads/workflows/dataflow-workload.js';
 import { isRetriedRun, RETRY_CASES } from '../workloads/workflows/retried-runs.js';
+import { firstViolation } from '../../watching.js';
 import { isStep } from './workflows.js';
 
 function outcomeOf(runId: string): Outcome | 'refused' | undefined {

@@ -26,13 +26,19 @@ export function isStep(runId: string): boolean {
 }
 
 /** Keeps the latest state of each run, regardless of which node reports it. */
-function rememberNewest(seen: Map<string, Seen>, fact: ExecutionChanged, atUs: number): void {
-  const known = seen.get(fact.executionId);
-  const sinceRevision = Math.min(known?.sinceRevision ?? Infinity, fact.revision);
-  if (known !== undefined && known.fact.revision >= fact.revision) {
-    seen.set(fact.executionId, { ...known, sinceRevision });
-  } else seen.set(fact.executionId, { fact, sinceRevision, atMs: Math.floor(atUs / 1000) });
+function watchingNewest(seen: Map<string, Seen>, isWanted: (runId: string) => boolean): Monitor {
+  return watching(['execution-changed'], (fact, { atUs }) => {
+    if (!isWanted(fact.executionId)) return undefined;
+    const known = seen.get(fact.executionId);
+    const sinceRevision = Math.min(known?.sinceRevision ?? Infinity, fact.revision);
+    if (known !== undefined && known.fact.revision >= fact.revision) {
+      seen.set(fact.executionId, { ...known, sinceRevision });
+    } else seen.set(fact.executionId, { fact, sinceRevision, atMs: Math.floor(atUs / 1000) });
+    return undefined;
+  });
 }
+
+const isForwardStep = (runId: string): boolean => isStep(runId) && !isUndoId(runId);
 
 /**
  * Checks that a step starts only after its dependencies have ended, in revision order. Their final states must satisfy
@@ -42,10 +48,7 @@ export function stepsComeInOrder(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const seen = new Map<string, Seen>();
   return {
-    ...watching(['execution-changed'], (fact, { atUs }) => {
-      if (isStep(fact.executionId) && !isUndoId(fact.executionId)) rememberNewest(seen, fact, atUs);
-      return undefined;
-    }),
+    ...watchingNewest(seen, isForwardStep),
     end() {
       const below = new Map<string, Below[]>();
       for (const { fact } of seen.values()) {
@@ -104,10 +107,7 @@ export function elementsKeepTheirNumber(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const seen = new Map<string, Seen>();
   return {
-    ...watching(['execution-changed'], (fact, { atUs }) => {
-      if (isStep(fact.executionId) && !isUndoId(fact.executionId)) rememberNewest(seen, fact, atUs);
-      return undefined;
-    }),
+    ...watchingNewest(seen, isForwardStep),
     end() {
       const spans = new Map<string, { readonly most: number; readonly elements: Map<string, Span> }>();
       for (const { fact, sinceRevision } of seen.values()) {
@@ -145,10 +145,7 @@ export function stepsStartOnce(): Monitor {
 export function stepsEndWithTheirRun(): Monitor {
   const seen = new Map<string, Seen>();
   return {
-    ...watching(['execution-changed'], (fact, { atUs }) => {
-      rememberNewest(seen, fact, atUs);
-      return undefined;
-    }),
+    ...watchingNewest(seen, () => true),
     end({ simulatedMs }) {
       for (const [runId, { fact }] of seen) {
         if (!isStep(runId) || isTerminal(fact.state)) continue;

@@ -1,4 +1,3 @@
-import type { PlainObject } from '../../../runtime/schema/data.js';
 import type { Random } from '../../../runtime/ports.js';
 import {
   DEFAULT_SCHEDULER_OPTIONS,
@@ -8,8 +7,9 @@ import {
 } from '../../../scheduler/index.js';
 import { submittedRunId } from '../../../scheduler/model/index.js';
 import type { Setup, WorkItem } from '../../../sim/setup.js';
-import type { DrawnOptions } from '../drawn-options.js';
 import { task } from './tasks/default-tasks.js';
+import { withItems } from './operator.js';
+import { withSchedulerOptions } from './tasks/routed-tasks.js';
 
 /** The prefix of the submission ids in a backlog. It is followed by a number. */
 export const BACKLOG = 'backlog-';
@@ -55,13 +55,8 @@ export function drawBacklog(
   const tasks = drawTasks(random, drawSize(random, isLarge, isDispatched), isDispatched ? QUEUES : [{}]);
   const backlog = drawWaves(random, tasks, clients, random.between(0, faultMs / 2));
   const bounds = { ...drawHistoryBounds(random), ...(!isLarge && { dueInMemory: random.between(8, 24) }) };
-  return {
-    ...setup,
-    nodes: setup.nodes.map((node) =>
-      node.role === 'server' ? { ...node, params: within(bounds, node.params) } : node,
-    ),
-    workload: [...setup.workload, ...backlog].sort((left, right) => left.atMs - right.atMs),
-  };
+  const nodes = setup.nodes.map((node) => (node.role === 'server' ? withSchedulerOptions(node, bounds) : node));
+  return withItems({ ...setup, nodes }, backlog);
 }
 
 function drawSize(random: Random, isLarge: boolean, isDispatched: boolean): Size {
@@ -118,9 +113,4 @@ function drawHistoryBounds(random: Random): Partial<SchedulerOptions> {
     retentionLeastMs: 40_000,
     pruneEveryMs: 2_000,
   };
-}
-
-function within(bounds: Partial<SchedulerOptions>, params: unknown): PlainObject {
-  const { options, ...others } = params as PlainObject & { readonly options: DrawnOptions };
-  return { ...others, options: { ...options, scheduler: { ...(options.scheduler as PlainObject | null), ...bounds } } };
 }

@@ -1,8 +1,9 @@
 import type { Random } from '../../../runtime/ports.js';
-import type { CronSchedule, TaskDefinition } from '../../../scheduler/index.js';
+import type { TaskDefinition } from '../../../scheduler/index.js';
 import type { PlannedFault } from '../../../sim/index.js';
 import type { Setup, WorkItem } from '../../../sim/setup.js';
-import { task } from './tasks/default-tasks.js';
+import { pickOne } from '../../../sim/faults/draws.js';
+import { task, cron } from './tasks/default-tasks.js';
 import { backfilling, operation } from './operator.js';
 
 /**
@@ -88,14 +89,8 @@ export function drawClockSetback({ workload }: Setup, random: Random, faultMs: n
 }
 
 function drawSchedule(random: Random, id: string): TaskDefinition {
-  const schedule: CronSchedule = {
-    kind: 'cron',
-    expression: `0/${MANAGED_PERIOD_MS / 1000} * * * * *`,
-    timeZone: 'UTC',
-    misfire: MISFIRES[random.between(0, MISFIRES.length - 1)]!,
-    misfireGraceMs: 2_000,
-    overlap: OVERLAPS[random.between(0, OVERLAPS.length - 1)]!,
-  };
+  const policies = { misfire: pickOne(random, MISFIRES), overlap: pickOne(random, OVERLAPS) };
+  const schedule = cron(`0/${MANAGED_PERIOD_MS / 1000} * * * * *`, policies);
   return task(id, { schedule, simulate: { minDurationMs: 20, maxDurationMs: 600 } });
 }
 

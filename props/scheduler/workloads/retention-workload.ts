@@ -4,7 +4,7 @@ import { DEFAULT_SIMULATE, type SchedulerOptions, type TaskDefinition } from '..
 import { pickOne } from '../../../sim/faults/draws.js';
 import type { PlannedFault, WorkItem } from '../../../sim/index.js';
 import { requester, type Cluster } from './client-workload.js';
-import { task } from './tasks/default-tasks.js';
+import { task, cron } from './tasks/default-tasks.js';
 import { oneIn, sometimes } from './draws.js';
 
 /** Generates retention limits that are reached within seconds instead of days. */
@@ -23,11 +23,7 @@ export function drawShortHistory(random: Random): Partial<SchedulerOptions> {
 const BRIEF = Object.freeze({ minDurationMs: 5, maxDurationMs: 5 });
 
 function everySecond(id: string): TaskDefinition {
-  const policies = { misfire: 'skip', misfireGraceMs: 2_000, overlap: 'allow' } as const;
-  return task(id, {
-    schedule: { kind: 'cron', expression: '0/1 * * * * *', timeZone: 'UTC', ...policies },
-    simulate: BRIEF,
-  });
+  return task(id, { schedule: cron('0/1 * * * * *', { misfire: 'skip', overlap: 'allow' }), simulate: BRIEF });
 }
 
 /** Generates every kind of history: runs, ticks, dedupe keys with and without a TTL, and a removed schedule. */

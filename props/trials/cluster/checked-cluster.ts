@@ -49,12 +49,19 @@ async function startEtcd(cluster: Cluster): Promise<string> {
   const peerUrl = `http://127.0.0.1:${await freePort()}`;
   cluster.startProgram(STORE, [
     'etcd',
-    `--data-dir=${cluster.dataDirectory(STORE)}`,
-    `--listen-client-urls=http://${endpoint}`,
-    `--advertise-client-urls=http://${endpoint}`,
+    ...singleEtcdArguments(cluster.dataDirectory(STORE), `http://${endpoint}`, peerUrl),
+  ]);
+  return endpoint;
+}
+
+/** The arguments of an etcd cluster with one member. */
+export function singleEtcdArguments(dataDirectory: string, url: string, peerUrl: string): readonly string[] {
+  return [
+    `--data-dir=${dataDirectory}`,
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
     `--listen-peer-urls=${peerUrl}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
     `--initial-cluster=default=${peerUrl}`,
-  ]);
-  return endpoint;
+  ];
 }

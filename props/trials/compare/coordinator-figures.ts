@@ -3,7 +3,6 @@ import type { ScenarioReport } from '../../../sim/hunt/hunt.js';
 import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
 import type { CoordinatorFigures } from '../../../web/report/comparison.js';
 
-const CONSISTENCY = Object.freeze({ linearizable: 'linearizable', eventual: 'eventual' });
 const EFFECT_ONCE = Object.freeze({ always: 'always', 'while-connected': 'while the members reach each other' });
 
 /** Aggregates the measurements that `schedulerFigures` took for each seed. */
@@ -17,7 +16,7 @@ export function coordinatorFigures(
   return {
     coordinator: name,
     scenario: scenario.name,
-    consistency: CONSISTENCY[guarantees.consistency],
+    consistency: guarantees.consistency,
     effectOnce: EFFECT_ONCE[guarantees.effectOnce],
     seeds: totals.seeds,
     failedSeeds: runs.filter(({ verdict }) => verdict !== 'passed').map(({ seed }) => seed),

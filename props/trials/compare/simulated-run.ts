@@ -1,24 +1,13 @@
-import {
-  schedulerEtcdScenario,
-  schedulerGossipScenario,
-  schedulerLeaseScenario,
-  schedulerRaftScenario,
-} from '../../scenarios/scheduler/basic.js';
+import { SCHEDULER_SCENARIOS } from '../../scenarios/scheduler/basic.js';
 import { assert } from '../../../runtime/assert.js';
 import { createCalendar } from '../../../runtime/node/index.js';
 import { randomStream } from '../../../runtime/random.js';
-import { runInline, type PlannedFault, type RunResult, type RunSpec, type Scenario } from '../../../sim/index.js';
+import { runInline, type PlannedFault, type RunResult, type RunSpec } from '../../../sim/index.js';
 import { required } from '../../required.js';
 import { nodesOf } from '../cluster/checked-cluster.js';
 import type { ComparedCoordinator } from '../cluster/coordinators.js';
 import { EXPERIMENT, leadInMs, PartitionGauge } from './experiment.js';
 
-const SCENARIOS: Readonly<Record<ComparedCoordinator, Scenario>> = Object.freeze({
-  raft: schedulerRaftScenario,
-  lease: schedulerLeaseScenario,
-  etcd: schedulerEtcdScenario,
-  gossip: schedulerGossipScenario,
-});
 /** By this time a simulated cluster is serving and has reached its newest cluster version. */
 const START_MS = 8000;
 const calendar = createCalendar();
@@ -26,7 +15,7 @@ const calendar = createCalendar();
 /** Runs the experiment in the simulator. */
 export function simulatedRun(coordinator: ComparedCoordinator, seed: number): RunResult {
   const { members, task, perSecond, partitionMs, afterwardsMs } = EXPERIMENT;
-  const scenario = SCENARIOS[coordinator];
+  const scenario = SCHEDULER_SCENARIOS[coordinator];
   const atMs = START_MS + leadInMs(seed);
   const faultMs = atMs + partitionMs + afterwardsMs;
   const { nodes } = scenario.setup(randomStream(String(seed)), { tasks: [task.definition] });
@@ -61,7 +50,7 @@ export function simulatedRun(coordinator: ComparedCoordinator, seed: number): Ru
 function leaderAt(coordinator: ComparedCoordinator, spec: RunSpec, cutAtMs: number): string {
   const measured = new PartitionGauge(coordinator);
   runInline(
-    { ...SCENARIOS[coordinator], gauge: measured.gauge },
+    { ...SCHEDULER_SCENARIOS[coordinator], gauge: measured.gauge },
     { ...spec, plan: { faults: [] }, cutAtMs },
     { calendar },
   );

@@ -12,11 +12,7 @@ const timerMessages = messages('gossip-coordinator-timer', {
 export const gossipCoordinatorMessages = combineMessages(
   'gossip-coordinator',
   coordinatorRequests,
-  combineMessages(
-    'gossip-coordinator-own',
-    combineMessages('gossip-coordinator-registers', exchangeMessages, registerRequests),
-    combineMessages('gossip-coordinator-local', viewMessages, timerMessages),
-  ),
+  combineMessages('gossip-coordinator-own', exchangeMessages, registerRequests, viewMessages, timerMessages),
 );
 export type GossipCoordinatorMessage = MessageOf<typeof gossipCoordinatorMessages>;
 export type Received<K extends GossipCoordinatorMessage['type']> = Extract<GossipCoordinatorMessage, { type: K }>;

@@ -190,9 +190,7 @@ function onStore(): Handlers {
       checkDeadline(context, member);
       handleReadResponse(context, member, message);
     },
-    'store-read-failed'(context, member, message) {
-      handleReadResponse(context, member, message);
-    },
+    'store-read-failed': handleReadResponse,
     'store-kept'(context, member, message) {
       recordResponse(context, member);
       checkDeadline(context, member);

@@ -17,8 +17,10 @@ const memberTimers = messages('member-timer', {
 
 export const memberMessages = combineMessages(
   'lease-member',
-  combineMessages('lease-member', coordinatorRequests, leaseRequests),
-  combineMessages('lease-member', storeAnswers, memberTimers),
+  coordinatorRequests,
+  leaseRequests,
+  storeAnswers,
+  memberTimers,
 );
 export type MemberMessage = MessageOf<typeof memberMessages>;
 export type MemberContext = Context<MemberMessage>;

@@ -8,10 +8,6 @@ const serverTimers = messages('replicated-store-timer', {
   'sessions-due': {},
 });
 
-export const serverMessages = combineMessages(
-  'replicated-lease-store',
-  combineMessages('replicated-lease-store', storeRequests, raftAnswers),
-  serverTimers,
-);
+export const serverMessages = combineMessages('replicated-lease-store', storeRequests, raftAnswers, serverTimers);
 export type ServerMessage = MessageOf<typeof serverMessages>;
 export type ServerMessageOf<T extends ServerMessage['type']> = Extract<ServerMessage, { type: T }>;

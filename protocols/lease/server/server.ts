@@ -94,21 +94,13 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
       processDueLeases(context, server);
       takeNext(context, server, message);
     },
-    'leases-due'(context, server) {
-      onDeadlineTimer(context, server);
-    },
-    'checkpoint-due'(context, server) {
-      onCheckpointTimer(context, server);
-    },
+    'leases-due': onDeadlineTimer,
+    'checkpoint-due': onCheckpointTimer,
     'snapshot-due': continueSnapshot,
-    'sessions-due'(context, server) {
-      forgetIdleSessions(context, server);
-    },
+    'sessions-due': forgetIdleSessions,
   },
   signals: {
-    durable(context, server) {
-      snapshotIfLong(context, server);
-    },
+    durable: snapshotIfLong,
     stopping(context, server) {
       checkpointTimesLeft(context, server, 1);
     },

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { basename, join } from 'node:path';
 import { isBeaconListening } from './beacon.js';
 import { pause } from '../platform.js';
+import { orUndefined } from '../../assert.js';
 
 /**
  * The interval between lock renewals. The lock holder renews its lock by updating the modification time of the lock
@@ -118,23 +119,15 @@ function isRunning({ pid, startedAt }: Holder): boolean {
 
 /** Reads /proc. Returns undefined if that is not available. */
 function startTimeOf(pid: number): string | undefined {
-  const stat = readOrNothing(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  const stat = orUndefined(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
   // The program name, in parentheses, may contain spaces.
   return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
 }
 
 function machine(): string {
-  return readOrNothing(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()) ?? hostname();
+  return orUndefined(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()) ?? hostname();
 }
 
 function pidNamespace(): string {
-  return readOrNothing(() => readlinkSync('/proc/self/ns/pid')) ?? '';
-}
-
-function readOrNothing(read: () => string): string | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => readlinkSync('/proc/self/ns/pid')) ?? '';
 }

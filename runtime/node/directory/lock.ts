@@ -7,6 +7,7 @@ import { explainFullDisk } from './space.js';
 import { makeDirectory } from '../durable-files.js';
 import { clearInterval, setInterval, wallClockMs } from '../real-time.js';
 import { moveSync, pause } from '../platform.js';
+import { orUndefined } from '../../assert.js';
 
 /** Starts with a dot, so that it cannot collide with a `Disk` file name. */
 const LOCK_FILE = '.lock';
@@ -182,11 +183,7 @@ function removeBeaconOf(directory: string, text: string): void {
 }
 
 function readOrNothing(file: string): string | undefined {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => readFileSync(file, 'utf8'));
 }
 
 function removeIfPresent(file: string): void {

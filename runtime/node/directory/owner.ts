@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../durable-files.js';
 import { NodeSetupError } from '../setup-error.js';
+import { orUndefined } from '../../assert.js';
 
 /** Identifies the node that owns a data directory. */
 export interface DirectoryOwner {
@@ -33,12 +34,7 @@ function readOwner(directory: string): DirectoryOwner | undefined {
 }
 
 function parseOwner(text: string): DirectoryOwner | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const value = orUndefined((): unknown => JSON.parse(text));
   const { format, cluster, node } = (value ?? {}) as Record<string, unknown>;
   return format === FORMAT && typeof cluster === 'string' && typeof node === 'string' ? { cluster, node } : undefined;
 }

@@ -1,6 +1,7 @@
 import { namespaceOf, qualified, type RunRecord } from '../../../scheduler/model/index.js';
 import { MINUTES_KEPT_MS } from '../../client/node-archive.js';
 import { durationOf } from '../../client/run-facts.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { insertRows, parseColumn, queryAmong, type Database } from './sql.js';
 
 /*
@@ -62,19 +63,14 @@ export async function addToRollups(
     const intervals = new Map<number, Map<string, Rollup>>();
     for (const run of runs) {
       if (sizeMs === MINUTE_MS && run.finishedMs < nowMs - MINUTES_KEPT_MS) continue;
-      const scopes = entryOf(intervals, startOfInterval(run.finishedMs, sizeMs), () => new Map<string, Rollup>());
+      const scopes = getOrInsert(intervals, startOfInterval(run.finishedMs, sizeMs), () => new Map<string, Rollup>());
       const namespace = namespaceOf(run.task.id);
-      addRun(entryOf(scopes, '', emptyRollup), run, sign);
-      addRun(entryOf(scopes, run.task.id, emptyRollup), run, sign);
-      if (namespace !== '') addRun(entryOf(scopes, scopeOfNamespace(namespace), emptyRollup), run, sign);
+      addRun(getOrInsert(scopes, '', emptyRollup), run, sign);
+      addRun(getOrInsert(scopes, run.task.id, emptyRollup), run, sign);
+      if (namespace !== '') addRun(getOrInsert(scopes, scopeOfNamespace(namespace), emptyRollup), run, sign);
     }
     for (const [atMs, scopes] of intervals) await store(db, sizeMs, atMs, scopes);
   }
-}
-
-function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, create: () => Value): Value {
-  if (!map.has(key)) map.set(key, create());
-  return map.get(key)!;
 }
 
 function addRun(rollup: Rollup, run: RunRecord, sign: number): void {

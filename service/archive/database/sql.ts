@@ -1,3 +1,5 @@
+import { orUndefined } from '../../../runtime/assert.js';
+
 export type SqlValue = string | number | null;
 
 /** One connection to SQLite or PostgreSQL. Statements use `?` for parameters, and must be valid in both. */
@@ -32,11 +34,7 @@ export async function writeAcceptable<Item>(
 
 /** Undefined if the column is damaged. */
 export function parseColumn<Value>(json: string): Value | undefined {
-  try {
-    return JSON.parse(json) as Value;
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => JSON.parse(json) as Value);
 }
 
 /** Runs `work` between `begin` and COMMIT, and rolls back if it fails. */

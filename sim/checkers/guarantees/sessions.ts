@@ -1,6 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import { HistoryError, type Operation, type ProcessName } from '../histories/index.js';
 import { describeOperation, plainKey } from '../linearizability/index.js';
+import { getOrInsert, append } from '../../../runtime/collections/lists.js';
 import {
   Constraints,
   isMark,
@@ -47,9 +48,7 @@ export function findSessionViolation(
   const keys = new Map<string | null, Operation[]>();
   for (const operation of [...operations].sort((left, right) => left.calledAt - right.calledAt)) {
     requireReadOrWrite(operation, file);
-    const own = keys.get(operation.key) ?? [];
-    keys.set(operation.key, own);
-    own.push(operation);
+    append(keys, operation.key, operation);
   }
   for (const [key, own] of keys) {
     const found = checkKey(key, own, new Set(guarantees), initial, file);
@@ -78,8 +77,7 @@ function checkKey(
   const ordering = new Constraints(guarantees);
   const sessions = new Map<ProcessName, SessionConstraints>();
   for (const operation of operations) {
-    const session = sessions.get(operation.process) ?? new SessionConstraints(ordering);
-    sessions.set(operation.process, session);
+    const session = getOrInsert(sessions, operation.process, () => new SessionConstraints(ordering));
     if (WRITES.has(operation.f)) {
       session.write(operation, nameOf(operation.argument));
     } else if (operation.result !== undefined) {
@@ -129,9 +127,7 @@ function nameOfRead(value: Plain, initial: Plain): string {
 function findContradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
   const from = new Map<string, Constraint[]>();
   for (const constraint of ordering) {
-    const known = from.get(constraint.before);
-    if (known === undefined) from.set(constraint.before, [constraint]);
-    else known.push(constraint);
+    append(from, constraint.before, constraint);
   }
   const done = new Set<string>();
   for (const start of from.keys()) {

@@ -1,4 +1,5 @@
 import { isOpen, type Operation } from '../histories/index.js';
+import { append } from '../../../runtime/collections/lists.js';
 import type { Counterexample } from './counterexample.js';
 import type { Model } from './model.js';
 import { PartitionCheck } from './partition-check.js';
@@ -99,9 +100,7 @@ export function partition<State>(
   const parts = new Map<string | null, Operation[]>();
   for (const operation of operations) {
     const key = model.partition?.(operation) ?? null;
-    const part = parts.get(key);
-    if (part === undefined) parts.set(key, [operation]);
-    else part.push(operation);
+    append(parts, key, operation);
   }
   return parts;
 }

@@ -1,4 +1,4 @@
-import { assert } from '../../../runtime/assert.js';
+import { assert, required } from '../../../runtime/assert.js';
 import { isOpen, type Operation } from '../histories/index.js';
 import { ImpureModel, type Model } from './model.js';
 
@@ -73,15 +73,11 @@ export class CompiledHistory<State> {
   }
 
   stateOf(number: number): State {
-    const state = this.states[number];
-    assert(state !== undefined, `state ${number} was never reached`);
-    return state;
+    return required(this.states[number], `state ${number}`);
   }
 
   operationOf(number: number): Operation {
-    const operation = this.operations[number];
-    assert(operation !== undefined, `there is no operation ${number}`);
-    return operation;
+    return required(this.operations[number], `operation ${number}`);
   }
 
   isOpen(operation: number): boolean {

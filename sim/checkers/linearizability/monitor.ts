@@ -1,4 +1,4 @@
-import { assert } from '../../../runtime/assert.js';
+import { required } from '../../../runtime/assert.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Monitor } from '../../properties/property.js';
@@ -51,9 +51,7 @@ export function linearizableHistory<State>(
       }
       // An operation's times are the 1-based positions of its events.
       const placeAt = (time: number): Place => {
-        const place = places[time - 1];
-        assert(place !== undefined, `there is no event ${time}`);
-        return place;
+        return required(places[time - 1], `event ${time}`);
       };
       const stepAt = (time: number): StepAddress => `${placeAt(time).node}:${placeAt(time).step}`;
       const failing = counterexample.culprit;

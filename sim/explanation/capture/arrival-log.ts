@@ -1,6 +1,7 @@
 import { nodeOf } from '../../../runtime/actor/address.js';
 import type { TraceRecord } from '../../run.js';
 import type { RunHooks } from '../../world/run-hooks.js';
+import { append } from '../../../runtime/collections/lists.js';
 import type { Sent, Turn } from './turn.js';
 
 const UP_OR_DOWN = Object.freeze(['node-started', 'node-crashed', 'node-halted']);
@@ -12,9 +13,7 @@ export class ArrivalLog {
 
   readonly onArrival: NonNullable<RunHooks['onArrival']> = ({ from, to, message, causeStep }, _sentAtUs, atUs) => {
     const key = `${nodeOf(from)}:${causeStep} ${to} ${message.type}`;
-    const timesUs = this.timesUs.get(key) ?? [];
-    this.timesUs.set(key, timesUs);
-    timesUs.push(atUs);
+    append(this.timesUs, key, atUs);
   };
 
   /**

@@ -7,6 +7,7 @@ import type { Scenario } from '../../scenario.js';
 import type { Effect } from '../../world/host/effects.js';
 import type { RunHooks } from '../../world/run-hooks.js';
 import { changesBetween } from '../state/state-changes.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { StateAt, Turn } from './turn.js';
 import { watchedPrograms, type AnyContext, type Handled, type TurnWatcher } from './watched-programs.js';
 
@@ -147,16 +148,13 @@ class LocalCauses {
   private readonly startedAt = new Map<string, StepAddress>();
 
   sent(from: AnyAddress, to: AnyAddress, message: Message, step: StepAddress): void {
-    const waiting = this.mail.get(to) ?? [];
-    this.mail.set(to, waiting);
+    const waiting = getOrInsert(this.mail, to, () => []);
     waiting.push({ from, message, step });
     if (waiting.length > PENDING_MAX) waiting.shift();
   }
 
   timerSet(actor: AnyAddress, name: string, type: string, step: StepAddress): void {
-    const own = this.timers.get(actor) ?? new Map<string, { type: string; step: StepAddress }>();
-    this.timers.set(actor, own);
-    own.set(name, { type, step });
+    getOrInsert(this.timers, actor, () => new Map()).set(name, { type, step });
   }
 
   started(context: AnyContext, kind: Handled['kind'], id: number, step: StepAddress): void {

@@ -5,6 +5,7 @@ import { changesBetween, entriesOf, isCompound } from './state-changes.js';
 import { pathOf, valueAt, type KeyedRead } from './state-reads.js';
 import type { Holding } from '../story/story-event.js';
 import type { Subjects } from '../story/subjects.js';
+import { groupBy } from '../../../runtime/collections/lists.js';
 
 /**
  * A field in an actor's final state. The failed property read this field, so it may explain the violation. `worth`
@@ -38,11 +39,7 @@ const WORTH = Object.freeze({
 
 /** A property reads paths in the actors' final states. This ranks those paths, most suspicious first. */
 export function findSuspects(actors: readonly ActorReads[], subjects: Subjects): readonly Suspect[] {
-  const peersByPath = new Map<string, ActorReads[]>();
-  for (const one of actors) {
-    const actorPath = one.actor.slice(one.actor.indexOf('/'));
-    peersByPath.set(actorPath, [...(peersByPath.get(actorPath) ?? []), one]);
-  }
+  const peersByPath = groupBy(actors, ({ actor }) => actor.slice(actor.indexOf('/')));
   const last = actors.findLast(({ reads }) => reads.length > 0);
   const all = [...peersByPath.values()].flatMap((peers) => {
     const places = new Map(peers.flatMap(({ reads }) => reads).map((read) => [read.path, read]));

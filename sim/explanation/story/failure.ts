@@ -10,6 +10,7 @@ import { findSubjects, type Subjects } from './subjects.js';
 import type { Suspect } from '../state/suspects.js';
 import { actorAddressOf, type Turn } from '../capture/turn.js';
 import { nodesWithProcess, PROCESS_PATH, processStepsOf, type ProcessSteps } from '../process/process-steps.js';
+import { append } from '../../../runtime/collections/lists.js';
 
 /** The results of analysing a violation, which are used to choose the events that explain it. */
 export interface Clues {
@@ -171,9 +172,7 @@ function observationsOf(trace: readonly TraceRecord[]): ReadonlyMap<StepAddress,
   for (const record of trace) {
     if (record.kind !== 'observation' || record.record.actor === '') continue;
     const { node, step, observation } = record.record;
-    const there = observations.get(`${node}:${step}`) ?? [];
-    observations.set(`${node}:${step}`, there);
-    there.push(observation);
+    append(observations, `${node}:${step}`, observation);
   }
   return observations;
 }

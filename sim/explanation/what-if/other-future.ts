@@ -10,6 +10,7 @@ import { randomSeedOf } from '../../world/inputs/prepared-run.js';
 import { NameTable } from '../../world/name-table.js';
 import type { RunHooks } from '../../world/run-hooks.js';
 import { watchedPrograms, type AnyContext, type TurnWatcher } from '../capture/watched-programs.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 
 /**
  * Uses the original seed up to a point in time. After that, another seed decides the latencies, the random numbers of
@@ -80,8 +81,6 @@ export class OtherFuture implements TurnWatcher {
   }
 
   private otherStream(name: string): Random {
-    const known = this.streams.get(name) ?? randomStream(`${this.otherSeed}/${name}`);
-    this.streams.set(name, known);
-    return known;
+    return getOrInsert(this.streams, name, () => randomStream(`${this.otherSeed}/${name}`));
   }
 }

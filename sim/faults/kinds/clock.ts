@@ -2,7 +2,7 @@ import type { Random } from '../../../runtime/ports.js';
 import { DRIFT_MAX_PPM, DRIFT_MIN_PPM } from '../../clock/drift.js';
 import { pickOne } from '../draws.js';
 import type { FaultEntry } from '../fault-entry.js';
-import { forNodes, numberOf, offset, onNode, wholeNumber } from './template.js';
+import { forNodes, numberOf, offset, onNode, wholeNumber, usOf } from './template.js';
 
 const clockSkew: FaultEntry = {
   ...forNodes,
@@ -10,7 +10,7 @@ const clockSkew: FaultEntry = {
   describes: 'the wall clock is off by `offsetMs` until the fault ends',
   parameters: { offsetMs: offset },
   begin(control, { nodes }, params) {
-    for (const node of nodes) control.shiftWallClock(node, numberOf(params, 'offsetMs') * 1000);
+    for (const node of nodes) control.shiftWallClock(node, usOf(params, 'offsetMs'));
   },
   end(control, { nodes }, params) {
     for (const node of nodes) control.shiftWallClock(node, numberOf(params, 'offsetMs') * -1000);
@@ -19,16 +19,11 @@ const clockSkew: FaultEntry = {
 };
 
 const clockJump: FaultEntry = {
-  ...forNodes,
+  ...clockSkew,
   name: 'clock-jump',
   lasts: false,
   describes: 'the wall clock jumps by `offsetMs` and keeps that offset for the rest of the run',
-  parameters: { offsetMs: offset },
-  begin(control, { nodes }, params) {
-    for (const node of nodes) control.shiftWallClock(node, numberOf(params, 'offsetMs') * 1000);
-  },
   end() {},
-  draw: (random, context) => onNode(random, context, { offsetMs: drawOffsetMs(random) }),
 };
 
 const clockDrift: FaultEntry = {

@@ -2,7 +2,7 @@ import type { Random } from '../../../runtime/ports.js';
 import { t } from '../../../runtime/schema/schema.js';
 import { pickOne } from '../draws.js';
 import type { DrawContext, DrawnFault, FaultEntry, FaultParams } from '../fault-entry.js';
-import { forNodes, milliseconds, numberOf, onNode } from './template.js';
+import { forNodes, milliseconds, onNode, usOf, releaseNodes } from './template.js';
 
 export const slowStatement: FaultEntry = {
   ...forNodes,
@@ -76,12 +76,10 @@ const failover: FaultEntry = {
   begin(control, { nodes }, params, name) {
     for (const node of nodes) {
       control.crash(node, name, 'power');
-      control.injectIntoDatabase(node, { kind: 'failover', lagUs: numberOf(params, 'lagMs') * 1000 });
+      control.injectIntoDatabase(node, { kind: 'failover', lagUs: usOf(params, 'lagMs') });
     }
   },
-  end(control, { nodes }, _params, name) {
-    for (const node of nodes) control.release(node, name);
-  },
+  end: releaseNodes,
   draw: (random, context) => onDatabase(random, context, { lagMs: pickOne(random, [10, 100, 1_000]) }),
 };
 

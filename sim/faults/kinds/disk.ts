@@ -1,13 +1,13 @@
 import { pickOne } from '../draws.js';
 import type { FaultEntry } from '../fault-entry.js';
 import { diskFault, drawHitParams, hitRuleOf, HIT_PARAMETERS } from './disk-template.js';
-import { milliseconds, numberOf, onNode } from './template.js';
+import { milliseconds, onNode, usOf } from './template.js';
 
 // Faults that make a disk slow, fail operations, or return wrong data from reads. Acknowledged data stays intact.
 
 const slowDisk: FaultEntry = {
   ...diskFault('slow-disk', 'every disk operation takes `extraMs` longer', { extraMs: milliseconds }, (params) => ({
-    extraLatencyUs: numberOf(params, 'extraMs') * 1000,
+    extraLatencyUs: usOf(params, 'extraMs'),
   })),
   draw: (random, context) => onNode(random, context, { extraMs: pickOne(random, [1, 10, 50, 300]) }),
 };

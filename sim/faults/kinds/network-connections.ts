@@ -1,7 +1,7 @@
 import { pickOne } from '../draws.js';
 import type { FaultEntry } from '../fault-entry.js';
 import { drawMost, linkFault, onDrawnLinks, shareFault } from './network-template.js';
-import { milliseconds, numberOf } from './template.js';
+import { milliseconds, numberOf, usOf } from './template.js';
 
 /** Longer than any reconnection takes, so the connection works again by the time the fault ends. */
 const RESET_MS = 1_000;
@@ -41,7 +41,7 @@ const vanishing = linkFault(
   'half-open',
   'one side keeps using a dead connection. Its messages are lost until it restarts, or until it reconnects after `timeoutMs` of silence. The other direction still works',
   { timeoutMs: milliseconds },
-  (params) => ({ kind: 'half-open', timeoutUs: numberOf(params, 'timeoutMs') * 1000 }),
+  (params) => ({ kind: 'half-open', timeoutUs: usOf(params, 'timeoutMs') }),
 );
 
 const halfOpen: FaultEntry = {

@@ -1,9 +1,9 @@
 import { t } from '../../../runtime/schema/schema.js';
 import type { Latency } from '../../network/latency.js';
 import { pickOne } from '../draws.js';
-import type { FaultEntry, FaultParams } from '../fault-entry.js';
+import type { FaultEntry } from '../fault-entry.js';
 import { drawType, linkFault, OCCURRENCE, OF_TYPE, onDrawnLinks } from './network-template.js';
-import { milliseconds, numberOf, share, wholeNumber } from './template.js';
+import { milliseconds, numberOf, share, wholeNumber, usOf } from './template.js';
 
 const bytesPerSecond = wholeNumber('bytes per second, a positive integer', 1, 1_000_000_000_000);
 const bytes = wholeNumber('bytes, a positive integer', 1, 1_000_000_000_000);
@@ -133,7 +133,3 @@ const NONE: Latency = Object.freeze({
   slowMaxUs: 0,
   linkOffsetUs: 0,
 });
-
-function usOf(params: FaultParams, name: string): number {
-  return numberOf(params, name) * 1000;
-}

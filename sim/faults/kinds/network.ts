@@ -2,7 +2,7 @@ import { drawLinks, pickOne } from '../draws.js';
 import type { FaultEntry } from '../fault-entry.js';
 import { connectionFaults } from './network-connections.js';
 import { drawMost, drawType, OCCURRENCE, onDrawnLinks, onLinks, shareFault } from './network-template.js';
-import { milliseconds, numberOf } from './template.js';
+import { milliseconds, numberOf, usOf } from './template.js';
 
 const drop: FaultEntry = {
   ...shareFault('drop', 'a fraction of the messages is dropped', OCCURRENCE, (params) => ({
@@ -36,13 +36,8 @@ const replay: FaultEntry = {
     'a fraction of the messages is delivered a second time, after a delay of `minMs` to `maxMs`. The delay can be seconds long, or as long as the whole run',
     { minMs: milliseconds, maxMs: milliseconds },
     (params) => {
-      const minUs = numberOf(params, 'minMs') * 1000;
-      return {
-        kind: 'replay',
-        ppm: numberOf(params, 'ppm'),
-        minUs,
-        maxUs: Math.max(minUs, numberOf(params, 'maxMs') * 1000),
-      };
+      const minUs = usOf(params, 'minMs');
+      return { kind: 'replay', ppm: numberOf(params, 'ppm'), minUs, maxUs: Math.max(minUs, usOf(params, 'maxMs')) };
     },
   ),
   draw(random, context) {
@@ -59,7 +54,7 @@ const reorder: FaultEntry = {
     'reorder',
     'a fraction of the messages is delayed by up to `extraMs`, so that later messages overtake them',
     { extraMs: milliseconds },
-    (params) => ({ kind: 'reorder', ppm: numberOf(params, 'ppm'), extraUs: numberOf(params, 'extraMs') * 1000 }),
+    (params) => ({ kind: 'reorder', ppm: numberOf(params, 'ppm'), extraUs: usOf(params, 'extraMs') }),
   ),
   draw: (random, context) =>
     onLinks(random, context, drawLinks(random, context), {

@@ -1,9 +1,9 @@
-import type { Random } from '../../../runtime/ports.js';
 import { t } from '../../../runtime/schema/schema.js';
 import { pickOne } from '../draws.js';
-import type { DrawContext, DrawnFault, FaultEntry, FaultParams, PlanContext } from '../fault-entry.js';
+import type { DrawContext, FaultEntry, FaultParams, PlanContext } from '../fault-entry.js';
 import type { WorldControl } from '../world-control.js';
-import { forNodes, milliseconds, numberOf, onNode } from './template.js';
+import { forNodes, milliseconds, numberOf, onNode, usOf, releaseNodes } from './template.js';
+import { onServer } from './disk-template.js';
 
 // Faults that bring a node back with an empty disk or a different program.
 
@@ -17,20 +17,17 @@ const wipe: FaultEntry = {
     'the node crashes and restarts with the same id and an empty disk. Its incarnation number (its count of starts) goes back to 1',
   parameters: {},
   begin: (control, { nodes }, _params, name) => takeDisks(control, nodes, name, false),
-  end: release,
-  draw: onServer,
+  end: releaseNodes,
+  // Only `server` nodes are targeted, because `store` and `client` nodes have no replicas to recover from.
+  draw: (random, context) => onServer(random, context, {}),
 };
 
 const replace: FaultEntry = {
-  ...forNodes,
-  ...diskLost,
+  ...wipe,
   name: 'replace',
   describes:
     'a new machine replaces the node. It has an empty disk, and a higher incarnation number than the old machine ever had',
-  parameters: {},
   begin: (control, { nodes }, _params, name) => takeDisks(control, nodes, name, true),
-  end: release,
-  draw: onServer,
 };
 
 function takeDisks(control: WorldControl, nodes: readonly number[], name: string, isRenewed: boolean): void {
@@ -38,20 +35,6 @@ function takeDisks(control: WorldControl, nodes: readonly number[], name: string
     control.crash(node, name, 'power');
     control.wipeDisk(node, isRenewed);
   }
-}
-
-function release(
-  control: WorldControl,
-  { nodes }: { readonly nodes: readonly number[] },
-  _params: FaultParams,
-  name: string,
-): void {
-  for (const node of nodes) control.release(node, name);
-}
-
-/** Only `server` nodes are targeted, because `store` and `client` nodes have no replicas to recover from. */
-function onServer(random: Random, context: DrawContext): DrawnFault | undefined {
-  return onNode(random, { ...context, nodes: context.nodes.filter(({ role }) => role === 'server') }, {});
 }
 
 const replaced = t.optional({
@@ -73,7 +56,7 @@ const switchProgram: FaultEntry = {
       if (cursor === 1) control.release(node, name);
       else if (isReplaced(control, node, params)) giveProgram(control, node, name, String(params['program']));
     }
-    return cursor === 1 ? undefined : { cursor: 1, afterUs: numberOf(params, 'downMs') * 1000 };
+    return cursor === 1 ? undefined : { cursor: 1, afterUs: usOf(params, 'downMs') };
   },
   end(control, { nodes }, params, name) {
     for (const node of nodes) {
@@ -119,14 +102,14 @@ const rollingUpgrade: FaultEntry = {
     if (node === undefined) return undefined;
     if (cursor % 2 === 1) {
       control.release(node, name);
-      return { cursor: cursor + 1, afterUs: numberOf(params, 'everyMs') * 1000 };
+      return { cursor: cursor + 1, afterUs: usOf(params, 'everyMs') };
     }
     // Like an operator, wait until the cluster can tolerate another node going down.
     if (!control.mayTakeDown(node)) return { cursor, afterUs: Math.max(numberOf(params, 'everyMs'), 1) * 1000 };
     giveProgram(control, node, name, String(params['program']));
-    return { cursor: cursor + 1, afterUs: numberOf(params, 'downMs') * 1000 };
+    return { cursor: cursor + 1, afterUs: usOf(params, 'downMs') };
   },
-  end: release,
+  end: releaseNodes,
   draw(random, context) {
     const all = [...new Set(context.nodes.map(({ program }) => program))].filter((name) => hasBuilds(context, name));
     const params = { downMs: pickOne(random, [1, 200, 2_000]), everyMs: pickOne(random, [10, 500, 3_000]) };

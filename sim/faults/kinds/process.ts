@@ -2,7 +2,7 @@ import { t } from '../../../runtime/schema/schema.js';
 import type { CrashKind } from '../../disk/index.js';
 import { pickOne } from '../draws.js';
 import type { FaultEntry, FaultParams } from '../fault-entry.js';
-import { forNodes, milliseconds, numberOf, onNode, wholeNumber } from './template.js';
+import { forNodes, milliseconds, numberOf, onNode, wholeNumber, usOf, releaseNodes } from './template.js';
 
 const loss = t.optional(t.oneOf('power', 'process'));
 
@@ -21,9 +21,7 @@ const crash: FaultEntry = {
   begin(control, { nodes }, params, name) {
     for (const node of nodes) control.crash(node, name, lossOf(params));
   },
-  end(control, { nodes }, _params, name) {
-    for (const node of nodes) control.release(node, name);
-  },
+  end: releaseNodes,
   draw: (random, context) => onNode(random, context, { loss: pickOne(random, ['power', 'power', 'process']) }),
 };
 
@@ -46,22 +44,19 @@ const crashLoop: FaultEntry = {
       if (isUp) control.release(node, name);
       else control.crash(node, name, lossOf(params));
     }
-    if (!isUp) return { cursor: cursor + 1, afterUs: numberOf(params, 'downMs') * 1000 };
+    if (!isUp) return { cursor: cursor + 1, afterUs: usOf(params, 'downMs') };
     if (cursor + 1 >= 2 * numberOf(params, 'crashes')) return undefined;
     return { cursor: cursor + 1, afterUs: control.drawFor(name, cursor, numberOf(params, 'upMs') + 1) * 1000 };
   },
-  end(control, { nodes }, _params, name) {
-    for (const node of nodes) control.release(node, name);
-  },
+  end: releaseNodes,
   draw(random, context) {
-    const drawn = onNode(random, context, {
+    return onNode(random, context, {
       loss: pickOne(random, ['power', 'power', 'process']),
       crashes: random.between(2, 8),
       downMs: pickOne(random, [1, 20, 300]),
       // The smallest values make the next crash happen during recovery, which takes a few milliseconds.
       upMs: pickOne(random, [3, 10, 100, 1_500]),
     });
-    return drawn;
   },
 };
 

@@ -3,7 +3,7 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import type { Random } from '../../../runtime/ports.js';
 import type { Type } from '../../../runtime/schema/schema.js';
 import { drawCrashable, drawDurationMs } from '../draws.js';
-import type { DrawContext, DrawnFault, FaultParams } from '../fault-entry.js';
+import type { DrawContext, DrawnFault, FaultParams, FaultEntry } from '../fault-entry.js';
 
 export const milliseconds = wholeNumber('milliseconds, a non-negative integer', 0, 86_400_000);
 export const offset = wholeNumber(
@@ -37,4 +37,14 @@ export function wholeNumber(describes: string, least: number, most: number): Typ
         ? undefined
         : `${path}: expected ${describes}, got ${JSON.stringify(value) ?? 'nothing'}`,
   };
+}
+
+/** Ends a fault that crashed its nodes. */
+export const releaseNodes: FaultEntry['end'] = (control, { nodes }, _params, name) => {
+  for (const node of nodes) control.release(node, name);
+};
+
+/** Reads a parameter in milliseconds, and returns microseconds. */
+export function usOf(params: FaultParams, name: string): number {
+  return numberOf(params, name) * 1000;
 }

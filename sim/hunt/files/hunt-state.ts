@@ -1,4 +1,4 @@
-import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, statSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, statSync, writeFileSync } from 'node:fs';
 import { asPlain, type Plain } from '../../../runtime/schema/data.js';
 import { t, type Type } from '../../../runtime/schema/schema.js';
 import { BadInputError } from '../../artifact/bad-input.js';
@@ -7,6 +7,7 @@ import { fromJson, toJson } from '../../artifact/plain-json.js';
 import { writeAtomically } from '../../artifact/atomic-write.js';
 import { StateDictionary } from './packed-states.js';
 import type { SeedOutcome } from '../outcomes/seed-outcome.js';
+import { append } from '../../../runtime/collections/lists.js';
 
 const FORMAT = 'orrery-hunt';
 const VERSION = 1;
@@ -64,9 +65,7 @@ export class HuntState {
     const known = new Map<string, KnownOutcome[]>();
     const dictionary = new StateDictionary();
     const wholeBytes = readState(file, identity, dictionary, (scenario, outcome) => {
-      const outcomes = known.get(scenario);
-      if (outcomes === undefined) known.set(scenario, [outcome]);
-      else outcomes.push(outcome);
+      append(known, scenario, outcome);
     });
     const descriptor = openSync(file, 'r+');
     if (statSync(file).size > wholeBytes) ftruncateSync(descriptor, wholeBytes);
@@ -92,7 +91,7 @@ export class HuntState {
       const packed = states === undefined ? {} : { states: this.dictionary.pack(states) };
       return lineOf(asPlain({ scenario, outcome: { ...outcome, ...packed } }));
     });
-    this.tryWrite(() => writeAll(this.descriptor, lines.join('')));
+    this.tryWrite(() => writeFileSync(this.descriptor, lines.join('')));
     this.isDirty = true;
     if (performance.now() - this.syncedMs >= SYNC_EVERY_MS) this.flush();
   }
@@ -122,15 +121,6 @@ export class HuntState {
       this.onWriteError(error);
     }
   }
-}
-
-/**
- * Writes the whole string, retrying after partial writes. A nearly full disk accepts part of the data and only fails on
- * the next write.
- */
-function writeAll(descriptor: number, text: string): void {
-  const bytes = Buffer.from(text);
-  for (let written = 0; written < bytes.length;) written += writeSync(descriptor, bytes, written);
 }
 
 function createFile(file: string, identity: HuntIdentity): void {

@@ -5,6 +5,7 @@ import { dirname, join, parse, resolve, sep } from 'node:path';
 import { execPath } from 'node:process';
 import { encodeName, toDescriptor, toInteger, toMode, toOptions, toPath, toTimeMs, type Options } from './arguments.js';
 import { codeOf, Errno, fail } from '../host/file-errors.js';
+import { orUndefined } from '../../../runtime/assert.js';
 import { DISK_BYTES, ENTRIES_MAX } from './file-system.js';
 import { requireAccess } from './file-tree.js';
 import { Directory, Symlink, type Inode } from './inodes.js';
@@ -74,12 +75,8 @@ export function access(calls: SystemCalls, file: unknown, mode?: unknown): Steps
 }
 
 export function* exists(calls: SystemCalls, file: unknown): Steps<boolean> {
-  let path: string;
-  try {
-    path = toPath(file);
-  } catch {
-    return false;
-  }
+  const path = orUndefined(() => toPath(file));
+  if (path === undefined) return false;
   return yield* call('memory', 'access', [path], () => findIfPresent(calls, path) !== undefined);
 }
 

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { deserialize, serialize } from 'node:v8';
 import { threadId } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { packageFolderOf } from './packages.js';
 
 /** A file that an entry was made from, with its `stampOf` at that time. */
@@ -27,9 +28,7 @@ let compilerChecksum: number | undefined;
 
 /** Identifies the version of a file that this thread first saw. The stamp of a missing file is empty. */
 export function inputOf(file: string): Input {
-  let input = inputs.get(file);
-  if (input === undefined) inputs.set(file, (input = [file, stampOf(file)]));
-  return input;
+  return getOrInsert(inputs, file, () => [file, stampOf(file)]);
 }
 
 function stampOf(file: string): string {
@@ -108,9 +107,7 @@ class PackageCache {
 /** The cache of the package or project that contains a file. */
 export function cacheOf(file: string): PackageCache {
   const folder = packageFolderOf(file);
-  let cache = caches.get(folder);
-  if (cache === undefined) caches.set(folder, (cache = new PackageCache(cachePathOf(folder))));
-  return cache;
+  return getOrInsert(caches, folder, () => new PackageCache(cachePathOf(folder)));
 }
 
 export function saveCaches(): void {

@@ -15,6 +15,7 @@ import {
   withAwaitsRestored,
 } from '../modules/source-places.js';
 import type { Process } from '../process.js';
+import { orUndefined } from '../../../runtime/assert.js';
 
 type Frame = Stack['frames'][number];
 
@@ -73,7 +74,7 @@ function frameAt(file: string, position: string): Frame | undefined {
 }
 
 function frameOf(file: string, line: number, content?: string): Frame {
-  if (!texts.has(file)) texts.set(file, (content ?? attempt(() => readFileSync(file, 'utf8')) ?? '').split('\n'));
+  if (!texts.has(file)) texts.set(file, (content ?? orUndefined(() => readFileSync(file, 'utf8')) ?? '').split('\n'));
   const [own = '', next = ''] = texts
     .get(file)!
     .slice(line - 1, line + 1)
@@ -84,7 +85,8 @@ function frameOf(file: string, line: number, content?: string): Frame {
 }
 
 function readMapping(file: string, source: string): Mapping | undefined {
-  return attempt(() => {
+  // A missing or damaged source map leaves the lines of the built file.
+  return orUndefined(() => {
     const address = /=(\S+)/.exec(source.slice(source.lastIndexOf('# sourceMappingURL=')))![1]!;
     const inline = /^data:[^,]*;base64,/.exec(address)?.[0];
     const path = inline ? file : fileURLToPath(new URL(address, pathToFileURL(file)));
@@ -100,18 +102,9 @@ function readMapping(file: string, source: string): Mapping | undefined {
 
 /** Bundlers name sources as in `webpack://app/./src/db.ts` and `turbopack:///[project]/src/db.ts`. */
 function sourcePath(source: string, folder: string): string {
-  const decoded = attempt(() => decodeURI(source)) ?? source;
+  const decoded = orUndefined(() => decodeURI(source)) ?? source;
   const inProject = /^(?!file)[\w-]+:\/\/[^/]*\/(?:\[project\]\/)?([^?]*)/.exec(decoded)?.[1];
   return inProject === undefined
     ? resolve(folder, decoded.replace(/^file:\/\/(\/(?=[A-Za-z]:))?/, ''))
     : resolve(inProject);
-}
-
-/** A missing or damaged source map leaves the lines of the built file. */
-function attempt<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -2,7 +2,7 @@
 //
 // The rule: show the line that decides which statement is sent. If `orders.js:12` calls a `query(sql)` in `db.js:5` that every
 // route uses, then `db.js:5` is a *wrapper*, and the line is `orders.js:12`.
-import { append } from '../lists.js';
+import { append, getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Caller } from './access.js';
 import type { Stack } from './records.js';
 import type { Owned } from './works.js';
@@ -24,8 +24,7 @@ export function findWrappers(statements: readonly Owned[]): ReadonlySet<string> 
     seenCalls.add(callKey);
     for (let count = 1; count < frames.length; count++) {
       const innerStack = keyOf(frames.slice(0, count));
-      const shapesByCaller = uses.get(innerStack) ?? new Map<string, string[]>();
-      uses.set(innerStack, shapesByCaller);
+      const shapesByCaller = getOrInsert(uses, innerStack, () => new Map());
       append(shapesByCaller, wholeStack, shape);
     }
   }

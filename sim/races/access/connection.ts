@@ -1,5 +1,5 @@
 // Collects the bytes of one connection to a database, and turns them into calls: decoded requests with their replies and times.
-import { required } from '../required.js';
+import { required } from '../../../runtime/assert.js';
 import type { Moment } from './access.js';
 import type { Call, Transfer } from './call.js';
 import type { SettledRecord, SocketEvent } from './records.js';

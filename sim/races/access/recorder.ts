@@ -2,8 +2,8 @@
 // requests that servers received. Then it decodes the statements, gives each an owner, and groups them into transactions.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
-import { firstOf } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import type { Access, AccessLog, Moment, Work } from './access.js';
 import { callerOf, findWrappers } from './callers.js';
 import type { Call } from './call.js';

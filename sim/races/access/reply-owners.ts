@@ -3,7 +3,7 @@
 //
 // The rule: a driver settles its callers' promises in the order of the replies. If one read holds the replies to GET and
 // SET, and the driver then settles a promise of request A and one of request B, then A sent GET and B sent SET.
-import { itemAt } from '../lists.js';
+import { itemAt } from '../../../runtime/collections/lists.js';
 import type { Call, Transfer } from './call.js';
 import type { SettledRecord } from './records.js';
 import type { Exchange } from './wire/exchange.js';

@@ -2,8 +2,8 @@
 //
 // In `BEGIN; UPDATE a; COMMIT`, others see the write only at the commit, so `COMMIT` repeats the touches of `UPDATE`. In
 // Redis's `MULTI; SET k; EXEC`, nothing runs before `EXEC`, so `EXEC` takes the touches of `SET` away.
-import { firstOf } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import type { Access, Touch, Transaction } from './access.js';
 import { touchesConflict } from './conflicts.js';
 import type { Call } from './call.js';

@@ -2,7 +2,7 @@
 // the key UPDATE wrote back. The table has room for few rows, so the steps go from the most helpful to the least.
 import type { Access } from '../access/access.js';
 import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
-import { firstOf, uniqueBy } from '../lists.js';
+import { firstOf, uniqueBy } from '../../../runtime/collections/lists.js';
 import type { Order } from './order.js';
 import type { Table } from './table.js';
 

@@ -1,7 +1,7 @@
 // Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
 import type { Access, Moment } from '../access/access.js';
 import { endsTransaction, isWrite, sharedNames } from '../access/conflicts.js';
-import { firstOf, lastOf } from '../lists.js';
+import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { hasCommitted } from './faults.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';

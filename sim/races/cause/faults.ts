@@ -6,7 +6,7 @@ import type { PlannedFault } from '../../faults/plan.js';
 import { describeTarget } from '../../trace/trace-lines.js';
 import { cut } from '../../explanation/format/short-value.js';
 import { describeTrigger } from '../../explanation/format/story-lines.js';
-import { groupBy } from '../lists.js';
+import { groupBy } from '../../../runtime/collections/lists.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
 import { periodOf, type Trial, type Trials } from './trials.js';

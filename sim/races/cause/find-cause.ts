@@ -12,8 +12,8 @@ import type { Scenario } from '../../scenario.js';
 import { describeUnreadSchema } from '../../usage/coverage.js';
 import { cutAtDifference } from '../../explanation/format/short-value.js';
 import type { ExecuteRun } from '../../explanation/what-if/no-return.js';
-import { firstOf } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { addContext } from './context.js';
 import {
   describeErrors,

@@ -6,8 +6,8 @@
 // that alone makes the run pass, the delay was what mattered, and not the order.
 import type { Access } from '../access/access.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
-import { lastOf, uniqueBy } from '../lists.js';
-import { required } from '../required.js';
+import { lastOf, uniqueBy, getOrInsert } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { lostAccesses } from './faults.js';
 import { inOrder, type Pair } from './order.js';
 import { delayReply, requestOf, reverse } from './reverse.js';
@@ -183,9 +183,7 @@ export class RaceSearch {
 
   private reversed(from: Trial, to: Trial): readonly Pair[] {
     const key = [from, to].map((trial) => this.trials.all.indexOf(trial)).join();
-    const pairs = this.differences.get(key) ?? from.order.reversedIn(to.order);
-    this.differences.set(key, pairs);
-    return pairs;
+    return getOrInsert(this.differences, key, () => from.order.reversedIn(to.order));
   }
 
   /** Delaying a write until after the test's final check would hide any failure, so only concurrent work is reordered. */

@@ -4,8 +4,8 @@ import type { Access, Work } from '../access/access.js';
 import { holdMessage, slowStatement } from '../../faults/kinds/database.js';
 import { holdFault, type HoldParams, type Message } from '../ordering/messages.js';
 import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
-import { firstOf } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { inOrder, type Pair } from './order.js';
 import type { Trial, Trials } from './trials.js';
 

@@ -10,8 +10,8 @@ import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { placeOfFailure } from '../../trace/failure-group.js';
 import type { ExecuteRun } from '../../explanation/what-if/no-return.js';
-import { firstOf } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { Order } from './order.js';
 
 /** The failing run, or an experiment with it. */

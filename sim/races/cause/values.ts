@@ -3,7 +3,7 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { RanLine } from '../../world/host/machine.js';
 import { cut, cutAtDifference } from '../../explanation/format/short-value.js';
-import { append } from '../lists.js';
+import { append } from '../../../runtime/collections/lists.js';
 
 const LINES_MAX = 3;
 const TEXT_LENGTH_MAX = 80;

@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer';
 import type { OperatingSystem } from '../../process/process.js';
 import type { DatabaseParams } from '../../database/params.js';
 import { ServerError } from '../../database/server/server.js';
-import { firstOf } from '../lists.js';
+import { firstOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Call, Calls, ChangeLog } from './change-log.js';
 import { PostgresLog } from './postgres-log.js';
 import { RedisLog } from './redis-log.js';
@@ -47,8 +47,7 @@ export class ChangeTracker {
     const { done, value } = firstOf(this.queue).next(reply);
     if (done) return this.finish(value === undefined ? {} : { rows: JSON.stringify(value) });
     this.call = value;
-    const send = this.sessions.get(value.session) ?? this.open(value.session);
-    this.sessions.set(value.session, send);
+    const send = getOrInsert(this.sessions, value.session, () => this.open(value.session));
     send(value.bytes.toString('latin1'));
   }
 

@@ -4,8 +4,8 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { parseReply, encodeCommand } from '../../database/engines/redis-client.js';
 import type { DatabaseParams } from '../../database/params.js';
-import { append, itemAt } from '../lists.js';
-import { required } from '../required.js';
+import { append, itemAt } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import type { Calls, ChangeLog, Row } from './change-log.js';
 
 /** A key as `READ` returns it. `ttlMs` comes from `PTTL`, so it is negative if the key does not expire. */

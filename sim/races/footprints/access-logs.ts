@@ -3,7 +3,7 @@ import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { DatabaseFacts } from '../../world/host/machine.js';
 import type { AccessLog } from '../access/access.js';
 import { AccessRecorder } from '../access/recorder.js';
-import { required } from '../required.js';
+import { required } from '../../../runtime/assert.js';
 import { CATALOG_QUERY, type Catalog } from './catalog.js';
 import { RedisFootprints } from './redis-footprints.js';
 import { SqlFootprints } from './sql-footprints.js';

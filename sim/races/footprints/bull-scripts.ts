@@ -1,7 +1,7 @@
 // Recognises the scripts with which a worker of Bull or BullMQ takes a job. They compute their keys, so their commands do
 // not show the queue. This decides only where a job starts and what it is called, and not what a script touches.
 import { utf8 } from '../access/wire/exchange.js';
-import { firstOf } from '../lists.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
 import type { ScriptCall } from './lua-script.js';
 
 /** Both libraries start their scripts with `local rcall = redis.call`, and put the queue's name into each key. */

@@ -1,7 +1,7 @@
 // What a PostgreSQL server says about the application's schema. The text of a statement does not show the views, triggers,
 // functions and constraints that it sets off, so `CATALOG_QUERY` reads them after the run.
-import { append, firstOf } from '../lists.js';
-import { required } from '../required.js';
+import { append, firstOf } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 
 export interface Catalog {
   readonly database: string;

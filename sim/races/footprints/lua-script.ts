@@ -8,7 +8,7 @@
 //
 // runs SET on `a` or `b`, with an unknown value. Variables of the same name count as one, which can only add values.
 import lua from 'luaparse';
-import { append, firstOf } from '../lists.js';
+import { append, firstOf } from '../../../runtime/collections/lists.js';
 
 /** The possible values of an expression. Undefined stands for any value. */
 export type Values = readonly string[] | undefined;

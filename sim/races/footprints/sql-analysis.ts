@@ -6,8 +6,8 @@
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
 import type { SqlCommand } from '../access/wire/exchange.js';
-import { firstOf } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import type { Routine, Schema, Table } from './catalog.js';
 import { builtInTouches, named, setting } from './sql-built-ins.js';
 import { addChange, anything, hasSideEffects, keyColumns, touchOf, type Analysis } from './sql-changes.js';

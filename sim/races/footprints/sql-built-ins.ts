@@ -1,7 +1,7 @@
 // What built-in functions and commands touch besides tables.
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
-import { lastOf } from '../lists.js';
+import { lastOf } from '../../../runtime/collections/lists.js';
 import { anything } from './sql-changes.js';
 import { namesOf } from './sql-parser.js';
 import { canonical, NULL, type Scope, type Values } from './sql-scope.js';

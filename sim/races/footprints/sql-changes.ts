@@ -1,7 +1,7 @@
 // What follows from changing the rows of a table: checks of constraints, cascades and triggers. For example,
 // `DELETE FROM users WHERE id = 7` writes that row. With ON DELETE CASCADE, it also writes the orders whose `user_id` is 7.
 import type { Touch } from '../access/access.js';
-import { itemAt } from '../lists.js';
+import { itemAt } from '../../../runtime/collections/lists.js';
 import { columnNames, type Relation, type Routine, type Schema, type Table } from './catalog.js';
 import { bodyOf } from './sql-routines.js';
 import { NULL, rowsOf, storedValues, type Bindings, type Values } from './sql-scope.js';

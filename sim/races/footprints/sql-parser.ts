@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Node, ParseResult } from 'libpg-query';
-import { required } from '../required.js';
+import { required } from '../../../runtime/assert.js';
 
 interface Wasm {
   readonly HEAPU8: Uint8Array;

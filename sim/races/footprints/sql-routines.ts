@@ -1,6 +1,6 @@
 // Finds the statements inside functions, procedures and `DO` blocks. All branches count.
 import type { CreateFunctionStmt, DefElem, FunctionParameter, Node } from 'libpg-query';
-import { required } from '../required.js';
+import { required } from '../../../runtime/assert.js';
 import type { Routine } from './catalog.js';
 import { parsePlpgsql, parseSql, walk } from './sql-parser.js';
 

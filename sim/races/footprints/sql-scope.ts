@@ -3,7 +3,7 @@
 import type { A_Const, A_Expr, Node, TypeCast } from 'libpg-query';
 import type { Rows } from '../access/access.js';
 import type { SqlValue } from '../access/wire/exchange.js';
-import { firstOf, lastOf } from '../lists.js';
+import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import type { Table } from './catalog.js';
 import { namesOf } from './sql-parser.js';
 

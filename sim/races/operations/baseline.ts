@@ -2,8 +2,8 @@
 // servers for polls and periodic jobs. Then it runs each operation alone, more than once: whatever differs between those runs
 // is noise, such as a new id. All trials go through `run`, which goes on learning.
 import { withoutIds } from '../../faults/aiming/activity.js';
-import { firstOf, itemAt, lastOf, type NonEmpty } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf, itemAt, lastOf, type NonEmpty } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { AcceptList } from './outcome/accept-list.js';
 import { allRows } from './outcome/collector.js';
 import { Comparison, type Difference } from './outcome/comparison.js';

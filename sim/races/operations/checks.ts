@@ -1,6 +1,6 @@
 // The kinds of check that a test with `operations` makes: each pair of operations runs concurrently (`pay + refund`), and an
 // operation is interrupted (`pay interrupted`) or sent twice (`pay repeated`). `isAcross` sends the second one to another replica.
-import { firstOf, itemAt, lastOf } from '../lists.js';
+import { firstOf, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
 import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';

@@ -1,6 +1,7 @@
 // The options of a `simulateServers` test with `operations`, and their validation.
 import { validateOptionNames } from '../../../runtime/parsing/did-you-mean.js';
 import type { ServersDefinition } from '../../process/inline-client/servers-scenario.js';
+import { isRecord } from '../../database/init-steps.js';
 
 /** The options of `simulateServers` that find races without assertions. */
 export interface OperationsDefinition<State = unknown> extends Pick<ServersDefinition, 'servers'> {
@@ -68,8 +69,4 @@ export function readOperations(definition: OperationsDefinition): readonly Opera
 
 function expect(isValid: boolean, option: string, expected: string): void {
   if (!isValid) throw new TypeError(`${option}: expected ${expected}`);
-}
-
-function isRecord(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

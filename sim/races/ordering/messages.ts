@@ -5,8 +5,8 @@ import type { Scenario } from '../../scenario.js';
 import type { Setup } from '../../setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { itemAt } from '../lists.js';
-import { required } from '../required.js';
+import { itemAt } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 
 const DEFAULT_LATENCY_MS = 5;
 const READ_AND_SYNC_MS = 15;

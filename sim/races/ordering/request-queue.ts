@@ -1,5 +1,5 @@
-import { itemAt } from '../lists.js';
-import { required } from '../required.js';
+import { itemAt } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { httpCallOf, type Write } from './messages.js';
 
 /** A request waits at most this long for its turn, because the running one may be a long poll that waits for it. */

@@ -8,8 +8,8 @@ import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { FaultLedger } from '../../faults/fault-ledger.js';
 import type { DueFault } from '../../faults/fault-schedule.js';
 import { isForMessage, resetConnection } from '../../faults/kinds/database.js';
-import { itemAt } from '../lists.js';
-import { required } from '../required.js';
+import { itemAt } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { countKey, isMessage, type HoldParams, type Write } from './messages.js';
 import { RequestQueue, WAIT_MAX_US } from './request-queue.js';
 

@@ -16,8 +16,8 @@ import { lastNames, trialName, type SearchFacts } from '../../usage/coverage.js'
 import { databaseOf } from '../../process-nodes.js';
 import type { Observe, SearchedSeed } from '../../world/inputs/searched-run.js';
 import type { RunHooks } from '../../world/run-hooks.js';
-import { firstOf, groupBy, itemAt } from '../lists.js';
-import { required } from '../required.js';
+import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { TIER } from './candidate.js';
 import { requestsOf, type ObservedRun, type Routing } from './timeline.js';
 import { trialsOf, type Trial } from './trials.js';

@@ -2,7 +2,7 @@
 // `SET lock NX PX 4000` and reads a row. Its UPDATE is held for 4 s, so B gets the lock too, and changes the row first.
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { holdFault } from '../ordering/messages.js';
-import { lastOf } from '../lists.js';
+import { lastOf } from '../../../runtime/collections/lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import { foundNothing, isVisible, type Place } from './place.js';
 import type { Statement, Timeline } from './timeline.js';

@@ -1,7 +1,7 @@
 // The usual order: one piece of work is held at a statement while its rivals run. The most promising place lies between two
 // statements that both conflict with the rivals, as between the SELECT and the UPDATE of a lost update.
 import { conflicts, isWrite } from '../access/conflicts.js';
-import { firstOf, lastOf } from '../lists.js';
+import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { isVisible, type Place } from './place.js';
 import type { Statement } from './timeline.js';

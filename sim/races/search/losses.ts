@@ -3,7 +3,7 @@
 import { isWrite } from '../access/conflicts.js';
 import { crashFault, isMessage, resetFault, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { countUpTo, groupBy } from '../lists.js';
+import { countUpTo, groupBy } from '../../../runtime/collections/lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import { foundNothing, isVisible } from './place.js';
 import { type Statement, type Timeline } from './timeline.js';

@@ -2,7 +2,7 @@
 // example, two `INSERT … WHERE NOT EXISTS` only both insert if they run in the same instant.
 import { isWrite, readsWriteOf } from '../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { lastOf } from '../lists.js';
+import { lastOf } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { isVisible, messageWithout, type Place } from './place.js';
 import type { Statement } from './timeline.js';

@@ -1,7 +1,7 @@
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { countKey, holdFault, type HoldParams, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { firstOf, lastOf } from '../lists.js';
+import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import type { Statement, Timeline } from './timeline.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from './workload.js';

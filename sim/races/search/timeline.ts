@@ -5,7 +5,7 @@ import type { Access, AccessLog, Touch, Work } from '../access/access.js';
 import { isMessage, type LoggedActivity, type Message } from '../ordering/messages.js';
 import { inCallOrder } from '../ordering/request-queue.js';
 import type { ProcessPlan } from '../../faults/plan.js';
-import { countUpTo, groupBy, lastOf } from '../lists.js';
+import { countUpTo, groupBy, lastOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import { withWorkerTasks } from './worker-tasks.js';
 
 const EARLIER_TURNS_MAX = 4;
@@ -75,8 +75,7 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
     const { work, connection, offset, database, shape, reply } = access;
     const message = messageAt('socket:request', connection, offset);
     if (message === undefined) continue;
-    const chain = chains.get(work.id) ?? [];
-    chains.set(work.id, chain);
+    const chain = getOrInsert(chains, work.id, () => []);
     let statement = chain.at(-1);
     if (statement?.message !== message) {
       const request = chain[0]?.request ?? requestBehind(access, requests);

@@ -1,7 +1,7 @@
 // Collects the candidates of a workload and ranks them. A candidate starts at the rank of its tier. It drops for each similar
 // one that comes before it, so that the first seeds try different things.
 import type { PlannedFault } from '../../faults/plan.js';
-import { firstOf, groupBy, uniqueBy } from '../lists.js';
+import { firstOf, groupBy, uniqueBy } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { expiriesAt, expiriesOf } from './expiries.js';
 import { interruptionsAt } from './interruptions.js';

@@ -1,7 +1,7 @@
 // Treats the rounds of an in-memory worker as separate jobs. When requests take turns, one worker of a pool may run all their
 // tasks, which then look like one piece of work that cannot race with itself. During a hold, another worker would take over.
 import type { Access } from '../access/access.js';
-import { append, type NonEmpty } from '../lists.js';
+import { append, type NonEmpty } from '../../../runtime/collections/lists.js';
 
 interface Turn {
   readonly startUs: number;

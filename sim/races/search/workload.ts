@@ -4,8 +4,8 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { httpCallOf } from '../ordering/messages.js';
-import { countUpTo, firstOf, groupBy, itemAt, lastOf, uniqueBy } from '../lists.js';
-import { required } from '../required.js';
+import { countUpTo, firstOf, groupBy, itemAt, lastOf, uniqueBy } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
 import { timelineOf, type ClientRequest, type ObservedRun, type Statement, type Timeline } from './timeline.js';
 
 export interface SearchOptions {

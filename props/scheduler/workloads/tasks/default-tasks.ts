@@ -30,7 +30,7 @@ export function task(id: string, shape: Shape): TaskDefinition {
   };
 }
 
-function cron(expression: string, policies: Partial<CronSchedule>): CronSchedule {
+export function cron(expression: string, policies: Partial<CronSchedule>): CronSchedule {
   return {
     kind: 'cron',
     expression,

@@ -56,7 +56,8 @@ export function simulateLongWork(work: SimulatedWork): SimulatedWorkOutcome {
 
 const reporterMessages = combineMessages(
   'teller',
-  combineMessages('teller', messages('teller', { 'tell-now': {} }), storeTimers),
+  messages('teller', { 'tell-now': {} }),
+  storeTimers,
   coordinatorAnswers,
 );
 type ReporterState = { readonly store: StoreClient };

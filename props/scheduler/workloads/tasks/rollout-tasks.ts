@@ -4,17 +4,11 @@ import type { TaskDefinition } from '../../../../scheduler/index.js';
 import type { WorkItem } from '../../../../sim/setup.js';
 import { failing } from './failing-tasks.js';
 import { operation } from '../operator.js';
+import { cron } from './default-tasks.js';
 
 /** The rollout that an operator rolls back and later tries to resume. */
 const OPERATED = 'operated';
-const EVERY_3_S = Object.freeze({
-  kind: 'cron',
-  expression: '*/3 * * * * *',
-  timeZone: 'UTC',
-  misfire: 'skip',
-  misfireGraceMs: 5_000,
-  overlap: 'allow',
-} as const);
+const EVERY_3_S = Object.freeze(cron('*/3 * * * * *', { misfire: 'skip', misfireGraceMs: 5_000, overlap: 'allow' }));
 
 /** Generates tasks with good and bad versions, tasks with a retry budget, and a task with an expiring dedupe key. */
 export function drawRolloutTasks(random: Random): readonly TaskDefinition[] {

@@ -1,14 +1,9 @@
 import type { PlainObject } from '../../../../runtime/schema/data.js';
 import type { Random } from '../../../../runtime/ports.js';
-import {
-  DEFAULT_LEASE_MS,
-  DEFAULT_SIMULATE,
-  type Offer,
-  type Quota,
-  type TaskDefinition,
-} from '../../../../scheduler/index.js';
+import { DEFAULT_SIMULATE, type Offer, type Quota, type TaskDefinition } from '../../../../scheduler/index.js';
 import { functionType, namespaceOf, workTypeOf } from '../../../../scheduler/model/index.js';
 import type { NodePlan, Setup, WorkItem } from '../../../../sim/index.js';
+import { failing } from './failing-tasks.js';
 
 /** The namespace that has a quota. */
 export const TENANT = 'acme';
@@ -111,16 +106,5 @@ function drawTasks(random: Random): readonly TaskDefinition[] {
 }
 
 function taskOf(id: string, more: Partial<TaskDefinition>): TaskDefinition {
-  return {
-    id,
-    description: '',
-    schedule: { kind: 'now' },
-    executor: { kind: 'function', name: 'simulated', input: null },
-    retry: { maxAttempts: 4, initialMs: 100, maxMs: 400, multiplier: 2, jitterPercent: 20 },
-    timeoutMs: 5_000,
-    leaseMs: DEFAULT_LEASE_MS,
-    dedupeKey: '',
-    simulate: { ...DEFAULT_SIMULATE, minDurationMs: 20, maxDurationMs: 300 },
-    ...more,
-  };
+  return { ...failing(id, { minDurationMs: 20, maxDurationMs: 300 }), ...more };
 }

@@ -2,6 +2,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import { isOpen, type Operation } from '../../histories/index.js';
 import { textOf } from '../model.js';
 import { plainKey } from '../models/values.js';
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 import type { Decision, Refutation } from './decision.js';
 
 /** The operations on one value in an unordered queue. */
@@ -25,9 +26,7 @@ export function decideBag(operations: readonly Operation[], initial: readonly Pl
   const entries = new Map<string | number, ValueHistory>();
   const entryOf = (value: Plain): ValueHistory => {
     const key = plainKey(value);
-    const entry = entries.get(key) ?? { value, enqueued: [], taken: [] };
-    entries.set(key, entry);
-    return entry;
+    return getOrInsert(entries, key, () => ({ value, enqueued: [], taken: [] }));
   };
   for (const value of initial) entryOf(value).enqueued.push(INITIAL_ENQUEUE);
   let needsSearch = false;

@@ -1,4 +1,5 @@
 import { isOpen, type Operation } from '../../histories/index.js';
+import { append } from '../../../../runtime/collections/lists.js';
 import type { AddTracker } from './add-tracker.js';
 
 /** `see` solves a subset-sum problem, whose cost grows with the target sum. It gives up on a larger target. */
@@ -29,9 +30,7 @@ export class UnequalAdds implements AddTracker {
       this.returning.add(add);
       return;
     }
-    const alike = this.open.get(this.amountOf(add)) ?? [];
-    this.open.set(this.amountOf(add), alike);
-    alike.push(add);
+    append(this.open, this.amountOf(add), add);
   }
 
   isSeen(add: Operation): boolean {

@@ -1,4 +1,5 @@
 import { IMPOSSIBLE, type CompiledHistory } from '../compiled-history.js';
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 
 /** A `read` never changes the state. An `overwrite` leads to one state from every state. An `update` may do anything. */
 export type Effect = 'read' | 'overwrite' | 'update';
@@ -28,9 +29,7 @@ export class Effects<State> {
       const isRead = history.isRead[operation] === 1;
       // A refused operation usually changes nothing, unlike the other operations with its name.
       const name = `${isRead} ${result === false} ${f}`;
-      const assumption = byName.get(name) ?? { effect: isRead ? 'read' : strongest };
-      byName.set(name, assumption);
-      return assumption;
+      return getOrInsert(byName, name, () => ({ effect: isRead ? 'read' : strongest }));
     });
   }
 

@@ -7,6 +7,7 @@ import { KIND, type Kind } from '../graph/graph.js';
 import type { Cycle } from '../graph/smallest-cycle.js';
 import type { Step, Transaction, TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 
 /** One kind of anomaly found in a history. */
 export interface Anomaly {
@@ -64,14 +65,12 @@ export function reportAnomalies(
 ): readonly Anomaly[] {
   const anomalies = new Map<AnomalyName, { count: number; instances: AnomalyInstance[] }>();
   for (const { name, transactions, explanation } of findings.all) {
-    const anomaly = anomalies.get(name) ?? { count: findings.countOf(name), instances: [] };
-    anomalies.set(name, anomaly);
+    const anomaly = getOrInsert(anomalies, name, () => ({ count: findings.countOf(name), instances: [] }));
     anomaly.instances.push({ transactions: named(history, transactions), dependencies: [], explanation });
   }
   const smallestFirst = [...cycles].sort((left, right) => left.cycle.length - right.cycle.length);
   for (const { name, cycle } of smallestFirst) {
-    const anomaly = anomalies.get(name) ?? { count: 0, instances: [] };
-    anomalies.set(name, anomaly);
+    const anomaly = getOrInsert(anomalies, name, () => ({ count: 0, instances: [] }));
     anomaly.count++;
     if (anomaly.count <= SHOWN_MAX) anomaly.instances.push(explainCycle(history, evidence, cycle));
   }

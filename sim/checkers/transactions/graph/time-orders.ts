@@ -5,6 +5,7 @@ import type { ProcessName } from '../../histories/index.js';
 import { Fan } from './fan.js';
 import { KIND, type GraphBuilder } from './graph.js';
 import type { Transaction } from '../history/transaction.js';
+import { getOrInsert, append } from '../../../../runtime/collections/lists.js';
 
 /**
  * Adds an edge from each transaction to those that started after it completed. Edges that follow by transitivity are
@@ -47,11 +48,8 @@ export function addProcessOrder(
   const byProcess = new Map<string | null, Map<ProcessName, number[]>>();
   for (const transaction of committed) {
     const { key, process } = (transactions[transaction] as Transaction).operation;
-    const processes = byProcess.get(key) ?? new Map<ProcessName, number[]>();
-    byProcess.set(key, processes);
-    const own = processes.get(process);
-    if (own === undefined) processes.set(process, [transaction]);
-    else own.push(transaction);
+    const processes = getOrInsert(byProcess, key, () => new Map());
+    append(processes, process, transaction);
   }
   for (const processes of byProcess.values()) {
     for (const own of processes.values()) {

@@ -1,6 +1,6 @@
 // What the decoders of PostgreSQL and Redis have in common: the `Exchange` that they produce, conversions of bytes, and the
 // formatting of values for reports. Bytes are held as Latin-1 strings, with one character for each byte.
-import { countUpTo } from '../../lists.js';
+import { countUpTo } from '../../../../runtime/collections/lists.js';
 
 /** Offsets in one direction of a connection. */
 export interface Span {

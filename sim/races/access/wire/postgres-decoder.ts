@@ -2,7 +2,7 @@
 // to an Execute (Parse, Bind, Describe, Execute, Sync), together with the server's replies. The letters are the protocol's
 // message types.
 import { hashText } from '../../../fate.js';
-import { firstOf, lastOf } from '../../lists.js';
+import { firstOf, lastOf } from '../../../../runtime/collections/lists.js';
 import {
   displayed,
   TEXT_LENGTH_MAX,

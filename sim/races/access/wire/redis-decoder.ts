@@ -2,7 +2,7 @@
 // arrive between the replies, and become exchanges without a request.
 import { withoutIds } from '../../../faults/aiming/activity.js';
 import { hashText } from '../../../fate.js';
-import { required } from '../../required.js';
+import { required } from '../../../../runtime/assert.js';
 import { displayed, utf8, VALUES_MAX, valueText, type Decoder, type Exchange, type Span } from './exchange.js';
 
 const DEPTH_MAX = 32;

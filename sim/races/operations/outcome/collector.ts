@@ -3,7 +3,7 @@ import type { Row } from '../../changes/change-log.js';
 import type { ChangeReport } from '../../changes/change-tracker.js';
 import type { Setup } from '../../../setup.js';
 import type { Result, SinkRequest } from '../programs/protocol.js';
-import { required } from '../../required.js';
+import { required } from '../../../../runtime/assert.js';
 import { withoutQueueState } from './bull-queues.js';
 
 /** What a trial changed, and what its operations returned. */

@@ -5,7 +5,7 @@
 // they do not. Each round of naming uses the names of the round before, and so looks one reference further.
 import { hash } from 'node:crypto';
 import type { Row } from '../../changes/change-log.js';
-import { append } from '../../lists.js';
+import { append } from '../../../../runtime/collections/lists.js';
 import type { AcceptList } from './accept-list.js';
 import type { FlatRow } from './fields.js';
 import type { Noise } from './noise.js';

@@ -3,7 +3,7 @@
 // The rule: a field that differs between two runs of the same serial order is noise. If `orders.id` is 17 and then 18, it holds
 // generated ids, which are renamed. If `orders.created_at` differs, it is ignored. `orders.total` stays the same, so it is compared.
 import type { Row } from '../../changes/change-log.js';
-import { groupBy } from '../../lists.js';
+import { groupBy } from '../../../../runtime/collections/lists.js';
 import { flatten, type Field, type FlatRow } from './fields.js';
 
 /** What a `Noise` knows, as plain data. */

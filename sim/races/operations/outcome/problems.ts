@@ -3,7 +3,7 @@
 // The rule: a trial must leave the data and give the responses of one serial order. So if two concurrent withdrawals both
 // succeed, and either serial order refuses the second, that is a problem. An operation that is refused may also have no
 // effect at all, as when it loses a race and responds with 409.
-import { firstOf, groupBy } from '../../lists.js';
+import { firstOf, groupBy } from '../../../../runtime/collections/lists.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
 

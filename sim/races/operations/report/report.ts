@@ -1,5 +1,5 @@
 // Formats the result of a test with `operations`: the findings by cause, the warnings, and a table of what was tried.
-import { firstOf, groupBy, itemAt } from '../../lists.js';
+import { firstOf, groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { printable, type Finding } from './finding.js';
 
 /** What was tried for one check. */

@@ -5,7 +5,7 @@ import { cut } from '../../../explanation/format/short-value.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
 import type { Trial, TrialRun } from '../trials/trial.js';
-import { required } from '../../required.js';
+import { required } from '../../../../runtime/assert.js';
 
 /** Consecutive lines in the column of a statement. */
 interface Entry {

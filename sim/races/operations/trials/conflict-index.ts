@@ -1,6 +1,6 @@
 import type { Access, Touch } from '../../access/access.js';
 import { touchesConflict } from '../../access/conflicts.js';
-import { groupBy } from '../../lists.js';
+import { groupBy } from '../../../../runtime/collections/lists.js';
 
 type Footprint = Pick<Access, 'database' | 'touches'>;
 

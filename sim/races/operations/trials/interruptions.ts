@@ -4,7 +4,7 @@ import type { Access } from '../../access/access.js';
 import { isWrite, readsWriteOf } from '../../access/conflicts.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { timelineOf } from '../../search/timeline.js';
-import { groupBy, itemAt } from '../../lists.js';
+import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Interruption, Place, TrialRun } from './trial.js';
 

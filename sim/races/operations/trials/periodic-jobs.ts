@@ -2,7 +2,7 @@
 // job that sums up new orders every second runs twice. After two concurrent operations it runs once. That difference is no race.
 import type { Access } from '../../access/access.js';
 import { isWrite } from '../../access/conflicts.js';
-import { firstOf, groupBy, lastOf, type NonEmpty } from '../../lists.js';
+import { firstOf, groupBy, lastOf, type NonEmpty } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Trial, TrialRun } from './trial.js';
 

@@ -1,7 +1,7 @@
 // Chooses the simulated time at which trials start, so that no rare job runs during them. A job that runs between two serial
 // operations, but after both concurrent ones, would look like a race. If the idle servers clean up at 15 s and at 75 s, trials
 // of 24 s start at 16 s. A poller never pauses for that long, so it cannot be avoided.
-import { firstOf, groupBy } from '../../lists.js';
+import { firstOf, groupBy } from '../../../../runtime/collections/lists.js';
 
 /** A statement or request that a server sent while no operation ran. */
 export interface IdleEvent {

@@ -12,7 +12,7 @@ import { prepareRun, type PreparedRun } from '../../../world/inputs/prepared-run
 import type { RunHooks } from '../../../world/run-hooks.js';
 import { resultOf } from '../../../world/run-in-progress.js';
 import { World } from '../../../world/world.js';
-import { required } from '../../required.js';
+import { required } from '../../../../runtime/assert.js';
 
 type OpenFault = Omit<PlannedFault, 'forMs'> & { forMs?: number };
 

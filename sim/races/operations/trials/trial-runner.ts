@@ -1,6 +1,6 @@
 import { crashFault, holdFault, resetFault, type Message } from '../../ordering/messages.js';
 import type { PlannedFault } from '../../../faults/plan.js';
-import { itemAt } from '../../lists.js';
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Boot } from './boot.js';
 import { isSerial, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 

@@ -6,6 +6,7 @@ import { findStep } from '../../timeline/timeline.js';
 import { box, button, element, inBatches, span, type Child } from '../elements.js';
 import { timeText } from '../format.js';
 import type { Session } from '../session.js';
+import { groupBy } from '../../../../runtime/collections/lists.js';
 
 const LINE_CLASSES = { origin: 'note', statement: '', wait: 'bad', result: 'story', error: 'bad' };
 
@@ -16,12 +17,7 @@ export function statementsIn({ steps = {} }: ShownRun): readonly Statement[] {
 /** Shows the cause, with its requests side by side, and then the statements of each database session. */
 export function databaseList(session: Session): readonly Child[] {
   const { cause } = session.active;
-  const groups = new Map<string, Statement[]>();
-  for (const statement of statementsIn(session.active)) {
-    const name = `Session ${statement.session} on ${statement.server}`;
-    if (!groups.has(name)) groups.set(name, []);
-    groups.get(name)!.push(statement);
-  }
+  const groups = groupBy(statementsIn(session.active), (one) => `Session ${one.session} on ${one.server}`);
   const sections = [...groups].map(([name, statements]) =>
     element(
       'section',

@@ -1,6 +1,6 @@
-// Operations on lists that all parts of the race finder use.
-import { countLeading } from '../../runtime/collections/binary-search.js';
-import { required } from './required.js';
+// Operations on lists, and on maps that group their items.
+import { countLeading } from './binary-search.js';
+import { required } from '../assert.js';
 
 export type NonEmpty<T> = [T, ...T[]];
 
@@ -17,6 +17,13 @@ export function firstOf<T>(items: readonly T[]): T {
 /** Asserts that the list is not empty. */
 export function lastOf<T>(items: readonly T[]): T {
   return itemAt(items, items.length - 1);
+}
+
+/** Returns the value of a key. If the map has none, inserts the one that `create` returns. */
+export function getOrInsert<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<V>): V {
+  let value = map.get(key);
+  if (value === undefined) map.set(key, (value = create()));
+  return value;
 }
 
 /** Adds an item to the list of a key, and creates that list if needed. */
