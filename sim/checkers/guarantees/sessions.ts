@@ -1,6 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import { HistoryError, type Operation, type ProcessName } from '../histories/index.js';
 import { describeOperation, plainKey } from '../linearizability/index.js';
+import { getOrInsert, append } from '../../../runtime/collections/lists.js';
 import {
   Constraints,
   isMark,
@@ -27,7 +28,8 @@ export interface SessionViolation {
 const READS: ReadonlySet<string> = new Set(['read', 'get']);
 const WRITES: ReadonlySet<string> = new Set(['write', 'put']);
 const INITIAL = 'the initial value';
-const AFTER_FIRST = { before: INITIAL, guarantee: 'monotonic-writes' } as const;
+/** Every write follows the initial value. Messages do not show this constraint's guarantee, so any will do. */
+const AFTER_INITIAL = { before: INITIAL, guarantee: 'monotonic-writes' } as const;
 
 /**
  * Checks session guarantees, treating each process as a session. The writes to each key must have one order that
@@ -46,9 +48,7 @@ export function findSessionViolation(
   const keys = new Map<string | null, Operation[]>();
   for (const operation of [...operations].sort((left, right) => left.calledAt - right.calledAt)) {
     requireReadOrWrite(operation, file);
-    const own = keys.get(operation.key) ?? [];
-    keys.set(operation.key, own);
-    own.push(operation);
+    append(keys, operation.key, operation);
   }
   for (const [key, own] of keys) {
     const found = checkKey(key, own, new Set(guarantees), initial, file);
@@ -77,8 +77,7 @@ function checkKey(
   const ordering = new Constraints(guarantees);
   const sessions = new Map<ProcessName, SessionConstraints>();
   for (const operation of operations) {
-    const session = sessions.get(operation.process) ?? new SessionConstraints(ordering);
-    sessions.set(operation.process, session);
+    const session = getOrInsert(sessions, operation.process, () => new SessionConstraints(ordering));
     if (WRITES.has(operation.f)) {
       session.write(operation, nameOf(operation.argument));
     } else if (operation.result !== undefined) {
@@ -93,8 +92,8 @@ function checkKey(
       session.read(operation, value);
     }
   }
-  const fromFirst = [...writes].map(([after, because]) => ({ ...AFTER_FIRST, after, because }));
-  return contradiction(key, [...ordering.all, ...fromFirst]);
+  const afterInitial = [...writes].map(([after, because]) => ({ ...AFTER_INITIAL, after, because }));
+  return findContradiction(key, [...ordering.all, ...afterInitial]);
 }
 
 function writesOf(operations: readonly Operation[], initial: Plain, file: string): ReadonlyMap<string, Operation> {
@@ -125,13 +124,10 @@ function nameOfRead(value: Plain, initial: Plain): string {
   return name === nameOf(initial) ? INITIAL : name;
 }
 
-/** Looks for a cycle in the ordering constraints. */
-function contradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
+function findContradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
   const from = new Map<string, Constraint[]>();
   for (const constraint of ordering) {
-    const known = from.get(constraint.before);
-    if (known === undefined) from.set(constraint.before, [constraint]);
-    else known.push(constraint);
+    append(from, constraint.before, constraint);
   }
   const done = new Set<string>();
   for (const start of from.keys()) {
@@ -152,10 +148,7 @@ function contradiction(key: string | null, ordering: readonly Constraint[]): Ses
   return undefined;
 }
 
-/**
- * Rewrites a cycle of ordering constraints for the error message, so that it mentions only real writes and no helper
- * nodes (see `isMark`). For example, `a → #1 → #2 → b` becomes `a → b`.
- */
+/** Removes the markers (see `isMark`) from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. */
 function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   const start = cycle.findIndex(({ before }) => !isMark(before));
   const constraints: Constraint[] = [];
@@ -167,6 +160,7 @@ function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   return constraints;
 }
 
+/** A depth-first search along `from`, which lists each node's constraints. `done` collects nodes that reach no cycle. */
 function findCycle(
   start: string,
   from: ReadonlyMap<string, readonly Constraint[]>,

@@ -1,8 +1,10 @@
-const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
-/**
- * Pushed on the stack of expected closing brackets after `^` (metadata) or `#_` (discard). In `^:foo [1 2]`, for
- * example, `:foo` is only a prefix, and scanning must continue to the end of `[1 2]`.
- */
+// Finds where EDN *forms* end, without parsing them. A form is one value, such as `:a`, `"b"` or `[1 2]`.
+
+const SPACE = 32;
+const COMMA = 44;
+const SEMICOLON = 59;
+export const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
+/** Awaited after `^` (metadata) or `#_` (discard). In `^:foo [1 2]`, the form does not end with `:foo`. */
 const BEFORE_A_FORM = '^';
 
 /**
@@ -42,11 +44,11 @@ export function endOfForm(text: string, from: number): number | undefined {
 export function endOfSpace(text: string, from: number): number {
   for (let at = from; ; at++) {
     const code = text.charCodeAt(at);
-    if (code === 59) {
+    if (code === SEMICOLON) {
       const end = text.indexOf('\n', at);
       if (end < 0) return text.length;
       at = end;
-    } else if (!(code <= 32 || code === 44)) return at;
+    } else if (!(code <= SPACE || code === COMMA)) return at;
   }
 }
 
@@ -57,10 +59,7 @@ export function endOfWord(text: string, from: number): number {
   return at;
 }
 
-/**
- * Returns the position after `#<…>`, Clojure's notation for objects that cannot be read back. A `>` that is part of
- * `->` or `=>` does not count as the closing bracket.
- */
+/** Returns the position after `#<…>`, Clojure's notation for unreadable objects. `->` and `=>` do not close it. */
 export function endOfUnreadable(text: string, from: number): number {
   let depth = 0;
   for (let at = from + 1; at < text.length && text[at] !== '\n'; at++) {
@@ -94,7 +93,7 @@ function endOfAtom(text: string, at: number): number {
 }
 
 function isDelimiter(code: number): boolean {
-  if (code <= 32) return true;
+  if (code <= SPACE) return true;
   switch (code) {
     case 34: // "
     case 40: // (

@@ -1,4 +1,5 @@
 import { isOpen, type Operation } from '../histories/index.js';
+import { append } from '../../../runtime/collections/lists.js';
 import type { Counterexample } from './counterexample.js';
 import type { Model } from './model.js';
 import { PartitionCheck } from './partition-check.js';
@@ -56,11 +57,10 @@ export interface CheckResult {
   readonly unknownBecause?: 'steps' | 'time' | 'memory';
 }
 
+/** Each round gives every partition a *slice* of steps, which doubles from round to round. */
 const FIRST_SLICE_STEPS = 4096;
 const SLICE_STEPS_MAX = 65_536;
-/**
- * The number of steps between calls to `goesOn`. It is small because one step may copy a state of several megabytes.
- */
+/** The steps between calls to `goesOn`. It is small because one step may copy a state of several megabytes. */
 const ASK_EVERY_STEPS = 1024;
 
 /**
@@ -100,17 +100,12 @@ export function partition<State>(
   const parts = new Map<string | null, Operation[]>();
   for (const operation of operations) {
     const key = model.partition?.(operation) ?? null;
-    const part = parts.get(key);
-    if (part === undefined) parts.set(key, [operation]);
-    else part.push(operation);
+    append(parts, key, operation);
   }
   return parts;
 }
 
-/**
- * Checks the partitions round-robin until all have a verdict or one is illegal. If a limit is reached first, returns
- * the name of that limit.
- */
+/** Checks the partitions until all have a verdict, one is illegal, or the limit `unknownBecause` is reached. */
 function checkRoundRobin<State>(
   parts: readonly PartitionCheck<State>[],
   { stepsMax = Infinity, goesOn = () => true }: CheckOptions,

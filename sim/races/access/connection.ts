@@ -1,16 +1,17 @@
 // Collects the bytes of one connection to a database, and turns them into calls: decoded requests with their replies and times.
-import { required } from '../required.js';
+import { required } from '../../../runtime/assert.js';
 import type { Moment } from './access.js';
 import type { Call, Transfer } from './call.js';
 import type { SettledRecord, SocketEvent } from './records.js';
 import { assignReplies } from './reply-owners.js';
-import { hostsOf, latin1, markAt, type Decoder, type Exchange } from './wire/exchange.js';
+import { hostsOf, latin1, transferAt, type Decoder, type Exchange } from './wire/exchange.js';
 import { PostgresDecoder } from './wire/postgres-decoder.js';
 import { RedisDecoder } from './wire/redis-decoder.js';
 
 interface LockWait {
   /** How much the server had written when the wait started. */
   readonly written: number;
+  /** The session that held the lock. */
   holder?: string | undefined;
 }
 
@@ -38,6 +39,7 @@ export class Connection {
   readonly node: string;
   readonly database: string;
   ended: Moment | undefined;
+  /** The bytes from the client, and those from the server. */
   private readonly client = new Stream();
   private readonly server = new Stream();
   private waits: LockWait[] = [];
@@ -66,6 +68,7 @@ export class Connection {
     if (event === 'write' && stream.bytes.length < STREAM_BYTES_MAX) stream.bytes += latin1(bytes);
   }
 
+  /** Notes that the driver settled a promise while it handled its latest read. */
   settle(record: SettledRecord): void {
     this.server.reads.at(-1)?.settled.push(record);
   }
@@ -87,6 +90,7 @@ export class Connection {
     const waits = this.waits.toReversed();
     const calls = exchanges.filter(hasRequest).map((exchange) => this.callOf(exchange, waits));
     assignReplies(calls, server.reads, this.decoder instanceof RedisDecoder);
+    // Forget the bytes up to the last point at which the session was idle and the client had read everything.
     const receivedBytes = server.reads.at(-1)?.end ?? 0;
     const lastFinished = exchanges.findLast(({ idleAt }) => idleAt !== undefined && idleAt <= receivedBytes);
     client.drop(lastFinished?.request?.end ?? 0);
@@ -99,21 +103,22 @@ export class Connection {
   private callOf(exchange: Call['exchange'], waits: LockWait[]): Call {
     const { client, server } = this;
     const { request, reply: span } = exchange;
-    const write = required(markAt(client.writes, request.start), 'the write of a request');
+    const write = required(transferAt(client.writes, request.start), 'the write of a request');
     // A call's wait is the last one that started before its reply was complete.
     const replyEnd = server.droppedBytes + (span?.end ?? Infinity);
     let wait: LockWait | undefined;
     while ((waits.at(-1)?.written ?? Infinity) < replyEnd) wait = waits.pop();
-    const received = span && markAt(server.reads, span.end - 1)?.moment;
+    const received = span && transferAt(server.reads, span.end - 1)?.moment;
     const reply = span && {
       offset: server.droppedBytes + span.start,
-      sent: required(markAt(server.writes, span.end - 1), 'the write of a reply').moment,
+      sent: required(transferAt(server.writes, span.end - 1), 'the write of a reply').moment,
       ...(received && { received }),
     };
-    let started = markAt(client.reads, request.end - 1)?.moment;
-    // A server can fail or wait before it has read the whole request.
-    if ((reply ?? wait) && (started === undefined || started.order > (reply?.sent.order ?? Infinity)))
-      started = markAt(client.reads, request.start)?.moment;
+    // A call starts when the server has read all of it. But a server can fail or wait before that.
+    const readWhole = transferAt(client.reads, request.end - 1)?.moment;
+    const hasReacted = reply !== undefined || wait !== undefined;
+    const reactedEarly = hasReacted && (readWhole === undefined || readWhole.order > (reply?.sent.order ?? Infinity));
+    const started = reactedEarly ? transferAt(client.reads, request.start)?.moment : readWhole;
     const offset = client.droppedBytes + request.start;
     const { moment: sent, origin = {} } = write;
     return { connection: this, exchange, offset, write, sent, started, reply, wait, origin, replyIds: [] };

@@ -4,12 +4,12 @@ import { Buffer } from 'node:buffer';
 import type { OperatingSystem } from '../../process/process.js';
 import type { DatabaseParams } from '../../database/params.js';
 import { ServerError } from '../../database/server/server.js';
-import { firstOf } from '../lists.js';
+import { firstOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Call, Calls, ChangeLog } from './change-log.js';
 import { PostgresLog } from './postgres-log.js';
 import { RedisLog } from './redis-log.js';
 
-/** The value of a `message` for a database node. It calls the method of `ChangeLog`. */
+/** The value of a `message` for a database node. `changes` names the method of `ChangeLog` to call. */
 export type ChangeRequest = { readonly changes: 'start' | 'read' | 'undo'; readonly skippedIds?: number };
 
 /** Observed when a request is done. `rows` is JSON. */
@@ -47,8 +47,7 @@ export class ChangeTracker {
     const { done, value } = firstOf(this.queue).next(reply);
     if (done) return this.finish(value === undefined ? {} : { rows: JSON.stringify(value) });
     this.call = value;
-    const send = this.sessions.get(value.session) ?? this.open(value.session);
-    this.sessions.set(value.session, send);
+    const send = getOrInsert(this.sessions, value.session, () => this.open(value.session));
     send(value.bytes.toString('latin1'));
   }
 
@@ -59,6 +58,7 @@ export class ChangeTracker {
     if (this.queue.length > 0) this.proceed(undefined);
   }
 
+  /** A session's output is the reply to the running call, or else a notification. Incomplete output is kept for later. */
   private open(session: string): ReturnType<Connect> {
     let unread = '';
     return this.connect((bytes) => {

@@ -1,7 +1,7 @@
 // What built-in functions and commands touch besides tables.
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
-import { lastOf } from '../lists.js';
+import { lastOf } from '../../../runtime/collections/lists.js';
 import { anything } from './sql-changes.js';
 import { namesOf } from './sql-parser.js';
 import { canonical, NULL, type Scope, type Values } from './sql-scope.js';
@@ -16,7 +16,10 @@ export function builtInTouches(name: string, args: readonly Sql.Node[], scope: S
   const first = scope.valuesOf(args[0]);
   if (name === 'pg_notify') return named('channel', 'write', first);
   if (name === 'current_setting') return setting('read', first);
-  if (name === 'set_config') return scope.valuesOf(args[2])?.join() === 'true' ? [] : setting('write', first);
+  if (name === 'set_config') {
+    const [, , isLocal] = args;
+    return scope.valuesOf(isLocal)?.join() === 'true' ? [] : setting('write', first);
+  }
   if (name === 'nextval') return [{ kind: 'table', name: 'a sequence', mode: 'write' }];
   if (name === 'currval' || name === 'lastval') return [anything('read')];
   if (OPAQUE_FUNCTION.test(name)) return [anything('write')];

@@ -1,6 +1,7 @@
 // The options of a `simulateServers` test with `operations`, and their validation.
 import { validateOptionNames } from '../../../runtime/parsing/did-you-mean.js';
 import type { ServersDefinition } from '../../process/inline-client/servers-scenario.js';
+import { isRecord } from '../../database/init-steps.js';
 
 /** The options of `simulateServers` that find races without assertions. */
 export interface OperationsDefinition<State = unknown> extends Pick<ServersDefinition, 'servers'> {
@@ -60,16 +61,12 @@ export function readOperations(definition: OperationsDefinition): readonly Opera
     const problem = validateOptionNames(options, ['run', 'atomic', 'idempotent']);
     if (problem !== undefined) throw new TypeError(`${place}.${problem}`);
     const { atomic = false, idempotent = false } = options;
-    for (const [mark, value] of Object.entries({ atomic, idempotent }))
-      expect(typeof value === 'boolean', `${place}.${mark}`, 'true or false');
+    for (const [option, value] of Object.entries({ atomic, idempotent }))
+      expect(typeof value === 'boolean', `${place}.${option}`, 'true or false');
     return { name, atomic, idempotent };
   });
 }
 
 function expect(isValid: boolean, option: string, expected: string): void {
   if (!isValid) throw new TypeError(`${option}: expected ${expected}`);
-}
-
-function isRecord(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

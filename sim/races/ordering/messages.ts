@@ -5,8 +5,12 @@ import type { Scenario } from '../../scenario.js';
 import type { Setup } from '../../setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { itemAt } from '../lists.js';
-import { required } from '../required.js';
+import { itemAt } from '../../../runtime/collections/lists.js';
+import { required } from '../../../runtime/assert.js';
+
+const DEFAULT_LATENCY_MS = 5;
+const READ_AND_SYNC_MS = 15;
+const DOWN_MS = 100;
 
 /** Names one activity of a run. It names the same one in every run that is identical up to that moment. */
 export type Trigger = {
@@ -80,11 +84,21 @@ export function resetFault(name: string, { at, peer }: Message): PlannedFault {
   return { name, fault: 'reset-connection', at, target: { kind: 'node', node: peer }, forMs: 1, params: {} };
 }
 
-/** Work that only waits for the network is never silent for this long: a handshake, a late read and a disk sync. */
+/** Crashes a node's process at a message, and restarts it shortly afterwards. */
+export function crashFault({ at }: Message, node: NodeId): PlannedFault {
+  const target = { kind: 'node', node } as const;
+  return { name: 'crash', fault: 'crash', at, target, forMs: DOWN_MS, params: { loss: 'process' } };
+}
+
+/** Work that only waits for the network is never silent for this long: a round trip, a late read and a disk sync. */
 export function settleMsOf({ latency, latencyMs, minLatencyMs = 1 }: Scenario, { nodes }: Setup): number {
   const models =
     typeof latency === 'function'
       ? nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => latency(from, to)))
       : [latency];
-  return Math.ceil(2 * Math.max(minLatencyMs, ...models.map((model) => model?.maxMs ?? latencyMs?.max ?? 5)) + 15);
+  const slowestMs = Math.max(
+    minLatencyMs,
+    ...models.map((model) => model?.maxMs ?? latencyMs?.max ?? DEFAULT_LATENCY_MS),
+  );
+  return Math.ceil(2 * slowestMs + READ_AND_SYNC_MS);
 }

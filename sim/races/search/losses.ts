@@ -1,9 +1,9 @@
 // The places at which a lost connection can leave work half done, or make a caller repeat it. For example, a connection that
 // breaks after an INSERT hides that the INSERT took effect, and a retry inserts the row again.
 import { isWrite } from '../access/conflicts.js';
-import { isMessage, resetFault, type Message } from '../ordering/messages.js';
+import { crashFault, isMessage, resetFault, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { countUpTo, groupBy } from '../lists.js';
+import { countUpTo, groupBy } from '../../../runtime/collections/lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import { foundNothing, isVisible } from './place.js';
 import { type Statement, type Timeline } from './timeline.js';
@@ -17,9 +17,10 @@ interface Loss {
   readonly fault: PlannedFault;
 }
 
-const DOWN_MS = 100;
-
-/** The last ones come first, because later work can repair the damage of earlier ones. */
+/**
+ * Proposes to lose each request's response, each write or its reply, and each notification. The last ones come first, because
+ * later work can repair the damage of earlier ones.
+ */
 export function lossesOf(timeline: Timeline, workload: Workload): readonly Candidate[] {
   const responses = groupBy(
     timeline.activities.filter(isMessage).filter(({ type }) => type === 'socket:response'),
@@ -70,8 +71,7 @@ function lossesAtWrite(statement: Statement, workload: Workload): Loss[] {
   const after = resetOf(reply, 'losing its connection after', statement);
   if (!workload.options.crashable.has(reply.peer) || workload.isRoutine(statement)) return [before, after];
   // An error handler can repair what a lost connection leaves behind. After a crash, none runs.
-  const crash = { ...after.fault, name: 'crash', fault: 'crash', forMs: DOWN_MS, params: { loss: 'process' } };
-  return [{ ...after, what: 'crashing after', fault: crash }, before, after];
+  return [{ ...after, what: 'crashing after', fault: crashFault(reply, reply.peer) }, before, after];
 }
 
 function resetOf(message: Message, what: string, statement: Statement): Loss {

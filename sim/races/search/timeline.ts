@@ -5,8 +5,10 @@ import type { Access, AccessLog, Touch, Work } from '../access/access.js';
 import { isMessage, type LoggedActivity, type Message } from '../ordering/messages.js';
 import { inCallOrder } from '../ordering/request-queue.js';
 import type { ProcessPlan } from '../../faults/plan.js';
-import { countUpTo, groupBy, lastOf } from '../lists.js';
+import { countUpTo, groupBy, lastOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import { withWorkerTasks } from './worker-tasks.js';
+
+const EARLIER_TURNS_MAX = 4;
 
 /** The part of a plan in which the observed runs of a workload differ. */
 export type Routing = Pick<ProcessPlan, 'order' | 'replicas'>;
@@ -73,8 +75,7 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
     const { work, connection, offset, database, shape, reply } = access;
     const message = messageAt('socket:request', connection, offset);
     if (message === undefined) continue;
-    const chain = chains.get(work.id) ?? [];
-    chains.set(work.id, chain);
+    const chain = getOrInsert(chains, work.id, () => []);
     let statement = chain.at(-1);
     if (statement?.message !== message) {
       const request = chain[0]?.request ?? requestBehind(access, requests);
@@ -134,8 +135,8 @@ function requestBehind({ work, reply }: Access, requests: readonly ClientRequest
   // A blocking pop is sent long before its job exists.
   const { atUs } = (work.kind === 'job' && reply?.sent) || work.started;
   const count = countUpTo(requests, ({ startUs }) => startUs, atUs);
-  // A handler can start before the last piece of its request has been read.
-  const near = requests.slice(Math.max(0, count - 4), count + 1);
+  // A handler can start before the last piece of its request has been read, so look for its connection among nearby turns.
+  const near = requests.slice(Math.max(0, count - EARLIER_TURNS_MAX), count + 1);
   const own = near.findLast(({ message }) => message.connection === work.connection && message.atUs < atUs);
   return own ?? requests[count - 1];
 }

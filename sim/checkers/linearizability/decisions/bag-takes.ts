@@ -2,6 +2,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import { isOpen, type Operation } from '../../histories/index.js';
 import { textOf } from '../model.js';
 import { plainKey } from '../models/values.js';
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 import type { Decision, Refutation } from './decision.js';
 
 /** The operations on one value in an unordered queue. */
@@ -9,6 +10,7 @@ interface ValueHistory {
   readonly value: Plain;
   /** The enqueue operations for this value, in invocation order. */
   readonly enqueued: Operation[];
+  /** The dequeues and drains that returned it. */
   readonly taken: Operation[];
 }
 
@@ -24,9 +26,7 @@ export function decideBag(operations: readonly Operation[], initial: readonly Pl
   const entries = new Map<string | number, ValueHistory>();
   const entryOf = (value: Plain): ValueHistory => {
     const key = plainKey(value);
-    const entry = entries.get(key) ?? { value, enqueued: [], taken: [] };
-    entries.set(key, entry);
-    return entry;
+    return getOrInsert(entries, key, () => ({ value, enqueued: [], taken: [] }));
   };
   for (const value of initial) entryOf(value).enqueued.push(INITIAL_ENQUEUE);
   let needsSearch = false;
@@ -45,7 +45,6 @@ export function decideBag(operations: readonly Operation[], initial: readonly Pl
   return lost ?? (needsSearch ? undefined : 'legal');
 }
 
-/** Returns the values that a dequeue or drain returned. */
 export function takenBy({ f, result }: Operation): readonly Plain[] {
   if (result === undefined || result === null) return [];
   return f === 'drain' ? (result as readonly Plain[]) : [result];
@@ -62,6 +61,7 @@ const INITIAL_ENQUEUE: Operation = {
   returnedAt: -Infinity,
 };
 
+/** Finds a dequeue that returned the value too early or too often. The nth dequeue needs the nth enqueue to have started. */
 function findUnexpected({ value, enqueued, taken }: ValueHistory): Refutation | undefined {
   taken.sort((left, right) => left.returnedAt - right.returnedAt);
   const at = taken.findIndex((take, index) => (enqueued[index]?.calledAt ?? Infinity) > take.returnedAt);
@@ -77,22 +77,20 @@ function findUnexpected({ value, enqueued, taken }: ValueHistory): Refutation | 
   );
 }
 
-/**
- * Finds lost values. A value is lost if it was enqueued before a drain started, and no operation returned it.
- * Operations invoked after the drain completed do not count.
- */
+/** Finds values that were enqueued before the last drain started, and that nothing invoked before its end returned. */
 function findLost(entries: readonly ValueHistory[], operations: readonly Operation[]): Refutation | undefined {
   const drains = operations.filter((operation) => operation.f === 'drain' && !isOpen(operation));
   const [drain] = drains;
   if (drain === undefined) return undefined;
-  const last = drains.reduce((latest, one) => (one.calledAt > latest.calledAt ? one : latest), drain);
+  const lastDrain = drains.reduce((latest, one) => (one.calledAt > latest.calledAt ? one : latest), drain);
   const unknown = operations.filter(
-    ({ f, result, calledAt }) => f !== 'enqueue' && result === undefined && calledAt < last.returnedAt,
+    ({ f, result, calledAt }) => f !== 'enqueue' && result === undefined && calledAt < lastDrain.returnedAt,
   );
+  // A drain with an unknown result may have removed everything.
   if (unknown.some(({ f }) => f === 'drain')) return undefined;
   const lost = entries.flatMap(({ value, enqueued, taken }) => {
-    const there = enqueued.filter(({ returnedAt }) => returnedAt < last.calledAt);
-    const gone = taken.filter(({ calledAt }) => calledAt < last.returnedAt);
+    const there = enqueued.filter(({ returnedAt }) => returnedAt < lastDrain.calledAt);
+    const gone = taken.filter(({ calledAt }) => calledAt < lastDrain.returnedAt);
     return there.slice(gone.length).map((enqueue) => ({ value, enqueue }));
   });
   // Each dequeue with an unknown result may have removed one of the missing values.
@@ -101,7 +99,7 @@ function findLost(entries: readonly ValueHistory[], operations: readonly Operati
   const shown = lost.slice(0, SHOWN_MAX).map(({ value }) => textOf(value));
   const names = `${shown.join(', ')}${lost.length > SHOWN_MAX ? ` and ${lost.length - SHOWN_MAX} more` : ''}`;
   return refuted(
-    last,
+    lastDrain,
     first === undefined ? [] : [first.enqueue],
     `lost: ${names} had been enqueued but never dequeued`,
   );

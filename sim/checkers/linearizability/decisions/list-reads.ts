@@ -19,6 +19,7 @@ export function decideList(operations: readonly Operation[], initial: readonly P
     appends.set(key, append);
   }
   if (initial.some((value) => appends.has(plainKey(value)))) return undefined;
+  // `reads` is sorted by length, and `keys` identifies the values of the longest read, in order.
   const reads = operations
     .filter(({ f, result }) => f !== 'append' && result !== undefined)
     .sort((left, right) => listOf(left).length - listOf(right).length);
@@ -37,10 +38,7 @@ function keysOf(longest: Operation | undefined, initial: readonly Plain[]): read
   return list.map(plainKey);
 }
 
-/**
- * Finds a read that is not a prefix of the longest read, or that contains a duplicate or a value that was never
- * appended.
- */
+/** Finds a read that is not a prefix of the longest read, or has a duplicate or a value that was never appended. */
 function findInvalidRead(
   reads: readonly Operation[],
   keys: readonly (string | number)[],
@@ -72,10 +70,7 @@ function findInvalidRead(
   return initial.length > list.length ? refuted(longest, [], 'the initial elements are missing') : undefined;
 }
 
-/**
- * Walks through the reads and appends in the order that the reads imply. None may have completed before an earlier one
- * was invoked.
- */
+/** Checks real time in the order that the reads imply: nothing may complete before an earlier one is invoked. */
 function placeInTime(
   reads: readonly Operation[],
   keys: readonly (string | number)[],
@@ -83,21 +78,24 @@ function placeInTime(
   initialLength: number,
 ): Refutation | undefined {
   let lastInvoked: Operation | undefined;
-  const take = (operation: Operation): Refutation | undefined => {
+  const placeNext = (operation: Operation): Refutation | undefined => {
     if (lastInvoked === undefined || operation.calledAt > lastInvoked.calledAt) lastInvoked = operation;
     return lastInvoked.calledAt > operation.returnedAt ? contradiction(operation, lastInvoked) : undefined;
   };
+  // For each length, first the reads of that length, and then the append that makes the list longer.
   let next = 0;
   for (let length = initialLength; length <= keys.length; length++) {
     for (let read = reads[next]; read !== undefined && listOf(read).length <= length; read = reads[++next]) {
       const refutation =
-        listOf(read).length < length ? refuted(read, [], 'the initial elements are missing') : take(read);
+        listOf(read).length < length ? refuted(read, [], 'the initial elements are missing') : placeNext(read);
       if (refutation !== undefined) return refutation;
     }
-    const append = appends.get(keys[length] ?? '');
-    const refutation = append === undefined || length === keys.length ? undefined : take(append);
+    const key = keys[length];
+    const append = key === undefined ? undefined : appends.get(key);
+    const refutation = append === undefined ? undefined : placeNext(append);
     if (refutation !== undefined) return refutation;
   }
+  // An append that no read shows must come after all of the above.
   const seen = new Set(keys);
   for (const [key, append] of appends) {
     if (!seen.has(key) && lastInvoked !== undefined && lastInvoked.calledAt > append.returnedAt)
@@ -106,10 +104,7 @@ function placeInTime(
   return undefined;
 }
 
-/**
- * Reports a conflict with real time: `early` completed before `late` was invoked. However, the reads show `early` after
- * `late`, or do not show `early` at all.
- */
+/** `early` completed before `late` was invoked, but the reads show `early` after `late`, or not at all. */
 function contradiction(early: Operation, late: Operation): Refutation {
   const [culprit, witness] = late.f === 'append' ? [early, late] : [late, early];
   const description = `${describeOperation(early)} (line ${early.line}) completed before ${describeOperation(late)} (line ${late.line}) started`;

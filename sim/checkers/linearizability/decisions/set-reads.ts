@@ -36,6 +36,7 @@ export function decideSet(operations: readonly Operation[], initial: readonly Pl
 
 class SetReads {
   private readonly elements: Element[] = [];
+  /** Maps a value's key to its index in `elements`. */
   private readonly numbers = new Map<string | number, number>();
   private readonly reads: SetRead[] = [];
   /** Indexed by element: the last read that returned it. */
@@ -63,10 +64,7 @@ class SetReads {
     return this.checkChain(firstSeen) ?? this.placeInTime(firstSeen) ?? 'legal';
   }
 
-  /**
-   * Records an added element. If the same value is added more than once, keeps the earliest invocation time and the
-   * earliest completion time.
-   */
+  /** Records an element. If a value is added more than once, keeps its earliest invocation and its earliest completion. */
   private note(element: Element): void {
     const key = plainKey(element.value);
     const number = this.numbers.get(key);
@@ -93,10 +91,7 @@ class SetReads {
     return undefined;
   }
 
-  /**
-   * `this.reads` is sorted by size. Checks that each read contains all elements of the previous read. Also fills
-   * `firstSeen` with the index of the first read that contains each element.
-   */
+  /** Checks that each read contains the next smaller one. Fills `firstSeen` with the first read of each element. */
   private checkChain(firstSeen: Int32Array): Refutation | undefined {
     const lastSeen = new Int32Array(this.elements.length).fill(NEVER);
     for (const [place, { read, seen }] of this.reads.entries()) {
@@ -108,6 +103,7 @@ class SetReads {
       }
       const before = this.reads[place - 1];
       if (before === undefined || known === before.seen.length) continue;
+      // Each of the two reads has an element that the other lacks. Blame the read that completed later.
       const missing = before.seen.find((element) => lastSeen[element] !== place) ?? 0;
       const extra = seen.find((element) => firstSeen[element] === place) ?? 0;
       const [early, late] = before.read.returnedAt < read.returnedAt ? [before.read, read] : [read, before.read];
@@ -118,10 +114,7 @@ class SetReads {
     return undefined;
   }
 
-  /**
-   * Linearizes each read as early as possible. A read must follow all smaller reads. It must also follow the invocation
-   * of every `add` that it observed.
-   */
+  /** Places each read as early as possible: after all smaller reads, and after the invocation of each add it saw. */
   private placeInTime(firstSeen: Int32Array): Refutation | undefined {
     const { latestCall, nextReturn } = this.bounds(firstSeen);
     // Each of these is the last invocation that a read must follow: for reads of this size, and for larger ones.
@@ -130,6 +123,7 @@ class SetReads {
     for (const [place, { read, seen }] of this.reads.entries()) {
       const isNewSize = place === 0 || seen.length > (this.reads[place - 1]?.seen.length ?? 0);
       if (isNewSize) boundOfSize = later(boundOfLarger, latestCall[place]);
+      // The read takes effect no earlier than the invocation of `since`.
       const since = later(boundOfSize, read) ?? read;
       boundOfLarger = later(boundOfLarger, since);
       if (since.calledAt > read.returnedAt) return this.tooLate(read, since, seen);
@@ -164,10 +158,12 @@ class SetReads {
     return { latestCall, nextReturn };
   }
 
+  /** The element's add, with the invocation time of the first add of that value. */
   private firstCallOf({ add, calledAt }: Element): Operation | undefined {
     return add === undefined || add.calledAt === calledAt ? add : { ...add, calledAt };
   }
 
+  /** Explains that `read` must follow `since`, but completed before `since` was invoked. */
   private tooLate(read: Operation, since: Operation, seen: Int32Array): Refutation {
     if (since.f === 'add')
       return refuted(read, [], `${textOf(since.argument)} was not added until after the read completed`);
@@ -199,7 +195,6 @@ class SetReads {
   }
 }
 
-/** Returns the operation that was invoked later. */
 function later(left: Operation | undefined, right: Operation | undefined): Operation | undefined {
   return left === undefined || (right !== undefined && right.calledAt > left.calledAt) ? right : left;
 }

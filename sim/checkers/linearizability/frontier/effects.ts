@@ -1,4 +1,5 @@
 import { IMPOSSIBLE, type CompiledHistory } from '../compiled-history.js';
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 
 /** A `read` never changes the state. An `overwrite` leads to one state from every state. An `update` may do anything. */
 export type Effect = 'read' | 'overwrite' | 'update';
@@ -22,14 +23,13 @@ export class Effects<State> {
 
   constructor(private readonly history: CompiledHistory<State>) {
     const byName = new Map<string, { effect: Effect }>();
+    // A model with `isRead` has named its reads, so no other operation is assumed to be one.
     const strongest: Effect = history.model.isRead === undefined ? 'read' : 'overwrite';
     this.assumed = history.operations.map(({ f, result }, operation) => {
       const isRead = history.isRead[operation] === 1;
       // A refused operation usually changes nothing, unlike the other operations with its name.
       const name = `${isRead} ${result === false} ${f}`;
-      const assumption = byName.get(name) ?? { effect: isRead ? 'read' : strongest };
-      byName.set(name, assumption);
-      return assumption;
+      return getOrInsert(byName, name, () => ({ effect: isRead ? 'read' : strongest }));
     });
   }
 
@@ -49,10 +49,11 @@ export class Effects<State> {
     const effect = this.of(operation);
     if (effect === 'update') return after;
     if (effect === 'read') {
-      if (after !== state && after !== IMPOSSIBLE)
-        this.weaken(operation, this.isAssumed(operation) ? 'overwrite' : 'update');
-    } else if (after === IMPOSSIBLE || after !== (this.overwritten[operation] ??= after)) {
-      this.weaken(operation, 'update');
+      const hasChangedState = after !== state && after !== IMPOSSIBLE;
+      if (hasChangedState) this.weaken(operation, this.isAssumed(operation) ? 'overwrite' : 'update');
+    } else {
+      const isAsBefore = after !== IMPOSSIBLE && after === (this.overwritten[operation] ??= after);
+      if (!isAsBefore) this.weaken(operation, 'update');
     }
     return after;
   }

@@ -1,6 +1,6 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { wholeNumberOf, type Operation } from '../../histories/index.js';
-import { decideCounter } from '../decisions/counter-reads.js';
+import { decideCounter, isReading } from '../decisions/counter-reads.js';
 import { textOf, type Model } from '../model.js';
 import { validateName } from './values.js';
 
@@ -31,10 +31,6 @@ export function counter(initial: Plain = 0): Model<bigint> {
   };
 }
 
-function isReading({ f }: Operation): boolean {
-  return f === 'read' || f === 'get';
-}
-
 function amountOf({ f, argument }: Operation): bigint {
   const amount = argument === null ? 1n : (wholeNumberOf(argument) ?? 0n);
   return f === 'decrement' ? -amount : amount;
@@ -42,8 +38,10 @@ function amountOf({ f, argument }: Operation): bigint {
 
 function validateCounterOperation(operation: Operation): string | undefined {
   const { f, argument, result } = operation;
-  const given = isReading(operation) ? (result ?? null) : argument;
-  if (given === null ? !isReading(operation) || result === undefined : wholeNumberOf(given) !== undefined)
-    return undefined;
-  return `${f} ${isReading(operation) ? 'must return' : 'takes'} an integer, got ${textOf(given)}`;
+  if (isReading(operation)) {
+    const isValid = result === undefined || wholeNumberOf(result) !== undefined;
+    return isValid ? undefined : `${f} must return an integer, got ${textOf(result)}`;
+  }
+  const isValid = argument === null || wholeNumberOf(argument) !== undefined;
+  return isValid ? undefined : `${f} takes an integer, got ${textOf(argument)}`;
 }

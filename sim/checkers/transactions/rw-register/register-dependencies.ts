@@ -15,15 +15,13 @@ import { nextByProcess, VersionTimes } from './version-orders.js';
 export type KeyOrder = 'unknown' | 'sequential' | 'linearizable';
 export const KEY_ORDERS: readonly KeyOrder[] = ['unknown', 'sequential', 'linearizable'];
 
-/**
- * The kinds of edge to add when one version of a register precedes another. The edges start at the readers and the
- * writer of the earlier version. They end at the writer of the later version.
- */
+/** The kinds of edge from the readers and the writer of a version to the writer of a later version. */
 interface Links {
   readonly ofReaders: Kind;
   readonly ofWriter: Kind;
 }
 
+// An order that rests on an assumption gets a kind of its own, so that the anomaly's name shows the assumption.
 const FOR_SURE: Links = { ofReaders: KIND.rw, ofWriter: KIND.ww };
 const BY_PROCESS: Links = { ofReaders: KIND.rwByProcess, ofWriter: KIND.rwByProcess };
 const BY_TIME: Links = { ofReaders: KIND.rwByTime, ofWriter: KIND.rwByTime };
@@ -47,11 +45,10 @@ export class RegisterDependencies implements Evidence {
     for (const versions of this.registers) {
       for (const { readers } of versions.values()) budget.spend(1 + readers.size);
       const times = new VersionTimes(this.history.transactions, versions, this.isCommitted);
-      const all = new Fan(
-        graph,
-        times.spans.map(({ version }) => version.writer),
-      );
+      const writersByTime = times.spans.map(({ version }) => version.writer);
+      const all = new Fan(graph, writersByTime);
       for (const version of versions.values()) addReads(graph, version);
+      // There are three more reasons why a version precedes another: it is the initial one, real time, and process order.
       const first = versions.get(NO_WRITER);
       if (first !== undefined) linkLater(graph, versions, first, all, 0, FOR_SURE);
       for (const span of times.spans) {
@@ -87,10 +84,11 @@ export class RegisterDependencies implements Evidence {
   ): string | undefined {
     const later = versions.get(to);
     if (later === undefined) return undefined;
-    const isOurs = ({ writer, readers }: Version): boolean =>
-      kind === KIND.ww ? writer === from : readers.has(from) || (kind !== KIND.rw && writer === from);
+    // A ww edge starts at a version's writer, and an rw edge at a reader. The other kinds start at either.
+    const startsAt = ({ writer, readers }: Version): boolean =>
+      (kind !== KIND.rw && writer === from) || (kind !== KIND.ww && readers.has(from));
     for (const version of versions.values()) {
-      if (!isOurs(version) || version === later) continue;
+      if (!startsAt(version) || version === later) continue;
       const why = this.whyLater(versions, version, later, kind, nameOf);
       if (why === undefined) continue;
       const did = version.writer === from ? 'wrote' : 'read';
@@ -100,7 +98,6 @@ export class RegisterDependencies implements Evidence {
     return undefined;
   }
 
-  /** Explains how we know that one version came after another. */
   private whyLater(
     versions: RegisterVersions,
     before: Version,
@@ -155,10 +152,7 @@ function addReads(graph: GraphBuilder, { writer, readers, updaters }: Version): 
   for (const reader of readers) fan.link(reader, KIND.rw);
 }
 
-/**
- * Adds edges from a version's writer and readers to the writers of later versions. Those later writers are the targets
- * of `fan` from index `from` on.
- */
+/** Links a version's writer and readers to the later writers, which are the targets of `fan` from index `from` on. */
 function linkLater(
   graph: GraphBuilder,
   versions: RegisterVersions,
@@ -168,6 +162,7 @@ function linkLater(
   links: Links,
 ): void {
   if (from >= fan.size) return;
+  // One helper vertex leads to all the later writers, so that most readers need only one edge.
   const hub = graph.addVertex();
   fan.link(hub, KIND.pass, from, fan.size, writer);
   if (writer !== NO_WRITER) graph.add(writer, hub, links.ofWriter);

@@ -6,19 +6,13 @@ import type { Transaction } from '../history/transaction.js';
 /** A version and the time span in which it was observed. */
 export interface Span {
   readonly version: Version;
-  /**
-   * The first transaction to complete after writing or reading this version. The version must have existed by then. If
-   * a later transaction sees a different version, that version is newer.
-   */
+  /** Of the transactions that wrote or read this version, the first to complete. The version existed by then. */
   readonly firstToEnd: number;
   /** Of the transactions that wrote or read this version, the one that started last. */
   readonly lastToStart: number;
 }
 
-/**
- * Orders the versions of a register by real time. `spans` has every committed version except the initial value. It is
- * sorted by the start time of each span's `lastToStart` transaction.
- */
+/** Sorts the committed versions of a register, except the initial one, by the start of their `lastToStart`. */
 export class VersionTimes {
   readonly spans: readonly Span[];
   private readonly starts: readonly number[];
@@ -80,6 +74,7 @@ export function nextByProcess(
     if (version.writer !== NO_WRITER) accesses.push({ transaction: version.writer, version, isWrite: true });
     for (const transaction of version.readers) accesses.push({ transaction, version, isWrite: false });
   }
+  // Transactions are numbered in invocation order. Within one, the reads of other writers' versions precede its write.
   accesses.sort((left, right) => left.transaction - right.transaction || Number(left.isWrite) - Number(right.isWrite));
   const next = new Map<Version, Set<number>>();
   const last = new Map<ProcessName, Access>();
@@ -90,6 +85,7 @@ export function nextByProcess(
     if (outcome === 'committed') last.set(operation.process, access);
     const { writer } = access.version;
     if (before === undefined || before.transaction === access.transaction || writer === NO_WRITER) continue;
+    // The initial version needs no entry, because it precedes all others anyway.
     if (before.version === access.version || before.version.writer === NO_WRITER) continue;
     const later = next.get(before.version) ?? new Set();
     next.set(before.version, later.add(writer));

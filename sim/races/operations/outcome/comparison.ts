@@ -5,7 +5,7 @@
 // they do not. Each round of naming uses the names of the round before, and so looks one reference further.
 import { hash } from 'node:crypto';
 import type { Row } from '../../changes/change-log.js';
-import { append } from '../../lists.js';
+import { append } from '../../../../runtime/collections/lists.js';
 import type { AcceptList } from './accept-list.js';
 import type { FlatRow } from './fields.js';
 import type { Noise } from './noise.js';
@@ -46,7 +46,7 @@ export class Comparison {
     return digestOf(sum(masked.rows).map((row) => row.count + textOf(row)));
   }
 
-  /** Also returns better names, which describe each id by the rows and columns that hold it. */
+  /** Masks the rows' noise, and replaces their ids by `names`. Also returns the names for the next round. */
   private masked(
     given: readonly Row[],
     names: ReadonlyMap<string, string>,

@@ -1,7 +1,7 @@
 // Chooses the simulated time at which trials start, so that no rare job runs during them. A job that runs between two serial
 // operations, but after both concurrent ones, would look like a race. If the idle servers clean up at 15 s and at 75 s, trials
 // of 24 s start at 16 s. A poller never pauses for that long, so it cannot be avoided.
-import { firstOf, groupBy } from '../../lists.js';
+import { firstOf, groupBy } from '../../../../runtime/collections/lists.js';
 
 /** A statement or request that a server sent while no operation ran. */
 export interface IdleEvent {
@@ -38,6 +38,7 @@ export function quietPeriod(
   const jobs = [...groupBy(sorted, ({ kind }) => kind).values()]
     .map((own) => burstsOf(own, lengthMs))
     .filter((bursts) => !isPoller(firstOf(bursts)));
+  /** The first time from which a whole trial fits before the next burst. */
   const startAfter = (bursts: readonly Burst[]): number => {
     let freeMs = fromMs;
     for (const { firstMs, lastMs } of bursts.toSorted((a, b) => a.firstMs - b.firstMs))
@@ -46,6 +47,7 @@ export function quietPeriod(
   };
   const startMs = startAfter(jobs.flat());
   if (startMs + lengthMs <= untilMs) return { startMs, isCertain: true };
+  // No such period was seen. Avoid at least the jobs that ran only once.
   const oneOffs = jobs.filter((bursts) => bursts.length === 1).flat();
   // A poller that has started late never ends, so the trials start once it runs.
   const ended = oneOffs.map(({ firstMs, lastMs }) => ({
