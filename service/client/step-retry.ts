@@ -133,7 +133,7 @@ class JournalCopy {
     const unknown = this.repeat.filter((name) => !paths.has(name));
     if (unknown.length > 0)
       throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
-    if (plan.obstacles.length === 0) return plan;
+    if (plan.obstacles.length === 0) return this.#requireSameRepeat().then(() => plan);
     throw new NotPrepared(
       `${listOf(plan.obstacles)} came after the failure or after a compensated step, and may have had an effect that was not undone. ` +
         'Check those effects. Then name in repeat the steps to run again with new keys, including any earlier step that they have reversed',
@@ -147,6 +147,17 @@ class JournalCopy {
     });
   }
 
+  /** An earlier request may have written its journals and then failed. Other journals must not be mixed with those. */
+  async #requireSameRepeat(): Promise<void> {
+    const { records } = await this.#send({ type: 'read-journal', executionId: this.retryId }, 'journal');
+    const retried = (records as readonly JournalRecord[]).find((record) => record.type === 'retried');
+    const names = retried === undefined ? this.repeat : (retried.repeat ?? []);
+    if (listOf(names.toSorted(), Infinity) === listOf(this.repeat.toSorted(), Infinity)) return;
+    throw new NotPrepared(
+      `an earlier request has prepared a retry that repeats ${listOf(names) || 'no named step'}; ask for that retry, or wait an hour`,
+    );
+  }
+
   async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
     const { old, failed } = await this.#readFailed(run);
     const nameOf = ({ id }: Call): string => [...parents, id].join(PATH_SEPARATOR);
@@ -156,7 +167,12 @@ class JournalCopy {
     const prepared = await mapInBatches(cut.steps, (step) =>
       this.#withChild(step, before.get(step.id), nextId, parents),
     );
-    const records = retriedJournal(old, scopeOf(run), failed, { ...cut, steps: prepared.map(({ step }) => step) });
+    const records = retriedJournal(
+      old,
+      scopeOf(run),
+      { ...cut, steps: prepared.map(({ step }) => step) },
+      parents.length === 0 ? this.repeat : [],
+    );
     const { executor } = run.task;
     if (parents.length > 0 && executor.kind === 'function' && old.length > 0) {
       const input = storedValue(executor.input, executor.inputTypes);
@@ -311,12 +327,12 @@ class JournalCopy {
   }
 }
 
-function listOf(names: readonly string[]): string {
+function listOf(names: readonly string[], max = NAMED_MAX): string {
   const named = names
-    .slice(0, NAMED_MAX)
+    .slice(0, max)
     .map((name) => JSON.stringify(name))
     .join(', ');
-  return names.length > NAMED_MAX ? `${named} and ${names.length - NAMED_MAX} more` : named;
+  return names.length > max ? `${named} and ${names.length - max} more` : named;
 }
 
 function lost(runId: string): NotPrepared {

@@ -15,7 +15,9 @@ export interface FailedRun {
   readonly calls: readonly Call[];
   /** Maps a turn of the journal to that number. */
   readonly renumbered: ReadonlyMap<number, number>;
-  /** The turn of the earliest failure that the function has thrown or not dealt with. Infinity if there is none. */
+  /** The ids of the failures that the function has thrown or not dealt with. */
+  readonly failed: ReadonlySet<string>;
+  /** The first turn in which the function saw one of them. Infinity if there is none. */
   readonly failureTurn: number;
 }
 
@@ -34,15 +36,20 @@ export function readFailedRun(records: readonly JournalRecord[], hasThrown: bool
   };
   const order = new Set([0, ...delivered, ...Array.from({ length: turns }, (_, index) => index + 1)]);
   const renumbered = new Map([...order].map((turn, index) => [turn, index]));
-  const ordered = (call: Call): Call => {
-    const turn = renumbered.get(call.turn ?? -1);
-    return turn === undefined ? call : { ...call, turn };
+  const readIn = new Map(stop?.awaitedLater?.map((one) => [one.turn, one.readIn ?? Infinity]));
+  const failed = calls.filter(hasEndedRun);
+  return {
+    calls: calls.map((call) =>
+      call.turn === undefined ? call : { ...call, turn: renumbered.get(call.turn) ?? call.turn },
+    ),
+    renumbered,
+    failed: new Set(failed.map(({ id }) => id)),
+    failureTurn: firstOf(failed.map(({ turn = Infinity }) => renumbered.get(readIn.get(turn) ?? turn))),
   };
-  return { calls: calls.map(ordered), renumbered, failureTurn: firstTurnOf(calls.filter(hasEndedRun).map(ordered)) };
 }
 
-export function firstTurnOf(calls: readonly Call[]): number {
-  return calls.reduce((first, { turn = Infinity }) => Math.min(first, turn), Infinity);
+export function firstOf(turns: readonly (number | undefined)[]): number {
+  return turns.reduce((first: number, turn = Infinity) => Math.min(first, turn), Infinity);
 }
 
 /** Numbers the outcomes as `Deliveries` does. */

@@ -74,6 +74,8 @@ export type Stopped = {
   readonly reason: string;
   /** The turns of the failures and timeouts that the function has dealt with. A retry does not repeat those steps. */
   readonly handled?: readonly number[];
+  /** The failures that no code awaited when they came: their turns, and the turns that first read them, if any. */
+  readonly awaitedLater?: readonly { readonly turn: number; readonly readIn?: number }[];
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
 };
@@ -86,6 +88,8 @@ export type Retried = {
   readonly scope: string;
   /** The number of outcomes that the earlier runs have recorded. */
   readonly turns: number;
+  /** The steps that the operator has named. */
+  readonly repeat?: readonly string[];
   /** Only in stored journals. The `hadNoEffect` of its `Earlier` records may be outdated. */
   readonly isChecked?: true;
 };

@@ -1,5 +1,5 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
-import { firstTurnOf, type Call, type FailedRun } from './failed-run.js';
+import { firstOf, type Call, type FailedRun } from './failed-run.js';
 import { NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
 
 /*
@@ -12,8 +12,8 @@ import { NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
 const DRAWN_KEY = /^(uuid|random) (\d+)\.(\d+)$/;
 
 export interface Cut {
-  /** The first turn that the retry does not replay. Infinity if it replays them all. */
-  readonly turn: number;
+  /** Maps each turn of the old journal that precedes the cut to its number in the retry. */
+  readonly replayed: ReadonlyMap<number, number>;
   /** What the retry knows about each call of the failed run, in the same order. */
   readonly steps: readonly Earlier[];
   /** The calls that forbid the retry. */
@@ -21,12 +21,11 @@ export interface Cut {
 }
 
 /** @param named The ids of the calls that the operator wants to repeat. They count as undone. */
-export function cutOf({ calls, failureTurn }: FailedRun, named: ReadonlySet<string>): Cut {
+export function cutOf({ calls, renumbered, failed, failureTurn }: FailedRun, named: ReadonlySet<string>): Cut {
   const isUndone = (call: Call): boolean => call.isUndone === true || named.has(call.id);
-  const turn = Math.min(failureTurn, firstTurnOf(calls.filter(isUndone)));
+  const turn = Math.min(failureTurn, firstOf(calls.filter(isUndone).map((call) => call.turn)));
   const turns = new Map(calls.map((call) => [call.id, call.turn])).set('', 0);
   const cutMs = calls.find((call) => call.turn === turn)?.outcome?.atMs ?? -Infinity;
-  const lastKeptId = calls.find((call) => call.turn === turn - 1)?.id;
   const originOf = (call: Call): string | undefined => call.outcome?.after ?? call.after;
   const isBefore = (call: Call): boolean => {
     if (call.late !== undefined) return false;
@@ -37,16 +36,17 @@ export function cutOf({ calls, failureTurn }: FailedRun, named: ReadonlySet<stri
   };
   const isKept = (call: Call): boolean => {
     const { kind, outcome, turn: ownTurn = Infinity } = call;
-    if (outcome === undefined || isUndone(call) || !isBefore(call)) return false;
+    if (outcome === undefined || failed.has(call.id) || isUndone(call) || !isBefore(call)) return false;
     return ownTurn < turn || ((kind === 'step' || kind === 'call') && outcome.error === undefined);
   };
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call, index + 1]));
+  const lastKeptId = kept.findLast((call) => (call.turn ?? 0) < turn)?.id ?? '';
   const steps = calls.map((call): Earlier => {
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
     if (!isBefore(call)) return { ...unused, kind };
-    const after = originOf(call) ?? ((call.turn ?? Infinity) < turn ? undefined : turn === 1 ? '' : lastKeptId);
+    const after = originOf(call) ?? ((call.turn ?? Infinity) < turn ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
     if (isUndone(call)) return { ...unused, kind, ...origin };
     const same = { type: 'earlier', id, kind, ...origin, ...(undone && { undone }), ...(child && { child }) } as const;
@@ -56,7 +56,10 @@ export function cutOf({ calls, failureTurn }: FailedRun, named: ReadonlySet<stri
   });
   // A signal that came after the cut may be about work that was undone, whenever the function began to wait for it.
   const isLost = (call: Call): boolean => (call.kind === 'signal' ? !isKept(call) : !isBefore(call));
-  return { turn, steps, obstacles: calls.filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call)) };
+  const nextTurns = new Map(kept.map((call, index) => [call.turn, index + 1])).set(0, 0);
+  const replayed = new Map<number, number>();
+  for (const [old, own] of renumbered) if (own < turn) replayed.set(old, nextTurns.get(own) ?? own);
+  return { replayed, steps, obstacles: calls.filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call)) };
 }
 
 /** Taking a signal is an effect, because the signal is gone. A child may have undone its effects by itself. */
@@ -69,8 +72,8 @@ export function mayHaveEffect({ kind, outcome, hadNoEffect, child }: Call): bool
 export function retriedJournal(
   records: readonly JournalRecord[],
   scope: string,
-  { renumbered }: FailedRun,
-  { turn: cutTurn, steps }: Pick<Cut, 'turn' | 'steps'>,
+  { replayed, steps }: Pick<Cut, 'replayed' | 'steps'>,
+  repeat: readonly string[],
 ): JournalRecord[] {
   const first = records.find((record) => record.type === 'retried') ?? { runId: runIdOfScope(scope), scope };
   const kept = new Set(steps.flatMap(({ id, outcome }) => (outcome === undefined ? [] : id)));
@@ -84,9 +87,9 @@ export function retriedJournal(
     if (record.type !== 'value') return [];
     const [, method, number, count] = DRAWN_KEY.exec(record.key) ?? [];
     if (method === undefined) return record;
-    const turn = renumbered.get(Number(number) - 1) ?? Infinity;
-    return turn < cutTurn ? { ...record, key: `${method} ${turn + 1}.${count}` } : [];
+    const turn = replayed.get(Number(number) - 1);
+    return turn === undefined ? [] : { ...record, key: `${method} ${turn + 1}.${count}` };
   });
   const retried = { type: 'retried', runId: first.runId, scope: first.scope, turns: kept.size } as const;
-  return [NEWER_FORMAT, retried, ...steps, ...decisions];
+  return [NEWER_FORMAT, { ...retried, ...(repeat.length > 0 && { repeat }) }, ...steps, ...decisions];
 }

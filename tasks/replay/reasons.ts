@@ -19,7 +19,7 @@ export function failureReason(error: unknown): string {
 
 /** A retry that throws because of a recorded failure must not look as if the step had failed again. */
 export function staleFailureReason(error: unknown, recorded: Operation): string {
-  const note = `${labelOf(recorded)} did not run again: the function had caught its failure. To repeat it, rethrow that failure or set it as the cause, then retry`;
+  const note = `${labelOf(recorded)} did not run again, because the function had gone on after its failure. To run it again, name it in repeat`;
   return formatFailure(`${thrownText(error).slice(0, STALE_MESSAGE_LENGTH)} (${note})`, thrownDetail(error));
 }
 

@@ -13,6 +13,7 @@ import {
   stepIdOf,
   type JournalRecord,
   type Patch,
+  type Stopped,
 } from '../../service/journal/records.js';
 import type { ContextHost } from './run-context.js';
 
@@ -54,6 +55,9 @@ export class ReplayedFunction implements ContextHost {
   /** The failures and timeouts that have been delivered, in order. */
   readonly #failures: Operation[] = [];
   #failuresBeforeLastCall = 0;
+  /** The failures that no code has awaited yet, and the others that were awaited after their turn. */
+  readonly #unread = new Set<Operation>();
+  readonly #readLater: { turn: number; readIn: number }[] = [];
   /** The step whose outcome has started this turn. */
   #origin = '';
   /** How often this turn has called `now`, `random` and `uuid`. */
@@ -128,8 +132,13 @@ export class ReplayedFunction implements ContextHost {
   get handledTurns(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
-    const passed = this.#failures.slice(0, this.#failuresBeforeLastCall);
+    const passed = this.#failures.slice(0, this.#failuresBeforeLastCall).filter((one) => !this.#unread.has(one));
     return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ turn }) => turn);
+  }
+
+  /** See `Stopped.awaitedLater`. */
+  get awaitedLater(): NonNullable<Stopped['awaitedLater']> {
+    return [...this.#readLater, ...[...this.#unread].map(({ turn }) => ({ turn }))];
   }
 
   /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
@@ -160,7 +169,10 @@ export class ReplayedFunction implements ContextHost {
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
     this.#origin = operation.step;
     if (isFailure(ended)) this.#failures.push(operation);
-    const delivered = (): void => this.#lostWork.delivered(operation, this.#hasCalledInTurn);
+    const delivered = (): void => {
+      this.#lostWork.delivered(operation, this.#hasCalledInTurn);
+      if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);
+    };
     return this.#turn(turn + 1, () => operation.deliver(ended), delivered);
   }
 
@@ -232,12 +244,19 @@ export class ReplayedFunction implements ContextHost {
     });
   }
 
+  #noteReads(): void {
+    for (const failure of this.#unread)
+      if (failure.readers.isRead && this.#unread.delete(failure))
+        this.#readLater.push({ turn: failure.turn, readIn: this.#turnNumber - 1 });
+  }
+
   #openTurn(ended: () => void): void {
     this.isInTurn = true;
     turnOpened();
     const endTurn = (): void => {
       turnEnded();
       this.isInTurn = false;
+      if (this.#unread.size > 0) this.#noteReads();
       ended();
     };
     // A tick that is queued by a microtask runs after all other microtasks.

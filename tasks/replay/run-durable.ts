@@ -355,8 +355,13 @@ class Execution {
     if (isMistake) this.#port.warn(reason);
     this.#launcher.isStopping = true;
     const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
-    const ofRetry = this.#deliveries.retried && { order: [...this.#deliveries.delivered] };
-    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled, ...ofRetry });
+    const { awaitedLater } = this.#function;
+    const forRetry = {
+      handled,
+      ...(awaitedLater.length > 0 && { awaitedLater }),
+      ...(this.#deliveries.retried && { order: [...this.#deliveries.delivered] }),
+    };
+    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, ...forRetry });
   }
 
   /** Cancels the children, and gives up the waits and the steps that are not running. */

@@ -77,6 +77,21 @@ test('steps that start together are before the cut, whichever ends first', async
   expect(calls).toEqual(['a 2', 'b 1']);
 });
 
+test('a failure counts from the turn that awaits it, so the calls and values until then are kept', async () => {
+  const { scheduler, calls, down, step, retry } = await open();
+  const ids = new Set<string>();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const mail = step(run, 'mail');
+    await step(run, 'quote');
+    ids.add(run.uuid());
+    await step(run, 'charge');
+    await mail;
+  });
+  down.add('mail');
+  await (await retry(await order.submit(null))).result();
+  expect([calls, ids.size]).toEqual([['mail 1'], 1]);
+});
+
 function throwRejections(ends: readonly PromiseSettledResult<unknown>[]): void {
   const errors = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []));
   if (errors.length > 0) throw new AggregateError(errors);

@@ -18,13 +18,17 @@ import { TestScheduler } from './test-scheduler.js';
 const LEAVES = ['step', 'undoable', 'with-uuid', 'task', 'undoable-task', 'review', 'sleep'] as const;
 const LOOPS = ['for', 'all', 'collect', 'pool', 'allSettled'] as const;
 const PAIRS = ['sequence', 'race', 'later', 'fallback', 'rethrow', 'replace', 'finally'] as const;
+const WRAPPERS = ['child', 'undoable-child', 'refund', 'deferred', 'undoable-deferred'] as const;
 
 type Leaf = { type: (typeof LEAVES)[number]; hasItemInName: boolean };
 /** With `claim`, the items come from a step with a compensation, which returns other items in each retry. */
 type Loop = { type: (typeof LOOPS)[number]; count: number; claim: boolean; body: Program };
 type Pair = { type: (typeof PAIRS)[number]; first: Program; second: Program };
-/** `refund` does a step before its body, and reverses it with another step if the body fails. */
-type Wrapper = { type: 'child' | 'undoable-child' | 'refund'; hasItemInName: boolean; body: Program };
+/**
+ * `refund` does a step before its body, and reverses it with another step if the body fails. `deferred` starts a step
+ * before its body, and awaits it afterwards.
+ */
+type Wrapper = { type: (typeof WRAPPERS)[number]; hasItemInName: boolean; body: Program };
 type Program = Leaf | Loop | Pair | Wrapper;
 /** `needs` lists the effects that the work follows, and so relies on. */
 type Place = { readonly statement: string; readonly item: string; readonly needs: readonly Effect[] };
@@ -43,12 +47,22 @@ const EVERYTHING: Grammar = {
   leaves: [...LEAVES, 'step', 'undoable', 'undoable'],
   loops: LOOPS,
   pairs: [...PAIRS, 'sequence', 'sequence'],
-  wrappers: ['child', 'undoable-child', 'refund'],
+  wrappers: WRAPPERS,
   claims: [false, false, true],
 };
-const STRAIGHT = { loops: ['for', 'all'], pairs: ['sequence'], wrappers: [] } as const;
-const WITHOUT_UNDO: Grammar = { ...STRAIGHT, leaves: ['step', 'with-uuid', 'sleep'], claims: [false] };
-const ALL_UNDONE: Grammar = { ...STRAIGHT, leaves: ['undoable', 'undoable', 'sleep'], claims: [false, true] };
+const STRAIGHT = { loops: ['for', 'all'], pairs: ['sequence'] } as const;
+const WITHOUT_UNDO: Grammar = {
+  ...STRAIGHT,
+  leaves: ['step', 'with-uuid', 'sleep'],
+  wrappers: ['deferred'],
+  claims: [false],
+};
+const ALL_UNDONE: Grammar = {
+  ...STRAIGHT,
+  leaves: ['undoable', 'undoable', 'sleep'],
+  wrappers: ['undoable-deferred'],
+  claims: [false, true],
+};
 /** Services fail less in each round, and not at all in the last ones. */
 const FAILURES_PER_256 = [60, 40, 20];
 const ROUNDS = 6;
@@ -130,6 +144,13 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
     const list = (first: number) => Array.from({ length: program.count }, (_, index) => first + index).join();
     const items = program.claim ? await run.step('claim', () => list(services.round), { undo: () => 0 }) : list(0);
     return loop(program, items.split(',').values(), (index) => part(program.body, 'l', [], `-${index}`));
+  }
+  if (program.type === 'deferred' || program.type === 'undoable-deferred') {
+    const piece = `${statement} ${item}`;
+    const undo = (_result: unknown, context: Context) => services.compensate(piece, context);
+    const options = program.type === 'deferred' ? {} : { undo };
+    const step = run.step(piece, (context) => services.perform(piece, needs, context), options);
+    return [...(await part(program.body, 'd')), await step];
   }
   if ('first' in program) return pair(program, part(program.first, 'a'), (more) => part(program.second, 'b', more));
   const piece = `${statement} ${item}`;

@@ -1,6 +1,6 @@
 // How the children of durable runs fail, are ordered and are cancelled. `ledger.ts` explains calls such as `a -b?`.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../../tasks/index.js';
+import { PermanentFailure, type Scheduler } from '../../../../../tasks/index.js';
 import { schemaOf } from '../../host/tasks.js';
 import {
   expect,
@@ -25,7 +25,7 @@ async function failedChildren(scheduler: Scheduler): Promise<void> {
     (kind: string, { signal }) => {
       if (kind === 'slow') return untilAborted(signal);
       // A function cannot be stored.
-      return kind === 'code' ? { fail } : fail('card declined');
+      return kind === 'code' ? { fail } : Promise.reject(new PermanentFailure('card declined'));
     },
     { ...ONCE, timeoutMs: 300 },
   );

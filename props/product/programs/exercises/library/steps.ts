@@ -1,7 +1,7 @@
 // The basics of workflows and durable functions: compensation, fan-out, waits and children.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Scheduler } from '../../../../../tasks/index.js';
+import { PermanentFailure, type Scheduler } from '../../../../../tasks/index.js';
 import { lastOf } from '../../../../required.js';
 import { collect } from '../../host/probes.js';
 import {
@@ -46,14 +46,7 @@ async function failedSaga(scheduler: Scheduler, missesDeadline: boolean): Promis
     .step('d', ['c'], () => call('d'), { undo });
   const run = await saga.submit(null);
   expect('the end of a saga', await resultsOf([run]), ['FAILED']);
-  expect('the calls of a saga', calls.splice(0), [
-    'kept',
-    'a',
-    'b',
-    ...(missesDeadline ? ['undo undefined'] : []),
-    'undo b',
-    'undo a',
-  ]);
+  expect('the calls of a saga', calls.splice(0), ['kept', 'a', 'b', 'undo undefined', 'undo b', 'undo a']);
   isBroken = false;
   expect('the kept result of a retried saga', (await (await run.retry()).result()).kept, 'kept');
   expect('the calls of a retried saga', calls.splice(0), ['a', 'b', 'c', 'd']);
@@ -170,7 +163,7 @@ async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 't
   const parent = scheduler.durable(`parent-${ending}`, async (_input: null, run) => {
     await run.step('first', () => 'step', { undo });
     await run.call('second', child.task, 'child', { undo });
-    await outcomeOf(run.step('refused', () => fail(), { ...ONCE, undo }));
+    await outcomeOf(run.step('refused', () => Promise.reject(new PermanentFailure('no')), { ...ONCE, undo }));
     await Promise.race([run.waitFor('end'), ...upTo(5).map((index) => run.call(`held${index}`, child.task, HOLD))]);
     return ending === 'throw' ? fail() : 'SUCCEEDED';
   });
