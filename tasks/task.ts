@@ -125,7 +125,8 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
 
   /**
    * Submits a durable run and sends it a signal, atomically. If a run with the same `key` exists, that run gets the
-   * signal. With `dedupeWhileOpen`, a new run gets it if that run ends without reading it. Rejects like `submit` and `Run.signal`.
+   * signal. If that run returns without reading it, the run fails. With `dedupeWhileOpen`, a new run gets the signal
+   * instead. Rejects like `submit` and `Run.signal`.
    * @example
    * ```ts
    * await cart.submitWithSignal(null, { name: 'add', payload: item }, { key: customerId });

@@ -129,6 +129,7 @@ export {
 export {
   ABSENT_INPUT,
   findNotKept,
+  requireKept,
   hasBytes,
   jsonLength,
   storedValue,

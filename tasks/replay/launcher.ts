@@ -231,8 +231,7 @@ export class Launcher {
     const ended = this.#ended(operation, { startedMs, attempts, ...failure });
     const delayMs = untilRetryMs(retry, attempts, end.advice, jitterOf(`${key} ${attempts}`));
     if (delayMs === undefined || (this.isStopping && operation.kind !== 'undo')) return this.writer.add(ended);
-    // A long backoff suspends the run. The retry then has a higher fencing token than the attempt that is still running.
-    const untilMs = ended.atMs + Math.max(delayMs, failure.isStillRunning ? 2 * SHORT_BACKOFF_MS : 0);
+    const untilMs = ended.atMs + delayMs;
     this.writer.add({ ...ended, ...failure, type: 'retrying', startedMs, attempts, untilMs });
   }
 

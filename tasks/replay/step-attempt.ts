@@ -88,7 +88,8 @@ export class StepAttempt implements CodeOwner {
     const message = `${reason.message}; it ignored the abort signal and was still running ${this.timing.abortGraceMs} ms later`;
     const failure = { error: { ...reason, message }, mayHaveHappened: true, isStillRunning: true } as const;
     clearTimeout(this.#timer);
-    this.#setTimer(() => this.#end({ failure, advice: {} }), this.timing.abortGraceMs);
+    // A retry would run at the same time as this call.
+    this.#setTimer(() => this.#end({ failure, advice: { classes: [PERMANENT_FAILURE] } }), this.timing.abortGraceMs);
     runUserCode(this, () => this.#abortSignalIfNeeded());
   }
 

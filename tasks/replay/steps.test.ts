@@ -96,11 +96,11 @@ describe('run.step', () => {
     expect(outcome.reason).toBe('step "slow": timed out after 100 ms');
   });
 
-  test('fences an attempt that outlasts the grace period', async () => {
+  test('does not retry an attempt that outlasts the grace period', async () => {
     const tokens: number[] = [];
     const work = ({ fencingToken }: StepContext) => (tokens.push(fencingToken) === 1 ? delay(DAY_MS) : undefined);
     await trialOf((run) => run.step('stuck', work, { timeoutMs: 100, retry: { initialMs: 1 } }));
-    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+    expect(tokens).toHaveLength(1);
   });
 
   test.each([

@@ -1,7 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
-  findNotKept,
   DEFAULT_RETRY,
   functionCall,
   heartbeatOf,
@@ -9,7 +8,6 @@ import {
   undoId,
   workflowOf,
   type Step,
-  type StepEnd,
   type StoredValue,
 } from '../../scheduler/model/index.js';
 import type { FunctionContext, TaskFunction } from '../../service/executors/function/function-executor.js';
@@ -92,8 +90,7 @@ export function functionPart(position: Position, work: TaskFunction, options: St
   const { undo, undoOptions = {}, ...taskOptions } = checkedStepOptions(options);
   const undoWork: TaskFunction = (input, context) => {
     const stepEnd = context.steps[id];
-    // A result that was too large to store is replaced by the reason why it was not kept.
-    const notKept = stepEnd && findNotKept(stepEnd.result);
+    const notKept = stepEnd?.notKept;
     if (notKept !== undefined && !takesOnlyInput(String(undo)))
       throw new PermanentFailure(`not started: undo needs the result of step ${id}, which was not kept: ${notKept}`);
     const returned = stepEnd?.state === 'SUCCEEDED' && notKept === undefined ? stepEnd.result : undefined;
@@ -172,24 +169,15 @@ export function resultsOf(ids: readonly string[], context: FunctionContext): unk
 
 /** The outcomes of these steps, by id. A result that was not kept throws only when it is read, so failure handlers still run. */
 export function endsOf(ids: readonly string[], { steps }: FunctionContext): unknown {
-  const endOf = (id: string, { state, result, reason }: StepEnd): unknown => {
+  const endOf = (end: FunctionContext['steps'][string]): unknown => {
+    const { state, reason, notKept } = end;
     if (state !== 'SUCCEEDED') return { state, reason };
-    if (findNotKept(result) === undefined) return { state, result };
-    return Object.defineProperty({ state }, 'result', { get: () => requireKept(id, result) });
+    if (notKept === undefined) return { state, result: end.result };
+    return Object.defineProperty({ state }, 'result', { get: () => end.result });
   };
-  return Object.fromEntries(
-    Object.entries(steps).flatMap(([id, end]) => (ids.includes(id) ? [[id, endOf(id, end)]] : [])),
-  );
+  return Object.fromEntries(Object.entries(steps).flatMap(([id, end]) => (ids.includes(id) ? [[id, endOf(end)]] : [])));
 }
 
 function resultOf(id: string, { steps }: FunctionContext): Plain {
-  return requireKept(id, steps[id]?.result ?? null);
-}
-
-/** Throws if a result was too large to pass on, because the handler would get a value of the wrong type. */
-export function requireKept(id: string, result: Plain): Plain {
-  const notKept = findNotKept(result);
-  if (notKept !== undefined)
-    throw new Error(`step ${id}: ${notKept}; store it elsewhere and return a reference instead`);
-  return result;
+  return steps[id]?.result ?? null;
 }

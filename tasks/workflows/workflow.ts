@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import {
+  requireKept,
   DEFAULT_ELEMENTS_AT_ONCE,
   DEFAULT_WORKFLOW_TIMEOUT_MS,
   FIELDS,
@@ -32,7 +33,6 @@ import {
   resultsOf,
   endsOf,
   functionPart,
-  requireKept,
   withSchema,
   workflowPart,
   type Part,

@@ -184,7 +184,7 @@ test('a rejected promise that the function never awaits fails the run', async ()
     await run.sleep('b', { ms: 1_000 });
   });
   await expect((await task.submit(null)).result()).rejects.toThrow(/without awaiting.*forgotten/);
-  expect(warnings).toEqual(['durable-function-misused']);
+  expect(warnings).toEqual(['durable-function-misused', 'attempt-failed']);
 });
 
 test('a workflow gives no placeholder for a result that is too large to pass on', async () => {

@@ -90,3 +90,11 @@ export function findNotKept(result: Plain): string | undefined {
   const parts: readonly Plain[] = Object.values(result);
   return whyNotKept(result) ?? parts.map(findNotKept).find((reason) => reason !== undefined);
 }
+
+/** Throws if a result was too large to pass on, because the function would get a value of the wrong type. */
+export function requireKept(id: string, result: Plain): Plain {
+  const notKept = findNotKept(result);
+  if (notKept !== undefined)
+    throw new Error(`step ${id}: ${notKept}; store it elsewhere and return a reference instead`);
+  return result;
+}

@@ -4,6 +4,8 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { NodeSetupError } from '../../../runtime/node/setup-error.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import {
+  findNotKept,
+  requireKept,
   whyNotKept,
   type AttemptResult,
   type Shard,
@@ -48,8 +50,11 @@ export interface FunctionContext extends ProgressContext {
   readonly fencingToken: number;
   readonly nominalMs: number;
   readonly sinkUrl: string;
-  /** In a workflow, the state and result of each of this step's dependencies, by step id. */
-  readonly steps: Readonly<Record<string, StepEnd>>;
+  /**
+   * In a workflow, the state and result of each of this step's dependencies, by step id. If a result was not kept,
+   * `notKept` says why, and reading `result` throws.
+   */
+  readonly steps: Readonly<Record<string, StepEnd & { readonly notKept?: string }>>;
   /** In a `forEach` step, the list element to process. */
   readonly element?: Plain;
   /** For a sharded task, the zero-based shard index and the number of shards. */
@@ -179,10 +184,14 @@ export class FunctionExecutor implements Executor {
 function decodedSteps({ stepsBefore }: WorkInput): FunctionContext['steps'] {
   if (stepsBefore === undefined) return {};
   return Object.fromEntries(
-    Object.entries(stepsBefore).map(([id, { resultTypes, ...end }]) => [
-      id,
-      { ...end, result: decodeValue(end.result, resultTypes) as Plain },
-    ]),
+    Object.entries(stepsBefore).map(([id, { result, resultTypes, ...end }]) => {
+      const decoded = decodeValue(result, resultTypes) as Plain;
+      const notKept = findNotKept(decoded);
+      if (notKept === undefined) return [id, { ...end, result: decoded }];
+      // The getter is not enumerable, so a step that only logs the outcomes still runs.
+      const get = (): Plain => requireKept(id, decoded);
+      return [id, Object.defineProperty({ ...end, notKept }, 'result', { get }) as StepEnd & { notKept: string }];
+    }),
   );
 }
 

@@ -3,6 +3,7 @@ import { request, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import {
   defineTask,
+  ResultNotKept,
   SchedulerUnavailable,
   TaskFailed,
   type LogOptions,
@@ -15,7 +16,7 @@ import {
 import type { Client } from '../../../../tasks/remote/exports.js';
 import { taskOf, type Job, type Probe } from '../../application/application.js';
 import { compare, type Effect } from '../../application/observations.js';
-import { describe, valueOf } from '../../application/values.js';
+import { describe, NOT_KEPT, valueOf } from '../../application/values.js';
 import { API_PORT, application, TOKEN } from '../environment.js';
 import { inTransaction, throughDriver } from './database.js';
 import { collect, probes } from './probes.js';
@@ -66,6 +67,7 @@ export class Calls {
     try {
       return { runId, state: 'SUCCEEDED', detail: describe(await this.client.run(runId).result()) };
     } catch (error) {
+      if (error instanceof ResultNotKept) return { runId, state: 'SUCCEEDED', detail: NOT_KEPT };
       if (!(error instanceof TaskFailed)) throw error;
       const isMissing = (await this.client.run(runId).state()) === undefined;
       return { runId, state: isMissing ? 'MISSING' : error.state, detail: error.message };

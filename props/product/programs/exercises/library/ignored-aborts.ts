@@ -1,7 +1,6 @@
 // Work that ignores its abort signal for longer than `abortGraceMs`.
 import type { Scheduler } from '../../../../../tasks/index.js';
-import { itemAt } from '../../../../required.js';
-import { expect, expectGaps, fail, Gate, ONCE } from '../expect.js';
+import { expect, expectGaps, Gate, ONCE } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
 import { scriptOf } from './durable-cases.js';
 import { Ledger, type Round } from './ledger.js';
@@ -36,18 +35,18 @@ async function stuckHandler(scheduler: Scheduler): Promise<void> {
 
 async function stuckStep(scheduler: Scheduler): Promise<void> {
   const ledger = new Ledger('stuck-step');
-  const tokens: number[] = [];
+  let starts = 0;
   const task = scheduler.durable(ledger.name, async (_input: null, run) => {
     const { book, undoing } = scriptOf(run, ledger);
     await book('a');
-    const hangOnce = ({ fencingToken }: { fencingToken: number }): Promise<void> => {
-      tokens.push(fencingToken);
-      return tokens.length === 1 ? forever() : fail();
+    const hang = (): Promise<void> => {
+      starts++;
+      return forever();
     };
-    await run.step('stuck', hangOnce, { ...TWICE, ...undoing('stuck') });
+    await run.step('stuck', hang, { ...TWICE, ...undoing('stuck') });
   });
   await ledger.play(() => task.submit(null), ROUNDS);
-  expect('whether a retry fences a stuck step', itemAt(tokens, 1) > itemAt(tokens, 0), true);
+  expect('the starts of a stuck step', starts, 1);
 }
 
 function stuckSaga(scheduler: Scheduler): Promise<void> {

@@ -77,7 +77,7 @@ const WORK: Record<string, Work> = {
     },
     calls: { close: '', crash: 'restarted' },
   },
-  // The step throws after the restart, but its interrupted call may have had an effect.
+  // The step has one attempt, so it is not repeated. Its interrupted call may have had an effect.
   step: {
     register: (scheduler, ledger) =>
       scheduler.durable(
@@ -86,19 +86,12 @@ const WORK: Record<string, Work> = {
           const { book, undoing } = scriptOf(run, ledger);
           await book('a');
           ledger.expectConstant('the values before a step', [run.uuid(), run.now()]);
-          await run.step(
-            'b',
-            async (context) => {
-              await hang(ledger, 'b', context);
-              return fail();
-            },
-            undoing('b'),
-          );
+          await run.step('b', (context) => hang(ledger, 'b', context), undoing('b'));
         },
         ONCE,
       ),
     end: 'FAILED',
-    calls: 'a b b -b? -a',
+    calls: 'a b -b? -a',
   },
   // Closing lets the running step finish, and starts no other.
   nextStep: {

@@ -92,8 +92,8 @@ async function signalsDuringStep(scheduler: Scheduler): Promise<void> {
   await task.signal(KEY.key, 'winner', 2n, { key: 'event' });
   for (const payload of [3n, 4n]) await run.signal('loser', payload);
   await run.signal('winner', 5n);
-  // Signal 2 repeats a key. The wait that lost the race takes signal 3.
-  expect('the signals during a step', await run.result(), [1n, 4n, 5n]);
+  // Signal 2 repeats a key. The wait that lost the race takes no signal.
+  expect('the signals during a step', await run.result(), [1n, 3n, 5n]);
   await aborted.opened;
 }
 

@@ -215,7 +215,7 @@ function smallProxy(scheduler: Scheduler): Promise<void> {
     expect(
       'the results behind a small proxy',
       [await resultsOf(runs), starts],
-      [['', 'x'.repeat(3_000), 'x'.repeat(3_000), { notKept: '' }], 4],
+      [['', 'x'.repeat(3_000), 'x'.repeat(3_000), 'ResultNotKept'], 4],
     );
     expect('the log behind a small proxy', await linesOf(itemAt(runs, 0)), lines);
     worker.handle('last-words', (_input: null, { log }) => log.info('done'));
