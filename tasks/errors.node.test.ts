@@ -50,7 +50,7 @@ it.each([
   expect(await run.state()).toBeUndefined();
   expect(await run.heldBack()).toBeUndefined();
   expect(await run.cancel()).toBe(false);
-  await expect(run.retry()).rejects.toThrow('no finished run has this id');
+  await expect(run.retry()).rejects.toThrow('it is still PENDING');
   const { schedules } = scheduler;
   expect(await schedules.get(id)).toBeUndefined();
   await expect(schedules.pause(id)).rejects.toThrow('there is no schedule');

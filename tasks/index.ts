@@ -37,6 +37,7 @@ export { StepFailed } from '../service/journal/step-failed.js';
 export type { DurableOptions } from './durable/register.js';
 export type { InitialSignal, SignalOptions } from './durable/signals.js';
 export type { Shard } from '../scheduler/model/index.js';
+export type { RetryRunOptions } from './requests.js';
 export type { Run, RunProgress, RunState } from './runs.js';
 export type { LogOptions, RunLogLine } from './reporting/run-logs.js';
 export type { LogStream } from '../service/run-logs/lines.js';

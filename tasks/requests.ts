@@ -59,12 +59,23 @@ export async function submitTask(
   return { executionId: answer.executionId, isDuplicate };
 }
 
-/** Retries a finished run. Resolves with the id of the new run. */
+/** The options of `Run.retry`. */
+export interface RetryRunOptions {
+  /** Replaces the input. A different input starts from the top, with new idempotency keys. */
+  readonly input?: unknown;
+  /** Starts from the top with new idempotency keys, so the effects of the old run can happen again. */
+  readonly fresh?: boolean;
+  /** The steps of a durable run or a workflow that count as undone. They run again with new keys. */
+  readonly repeat?: readonly string[];
+  /** Rejects a retry that would start from the top, such as that of a run which has succeeded. */
+  readonly fromFailedStep?: boolean;
+}
+
 export async function retryRun(
   client: () => SubmittingClient,
   executionId: string,
-  { input, fromFailedStep = false }: { readonly input?: unknown; readonly fromFailedStep?: boolean },
-): Promise<string> {
+  { input, fresh = false, repeat = [], fromFailedStep = false }: RetryRunOptions,
+): Promise<Accepted> {
   const stored = input === undefined ? undefined : storedInput(input, 'input', { notesUndefined: true });
   const changes = stored && { input: stored.value, ...(stored.types !== undefined && { inputTypes: stored.types }) };
   const request = {
@@ -72,9 +83,12 @@ export async function retryRun(
     submissionId: client().nextSubmissionId(),
     executionId,
     ...changes,
+    ...(fresh !== false && { fresh }),
+    ...(repeat.length !== 0 && { repeat }),
     ...(fromFailedStep && { fromFailedStep }),
   } as const;
-  return (await sendSubmission(client, executionId, request)).executionId;
+  requireWellFormed(executionId, request);
+  return sendSubmission(client, executionId, request);
 }
 
 /** Runs a schedule's task once. Resolves with the run id. */
@@ -102,7 +116,7 @@ function rejectionReason(answer: SchedulerAnswer): string {
   return 'reason' in answer ? answer.reason : `unexpected response from the scheduler: ${answer.type}`;
 }
 
-/** Called after a request fails. If the request was malformed, throws a more helpful `TaskRejected`. */
+/** Throws a `TaskRejected` that names the malformed field. Submissions call this only after they have failed. */
 function requireWellFormed(name: string, request: SchedulerRequest): void {
   const problem = schedulerRequests.check(request);
   if (problem !== undefined) throw new TaskRejected(`${name}: ${problem.replace(/^[\w-]+\.submit\.task\./, '')}`);

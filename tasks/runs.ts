@@ -14,7 +14,7 @@ import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
 import { sendSignal, type SignalOptions } from './durable/signals.js';
 import { ResultNotKept, TaskFailed } from './errors.js';
-import { retryRun, unwrapReply, type Accepted } from './requests.js';
+import { retryRun, unwrapReply, type Accepted, type RetryRunOptions } from './requests.js';
 import type { LogOptions, RunLogLine } from './reporting/run-logs.js';
 import { requireKnown } from './task-options.js';
 import { decodedResult, decodeValue } from '../service/values/decode.js';
@@ -37,7 +37,7 @@ export interface Run<Result, Signals = AnySignals> {
   /**
    * True if a run with the same `key` already existed when `submit` was called. No new run was created, and this handle
    * refers to the existing run, which may have finished. It can also be true for the first submission of a key, if a
-   * failover caused the request to be resent.
+   * failover caused the request to be resent. For `retry`, it is true if the run had already been retried.
    */
   readonly isDuplicate: boolean;
   /**
@@ -88,15 +88,16 @@ export interface Run<Result, Signals = AnySignals> {
     ...rest: SignalArguments<PayloadOf<Signals, Name>, SignalOptions>
   ): Promise<void>;
   /**
-   * Repeats a finished run as a new run with a new idempotency key. Pass `input` to replace the input. A workflow
-   * continues from the step that failed. If a compensation has failed, the new run only resumes the compensation.
-   * Rejects with `TaskRejected` if the run is unfinished or no longer stored.
+   * Retries a finished run as a new run. A run that failed or was cancelled is continued: finished steps are kept, and
+   * only work that was undone gets new idempotency keys. If a compensation has failed, the new run only resumes it.
+   * With `fresh` or a new input, or after a success, the new run starts from the top with new keys.
    *
-   * With `fromFailedStep`, a durable run that has failed keeps its recorded results and idempotency keys, and gets the
-   * signals and cancellations for the old run. Steps that were compensated run again. Repeating this call returns the
-   * same new run. It rejects with `TaskRejected` if a key, a recorded value or a signal could go to other work.
+   * Repeating the call returns the same new run, with `isDuplicate` set. If that run has failed too, retry that run.
+   * @throws TaskRejected if the run is unfinished or no longer stored, or if continuing it could repeat an effect.
    */
-  retry(changes?: { readonly input?: unknown; readonly fromFailedStep?: boolean }): Promise<Run<Result, Signals>>;
+  retry(options?: RetryRunOptions): Promise<Run<Result, Signals>>;
+  /** The run that retries this one. Undefined if there is none in the history. Rejects with `SchedulerUnavailable`. */
+  retriedBy(): Promise<Run<Result, Signals> | undefined>;
 }
 
 /** Creates `Run` handles. */
@@ -127,10 +128,11 @@ export class Runs {
         return unwrapReply(await this.client().ask(request)).type === 'cancelled';
       },
       signal: (...signal) => sendSignal(this.client, id, signal),
-      retry: async (changes = {}) => {
-        requireKnown(changes, { input: true, fromFailedStep: true });
-        return this.of(await retryRun(this.client, id, changes));
+      retry: async (options = {}) => {
+        requireKnown(options, { input: true, fresh: true, repeat: true, fromFailedStep: true });
+        return this.submitted(await retryRun(this.client, id, options));
       },
+      retriedBy: () => this.#retriedBy(id),
     };
   }
 
@@ -147,6 +149,13 @@ export class Runs {
 
   async *#logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {
     yield* (await import('./reporting/run-logs.js')).readRunLogs(this.client, this.clock, id, options);
+  }
+
+  async #retriedBy<Result>(id: string): Promise<Run<Result> | undefined> {
+    const { findRetry } = await import('../service/client/find-retry.js');
+    const run = await this.#find(id);
+    const retry = run && (await findRetry((runId) => this.#find(runId), run));
+    return retry === null ? undefined : this.of(retry.executionId);
   }
 
   async #progress<Value>(runId: string): Promise<RunProgress<Value> | undefined> {

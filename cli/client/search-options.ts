@@ -47,7 +47,7 @@ export function addRunOrFilters(
   singleFlags: readonly string[] = [],
 ): Command {
   const [states, event] = change === 'retry' ? ['failed', 'ended'] : ['pending and running', 'were created'];
-  const preview = change === 'retry' ? '; with --from-failed-step, list what is kept and what runs again' : '';
+  const preview = change === 'retry' ? '; for a durable run, list what is kept and what runs again' : '';
   return addSearchOptions(command, event)
     .argument('[execution]', 'the run id, as printed by `list`; or use filters')
     .addOption(stateOption(`only runs in this state (default: ${states})`))
@@ -68,4 +68,14 @@ export function addRunOrFilters(
       );
       if (!hasId && single !== undefined) command.error(`error: ${single.long} needs a run id`);
     });
+}
+
+export function addRetryOptions(command: Command): Command {
+  return command
+    .option('--fresh', 'start from the top with new idempotency keys, so that effects happen again')
+    .option(
+      '--repeat <step>',
+      'count this step as undone, and run it again with a new key (repeatable)',
+      (step: string, earlier: string[] = []) => [...earlier, step],
+    );
 }

@@ -190,13 +190,13 @@ it('a paused run backs off, and resumes as soon as a worker offers its function'
   expect([member.running, member.read(KEYS.durableEvents)]).toEqual([['order=a'], []]);
 });
 
-it('a failed function is not retried, and `retry-run` starts it again with an empty journal', () => {
+it('a failed function is not retried, and a fresh `retry-run` starts it again with an empty journal', () => {
   const member = new DurableMember();
   const work = member.start('a');
   member.call(work, { kind: 'append', at: 0, records: [1] });
   member.end(work, { kind: 'failed', undo: 'UNDONE' }, 'no stock');
   expect(member.show('order=a')).toMatchObject({ state: 'FAILED', undo: { state: 'UNDONE', outcome: 'failed' } });
-  member.request({ type: 'retry-run', executionId: 'order=a', submissionId: 'b' });
+  member.request({ type: 'retry-run', executionId: 'order=a', submissionId: 'b', fresh: true });
   expect(member.attemptOf('order=b')?.durable?.isFirstStart).toBe(true);
 });
 

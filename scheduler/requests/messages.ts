@@ -166,9 +166,9 @@ export const schedulerRequests = messages('scheduler-request', {
    */
   'run-schedule': { taskId: t.string, submissionId: t.string },
   /**
-   * Retries a finished run as a new run. A workflow resumes from where it failed or was cancelled. `task` replaces the
-   * definition and must have the same id. `input` replaces the function's input. Response: `accepted`, `not-retried` or
-   * `scheduler-failed`.
+   * Retries a finished run as a new run. `task` replaces the definition and must have the same id. `input` replaces the
+   * function's input. A retry that continues the run has an id that is derived from the run. One that starts afresh has
+   * the id of its submission. Response: `accepted`, `not-retried` or `scheduler-failed`.
    */
   'retry-run': {
     executionId: t.string,
@@ -178,9 +178,11 @@ export const schedulerRequests = messages('scheduler-request', {
     inputTypes: t.optional(t.plain),
     /** The run as the node's archive has it. It is used if the store no longer has the run. */
     archived: t.optional(runRecordType),
+    /** Starts from the top, with new idempotency keys. */
+    fresh: t.optional(t.bool),
     /** The steps that count as undone, and so run again with new keys. */
     repeat: t.optional(t.array(t.string)),
-    /** A durable run keeps its recorded results and idempotency keys. */
+    /** Refuses a retry that would start afresh. */
     fromFailedStep: t.optional(t.bool),
     /** See the response `journal-needed`. */
     hasJournal: t.optional(t.bool),

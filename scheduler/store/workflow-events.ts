@@ -45,13 +45,13 @@ function putEvent(runId: string, value: WorkflowEvent): Operation {
   return put(workflowEventKey(runId), value);
 }
 
-export function endOf({ state, result, resultTypes, history, snooze, canBeUndone }: RunRecord): StepEnd {
+export function endOf({ state, result, resultTypes, history, snooze }: RunRecord): StepEnd {
   const stillRunning = history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true };
   if (state === 'SUCCEEDED')
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...stillRunning };
   const last = history.at(-1);
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
-  const isUncertain = canBeUndone === true && (snooze !== undefined || history.some(mayHaveHappened));
+  const isUncertain = snooze !== undefined || history.some(mayHaveHappened);
   return { state, result: null, reason: shortened(reason), ...(isUncertain ? { isUncertain } : {}), ...stillRunning };
 }
 

@@ -1,6 +1,6 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { hasChildren, stepsIn } from '../model/workflow/sub-workflows.js';
+import { stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from '../model/task.js';
 import { notStarted, WAITING, type Branch, type ElementRun, type StepRun } from '../model/workflow/steps.js';
 import { definitionsBelow } from '../model/workflow/tree.js';
@@ -33,7 +33,7 @@ function keptSteps(
     const { id } = definition;
     const [step, was] = [before.find((other) => other.id === id), earlierOf.get(id)];
     if (step === undefined || done.has(id)) return step ?? notStarted(id);
-    const isResumed = was !== undefined && restsOnDone(definition) && plainEqual(shapeOf(definition), shapeOf(was));
+    const isResumed = was !== undefined && restsOnDone(definition) && hasSameShape(definition, was);
     return {
       ...notStarted(id),
       ...(step.planned === undefined ? {} : { planned: step.planned }),
@@ -46,10 +46,11 @@ function isDone({ state, undo }: Branch): boolean {
   return (state === 'SUCCEEDED' && undo === undefined) || state === 'SKIPPED';
 }
 
-/**
- * The fields that determine a step's children. If an updated definition changes them, the old children cannot be
- * reused.
- */
+/** Whether two definitions of a step have the same children. If not, the old children cannot be reused. */
+export function hasSameShape(left: Step, right: Step): boolean {
+  return plainEqual(shapeOf(left), shapeOf(right));
+}
+
 function shapeOf(step: Step): Plain {
   const { executor, forEach, shards, broadcast, plannedBy } = step;
   return [
@@ -61,19 +62,17 @@ function shapeOf(step: Step): Plain {
   ];
 }
 
-/**
- * Returns the nested steps and elements to reuse in a retry. A broadcast starts over, as the workers may have changed.
- */
+/** Returns the nested steps and elements to reuse in a retry. */
 function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 'steps' | 'elements'> {
-  if (!hasChildren(definition) || definition.broadcast !== undefined) return {};
   const stepsOf = ({ steps }: Branch): Pick<Branch, 'steps'> =>
     steps === undefined
       ? {}
       : { steps: keptSteps(definitionsBelow(definition, steps), definitionsBelow(was, steps), steps) };
   if (step.elements === undefined) return stepsOf(step);
   return {
-    elements: step.elements.map((element): ElementRun =>
-      isDone(element) ? element : { ...WAITING, ...stepsOf(element) },
-    ),
+    elements: step.elements.map((element): ElementRun => {
+      const { node } = element;
+      return isDone(element) ? element : { ...WAITING, ...stepsOf(element), ...(node !== undefined && { node }) };
+    }),
   };
 }

@@ -6,6 +6,7 @@ import { finishedRun } from '../archive/runs.fixture.js';
 import { retry, show } from './archived-requests.js';
 import type { NodeArchive } from './node-archive.js';
 import type { SchedulerReply } from './replies.js';
+import { retryOnce } from './retries.js';
 
 const saga: RunRecord = {
   ...finishedRun({
@@ -40,8 +41,9 @@ it.each([
   { ids: [executionId], isCurrent: false, expected: { type: 'not-retried' } },
 ])('an archived compensation is resumed at most once: $expected', async ({ ids, isCurrent, expected }) => {
   const archive = {
-    find: async (id: string) => (ids.includes(id) ? saga : undefined),
+    find: async (id: string) => (ids.includes(id) ? { ...saga, executionId: id } : undefined),
     search: async () => ({ runs: [], isCurrent }),
   } as unknown as NodeArchive;
-  expect(await retry(ask, archive, RETRY)).toMatchObject({ result: expected });
+  const read = (request: SchedulerRequest) => (request.type === 'show' ? show(ask, archive, request) : ask(request));
+  expect(await retryOnce(read, (sent) => retry(ask, archive, sent), RETRY)).toMatchObject({ result: expected });
 });

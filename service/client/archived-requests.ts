@@ -1,11 +1,8 @@
-import { stepRetryId } from '../../scheduler/model/index.js';
-import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import type { NodeArchive } from './node-archive.js';
 import { failure, resultOf, type AskScheduler, type SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
-import type { prepareJournal } from './step-retry.js';
 
 /* The requests that also cover runs which have left the store. The API actor knows only the store. */
 
@@ -61,23 +58,6 @@ function lacksRun(reply: SchedulerReply): boolean {
   return run === null || (run !== undefined && isRememberedKey(run));
 }
 
-let prepare: typeof prepareJournal | undefined;
-
-/** Provides in advance the code that is otherwise loaded for the first retry. Virtual time cannot wait for an import. */
-export function useJournalPreparer(loaded: typeof prepareJournal): void {
-  prepare = loaded;
-}
-
-/** Wraps `ask`, so that the retry of a durable run gets its journal. `askArchive` also covers archived runs. */
-export function withJournals(ask: AskScheduler, askArchive: AskScheduler): AskScheduler {
-  return async (request) => {
-    const reply = await ask(request);
-    if (request.type !== 'retry-run' || !reply.ok || reply.result.type !== 'journal-needed') return reply;
-    prepare ??= (await import('./step-retry.js')).prepareJournal;
-    return (await prepare(askArchive, request, reply.result)) ?? ask({ ...request, hasJournal: true });
-  };
-}
-
 export async function retry(
   ask: AskScheduler,
   archive: NodeArchive | undefined,
@@ -96,22 +76,18 @@ async function retryArchived(
   archive: NodeArchive,
   request: RequestOf<'retry-run'>,
 ): Promise<SchedulerReply | undefined> {
-  const { executionId, submissionId } = request;
+  const { executionId, fresh, input } = request;
   const archived = await archive.find(executionId);
   if (archived === undefined) return undefined;
-  const isFromStep = request.fromFailedStep === true && archived.task.durable === true;
-  const resumedId = isFromStep ? stepRetryId(archived) : resumedCompensationId(archived);
-  if (resumedId === undefined) return ask({ ...request, archived });
-  // A run may be resumed only once, and the store may have forgotten that it was.
-  const { id: taskId } = archived.task;
-  const { isCurrent, gaps } = await archive.search({ task: taskId, fromMs: archived.finishedMs, limit: 1 });
-  if (!isCurrent || gaps !== undefined) {
-    const reason = `${isFromStep ? 'it' : 'its compensation'} may already have been resumed, because the archive lacks some later runs`;
-    return { ok: true, result: { type: 'not-retried', executionId, reason } };
+  const { task, state, finishedMs } = archived;
+  const hasSteps = task.durable === true || task.executor.kind === 'workflow';
+  if (hasSteps && state !== 'SUCCEEDED' && fresh !== true && input === undefined) {
+    // A lost retry may have undone the steps that this one would keep.
+    const { isCurrent, gaps } = await archive.search({ task: task.id, fromMs: finishedMs, limit: 1 });
+    const reason = 'it may already have been retried, because the archive lacks some later runs';
+    if (!isCurrent || gaps !== undefined) return { ok: true, result: { type: 'not-retried', executionId, reason } };
   }
-  if ((await archive.find(resumedId)) === undefined) return ask({ ...request, archived });
-  const duplicate = { submissionId, taskId, executionId: resumedId, generation: 0, isDuplicate: true };
-  return { ok: true, result: { type: 'accepted', ...duplicate } };
+  return ask({ ...request, archived });
 }
 
 export async function readJournal(

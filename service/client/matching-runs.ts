@@ -1,11 +1,11 @@
-import { createHash } from 'node:crypto';
-import { stepRetryId, isTerminal, submittedRunId, type RunRecord, type RunState } from '../../scheduler/model/index.js';
+import { isTerminal, type RunRecord, type RunState } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
 import { mapInBatches } from './map-in-batches.js';
 import type { SearchQuery, WithGaps } from './node-archive.js';
-import { failure, resultOf } from './replies.js';
+import { failure, outcomeOf, resultOf, type RunOutcome } from './replies.js';
+import { retryUnlessRetried, type RetryOptions } from './retry-many.js';
 import type { Listed } from './run-search.js';
-import type { RequestFailure, SchedulerClient, SchedulerReply } from './scheduler-client.js';
+import type { RequestFailure, SchedulerClient } from './scheduler-client.js';
 import { withoutUndefined } from './without-undefined.js';
 import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
@@ -15,17 +15,12 @@ type Client = Pick<SchedulerClient, 'ask'>;
 type Filter = Omit<SearchQuery, 'limit' | 'before' | 'workflows'>;
 
 /** Cancels or retries the runs that match the filters of a list. */
-export type MatchingChange = { readonly [Name in keyof Filter]: Filter[Name] | undefined } & {
+export type MatchingChange = { readonly [Name in keyof Filter]: Filter[Name] | undefined } & RetryOptions & {
   readonly change: 'cancel' | 'retry';
-  readonly dryRun?: boolean | undefined;
-  /** Durable runs continue from their failed step. */
-  readonly fromFailedStep?: boolean | undefined;
   readonly force?: boolean | undefined;
   /** The `next` of the previous page: a pass over one state, and a place in that state's list. */
   readonly cursor?: string | undefined;
 };
-
-export type RunOutcome = { readonly executionId: string; readonly error: string | null; readonly retriedAs?: string };
 
 /** A page can be empty and still have a `next`. A run that changes its state meanwhile can be on several pages. */
 export type MatchingPage = WithGaps<{ readonly results: readonly RunOutcome[]; readonly next: string | null }>;
@@ -46,7 +41,7 @@ export function validateMatching(request: MatchingChange): string | undefined {
 export async function changeMatching(client: Client, request: MatchingChange): Promise<MatchingPage | RequestFailure> {
   const invalid = validateMatching(request);
   if (invalid !== undefined) return failure(invalid);
-  const { change, dryRun = false, force = false, cursor = '0', fromFailedStep: _, ...filter } = request;
+  const { change, dryRun = false, force = false, cursor = '0', fresh: _, fromFailedStep: __, ...filter } = request;
   const states = statesFor(request);
   const { pass, ...place } = parseCursor(cursor);
   const state = states[pass];
@@ -67,7 +62,7 @@ export async function changeMatching(client: Client, request: MatchingChange): P
     runs.filter(
       ({ stepsBefore, parent }) => stepsBefore === undefined && (change === 'cancel' || parent === undefined),
     ),
-    (run) => (change === 'retry' ? retryOnce(client, run, request) : cancel(client, run, dryRun, force)),
+    (run) => (change === 'retry' ? retry(client, run, request) : cancel(client, run, dryRun, force)),
   );
   const nextPass = pass + 1 < states.length ? String(pass + 1) : null;
   return {
@@ -100,52 +95,11 @@ async function cancel(
   if (dryRun) return { executionId, error: null };
   const reply = await client.ask({ type: 'cancel', executionId, ...(force && { force }) });
   const isRefused = reply.ok && reply.result.type === 'not-cancelled';
-  const run = isRefused ? await findRun(client, executionId) : null;
-  return run !== null && isTerminal(run.state) ? undefined : outcomeOf(executionId, reply);
+  const run = isRefused && resultOf(await client.ask({ type: 'show', executionId }), 'shown')?.execution;
+  return run && isTerminal(run.state) ? undefined : outcomeOf(executionId, reply);
 }
 
-/**
- * A retried run still matches the filter. So the new run's id is derived from it, and an interrupted command is safe to
- * repeat. Resolves with undefined if that run exists, in the store or the archive.
- */
-async function retryOnce(
-  client: Client,
-  run: RunRecord,
-  { dryRun, fromFailedStep }: MatchingChange,
-): Promise<RunOutcome | undefined> {
-  const { executionId, createdMs, task } = run;
-  const submissionId = retrySubmissionId(String(createdMs), executionId);
-  for (const retryId of [submittedRunId(task.id, submissionId), ...(task.durable ? [stepRetryId(run)] : [])]) {
-    const earlier = await client.ask({ type: 'show', executionId: retryId });
-    if (!earlier.ok) return outcomeOf(executionId, earlier);
-    if (resultOf(earlier, 'shown')?.execution) return undefined;
-  }
-  if (dryRun === true) return { executionId, error: null };
-  // The id of a run with a key can be used again, and a retry would then take the newer run.
-  const newest = task.dedupeKey === '' ? run : await findRun(client, executionId);
-  if (newest !== null && newest.createdMs !== createdMs) return { executionId, error: 'a newer run has the same id' };
-  const reply = await client.ask({
-    type: 'retry-run',
-    executionId,
-    submissionId,
-    ...(fromFailedStep && task.durable && { fromFailedStep }),
-  });
-  return resultOf(reply, 'accepted')?.isDuplicate === true ? undefined : outcomeOf(executionId, reply);
-}
-
-async function findRun(client: Client, executionId: string): Promise<RunRecord | null> {
-  return resultOf(await client.ask({ type: 'show', executionId }), 'shown')?.execution ?? null;
-}
-
-/** Two runs of one task need different submission ids, or they would be retried as one run. */
-export function retrySubmissionId(key: string, runId: string): string {
-  return `retry-${createHash('sha256').update(`${key} ${runId}`).digest('hex').slice(0, 24)}`;
-}
-
-export function outcomeOf(executionId: string, reply: SchedulerReply): RunOutcome {
-  if (!reply.ok)
-    return { executionId, error: `${reply.error}${reply.mayHaveHappened ? '; the operation may have happened' : ''}` };
-  const { result } = reply;
-  if ('reason' in result) return { executionId, error: result.reason };
-  return { executionId, error: null, ...(result.type === 'accepted' && { retriedAs: result.executionId }) };
+async function retry(client: Client, run: RunRecord, options: RetryOptions): Promise<RunOutcome | undefined> {
+  const outcome = await retryUnlessRetried((request) => client.ask(request), run, options);
+  return outcome.skipped === undefined ? outcome : undefined;
 }

@@ -1,3 +1,4 @@
+import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 
 /** The timeout of a request. The scheduler times out sooner, so callers get its more specific error. */
@@ -26,4 +27,45 @@ export function resultOf<Type extends SchedulerAnswer['type']>(
   type: Type,
 ): AnswerOf<Type> | undefined {
   return reply.ok && reply.result.type === type ? (reply.result as AnswerOf<Type>) : undefined;
+}
+
+class FailedRead extends Error {
+  constructor(readonly reply: RequestFailure) {
+    super(reply.error);
+  }
+}
+
+/** Returns a function that looks up a run. Call that function inside `orFailure`. */
+export function runFinder(ask: AskScheduler): (runId: string) => Promise<RunRecord | null> {
+  return async (executionId) => {
+    const reply = await ask({ type: 'show', executionId });
+    if (!reply.ok) throw new FailedRead(reply);
+    return resultOf(reply, 'shown')?.execution ?? null;
+  };
+}
+
+/** Resolves with the failure of the first lookup that fails in `work`. */
+export async function orFailure<Result>(work: () => Promise<Result>): Promise<Result | RequestFailure> {
+  try {
+    return await work();
+  } catch (error) {
+    if (error instanceof FailedRead) return error.reply;
+    throw error;
+  }
+}
+
+/** What a bulk change did to one run. */
+export type RunOutcome = {
+  readonly executionId: string;
+  readonly error: string | null;
+  readonly retriedAs?: string;
+  readonly skipped?: 'already-retried' | 'with-parent';
+};
+
+export function outcomeOf(executionId: string, reply: SchedulerReply): RunOutcome {
+  if (!reply.ok)
+    return { executionId, error: `${reply.error}${reply.mayHaveHappened ? '; the operation may have happened' : ''}` };
+  const { result } = reply;
+  if ('reason' in result) return { executionId, error: result.reason };
+  return { executionId, error: null, ...(result.type === 'accepted' && { retriedAs: result.executionId }) };
 }

@@ -19,10 +19,11 @@ import {
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
 import type { RetryPreview } from './retry-preview.js';
-import { list, readJournal, retry, show, withJournals } from './archived-requests.js';
+import { list, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
 import { failure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
 import { isWrite, rowOf } from './request-table.js';
+import type { retryOnce, RetryRequest } from './retries.js';
 import { askTraced } from './traced-request.js';
 
 /** The delay before a retry when the cluster is unavailable and the request definitely had no effect. */
@@ -30,6 +31,13 @@ const RETRY_MS = 200;
 const OUTAGE_POLL_MS = 500;
 
 export type { RequestFailure, SchedulerReply };
+
+let loadedRetry: typeof retryOnce | undefined;
+
+/** Provides in advance the code that is otherwise loaded for the first retry. Virtual time cannot wait for an import. */
+export function useRetries(loaded: typeof retryOnce): void {
+  loadedRetry = loaded;
+}
 
 interface Submission {
   readonly request: Submit;
@@ -84,23 +92,34 @@ export class SchedulerClient {
     const archive = archiveOf(this.node);
     const ask = (plain: SchedulerRequest): Promise<SchedulerReply> => this.#replyTo(plain);
     if (request.type === 'list') return this.#counted(list(ask, archive, request));
-    if (request.type === 'retry-run') {
-      const askWithJournals = withJournals(ask, (read) => this.ask(read));
-      return this.#counted(retry(askWithJournals, archive, request));
-    }
+    if (request.type === 'retry-run') return this.#counted(this.#retry(request));
     if (archive === undefined) return ask(request);
     if (request.type === 'show') return this.#counted(show(ask, archive, request));
     if (request.type === 'read-journal') return this.#counted(readJournal(ask, archive, request));
     return ask(request);
   }
 
-  /** Says what a retry from the failed step would do, and changes nothing. */
-  async previewRetry(runId: string): Promise<RetryPreview | RequestFailure> {
+  /** Says what the retry of a durable run would do, and changes nothing. */
+  async previewRetry(runId: string, repeat?: readonly string[]): Promise<RetryPreview | RequestFailure> {
     return (await import('./step-retry.js')).previewRetry(
       (read) => this.ask(read),
-      (request) => retry((plain) => this.#replyTo(plain), archiveOf(this.node), request),
+      (request) => this.#sendRetry(request),
       runId,
+      repeat,
     );
+  }
+
+  async #retry(request: RetryRequest): Promise<SchedulerReply> {
+    loadedRetry ??= (await import('./retries.js')).retryOnce;
+    return loadedRetry(
+      (read) => this.ask(read),
+      (sent) => this.#sendRetry(sent),
+      request,
+    );
+  }
+
+  #sendRetry(request: RetryRequest): Promise<SchedulerReply> {
+    return retry((plain) => this.#replyTo(plain), archiveOf(this.node), request);
   }
 
   /** Counts a request as waiting while it may be in the archive, and not only while the API actor has it. */

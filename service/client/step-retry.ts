@@ -12,6 +12,7 @@ import { readFailedRun, type Call, type FailedRun } from '../journal/failed-run.
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
+import { findRetry } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import type { AnswerOf, AskScheduler, RequestFailure, SchedulerReply } from './replies.js';
 import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from './retry-preview.js';
@@ -40,10 +41,6 @@ export async function prepareJournal(
 ): Promise<SchedulerReply | undefined> {
   const copy = new JournalCopy(ask, retryId, request.repeat);
   try {
-    if ((await copy.find(retryId)) !== null) {
-      const duplicate = { submissionId: request.submissionId, taskId: run.task.id, generation: 0, isDuplicate: true };
-      return { ok: true, result: { type: 'accepted', executionId: retryId, ...duplicate } };
-    }
     await (retryId === resumedCompensationId(run) ? copy.forCompensation(run) : copy.write(await copy.plan(run)));
     return undefined;
   } catch (error) {
@@ -81,8 +78,9 @@ export async function previewRetry(
   const retryId = stepRetryId(run);
   const copy = new JournalCopy(ask, retryId, repeat);
   try {
-    if (result.type !== 'journal-needed' || (await copy.find(retryId)) !== null)
-      return refusedPreview(`it was already retried as ${retryId}`);
+    const earlier = await findRetry((runId) => copy.find(runId), run);
+    if (result.type !== 'journal-needed' || earlier !== null)
+      return refusedPreview(`it was already retried as ${earlier?.executionId ?? retryId}`);
     return previewOf((await copy.plan(result.run)).steps);
   } catch (error) {
     if (!(error instanceof NotPrepared)) throw error;

@@ -1,9 +1,8 @@
 import { EventEmitter } from 'node:events';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { virtualTime } from '../../runtime/node/real-time.js';
-import { useJournalPreparer } from '../../service/client/archived-requests.js';
-import { SchedulerClient } from '../../service/client/scheduler-client.js';
-import { prepareJournal } from '../../service/client/step-retry.js';
+import { retryOnce } from '../../service/client/retries.js';
+import { SchedulerClient, useRetries } from '../../service/client/scheduler-client.js';
 import type { DiskImage, SimulatedDisk } from '../../sim/disk/index.js';
 import type { NodeConfig } from '../../service/config/config.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
@@ -97,7 +96,7 @@ export class MemoryHost implements SchedulerHost {
   async startNode(config: NodeConfig, options: ConfiguredNodeOptions): Promise<ConfiguredNode> {
     this.#log = options.log;
     useEngine(executeDurable);
-    useJournalPreparer(prepareJournal);
+    useRetries(retryOnce);
     const functions = new Map<string, TaskFunction>();
     const track = (): void => {
       for (const [name, work] of options.functions ?? [])

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isTerminal, type StoredValue } from '../../scheduler/model/index.js';
-import { useJournalPreparer } from '../../service/client/archived-requests.js';
-import { prepareJournal } from '../../service/client/step-retry.js';
+import { retryOnce } from '../../service/client/retries.js';
+import { useRetries } from '../../service/client/scheduler-client.js';
 import { thrownText } from '../../service/process/user-code.js';
 import { executeDurable } from '../../tasks/durable/execute.js';
 import { useEngine } from '../../tasks/durable/register.js';
@@ -42,7 +42,7 @@ export class SimulatedLibrary {
     private readonly host: SimulatedHost,
   ) {
     useEngine(executeDurable);
-    useJournalPreparer(prepareJournal);
+    useRetries(retryOnce);
     this.exports = { ...tasks, Scheduler: schedulerClass(process, host, this.#defined), inThread: inThreadOf(process) };
   }
 

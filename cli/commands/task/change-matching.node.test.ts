@@ -55,7 +55,7 @@ it('retries each matching failure once, however often the command is repeated', 
   expect(stderr).toBe('retried 4 runs\n');
   for (const id of stdout.trim().split('\n')) await scheduler.run(id).result();
   expect((await task('retry', '--state', 'failed', '--dry-run')).stdout).toBe(`${runs[2]!.id}\n`);
-  for (const mistake of [[], ['--dry-run'], [runs[2]!.id, '--dry-run'], ['--task', 'sync', '--input', '1']])
+  for (const mistake of [[], ['--dry-run'], [runs[2]!.id, '--dry-run', '--fresh'], ['--task', 'sync', '--input', '1']])
     expect((await task('retry', ...mistake)).code).toBe(2);
 });
 
@@ -70,6 +70,6 @@ it('retries a durable run from its failed step, and does not retry its child sep
     await run.call('ship', ship, null);
   });
   await expect((await order.submit(null)).result()).rejects.toThrow('down');
-  await scheduler.run((await task('retry', '--state', 'failed', '--from-failed-step')).stdout.trim()).result();
+  await scheduler.run((await task('retry', '--state', 'failed')).stdout.trim()).result();
   expect([calls, (await task('retry', '--state', 'failed')).stdout]).toEqual([['charge', 'ship', 'ship'], '']);
 });

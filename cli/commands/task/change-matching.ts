@@ -1,6 +1,7 @@
 import { SingleBar } from 'cli-progress';
-import { validateMatching, type MatchingChange, type RunOutcome } from '../../../service/client/matching-runs.js';
+import { validateMatching, type MatchingChange } from '../../../service/client/matching-runs.js';
 import type { Gap } from '../../../service/client/node-archive.js';
+import type { RunOutcome } from '../../../service/client/replies.js';
 import type { RetryPreview } from '../../../service/client/retry-preview.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatCount } from '../../../terminal/output.js';
@@ -17,10 +18,10 @@ const PLAIN_PROGRESS_MS = 10_000;
 
 export async function changeMatchingRuns(
   change: MatchingChange['change'],
-  flags: MatchingFlags & Pick<MatchingChange, 'force' | 'fromFailedStep'>,
+  flags: MatchingFlags & Pick<MatchingChange, 'force' | 'fresh' | 'fromFailedStep'>,
 ): Promise<ExitCode> {
-  const { dryRun, force, fromFailedStep, json } = flags;
-  const request = { change, dryRun, force, fromFailedStep, ...filterOf(flags) };
+  const { dryRun, force, fresh, fromFailedStep, json } = flags;
+  const request = { change, dryRun, force, fresh, fromFailedStep, ...filterOf(flags) };
   const invalid = validateMatching(request);
   if (invalid !== undefined) throw new UsageError(invalid);
   const done = dryRun ? `would ${change}` : { cancel: 'cancelled', retry: 'retried' }[change];
@@ -72,7 +73,7 @@ async function changeAll(
         const { executionId, error } = outcome;
         if (outcomes.get(executionId)?.error === null) continue;
         const preview =
-          request.dryRun && request.fromFailedStep && error === null && (await previewIfDurable(client, executionId));
+          request.dryRun && request.change === 'retry' && !request.fresh && error === null && (await previewIfDurable(client, executionId));
         outcomes.set(executionId, preview ? { executionId, error: preview.refusal, preview } : outcome);
       }
       progress.update(outcomes.size);

@@ -5,7 +5,7 @@ import { namespaceValue, addNodeOptions, stateOption, type TaskFlags } from '../
 import type { CancelFlags } from './cancel-task.js';
 import type { PauseFlags } from './pause-task.js';
 import type { RetryFlags } from './retry-run.js';
-import { addRangeOptions, addRunOrFilters, addSearchOptions } from '../../client/search-options.js';
+import { addRangeOptions, addRetryOptions, addRunOrFilters, addSearchOptions } from '../../client/search-options.js';
 import { TASK_ORDERS } from '../../../service/client/node-archive.js';
 import { addAttribute } from '../../client/attributes.js';
 import { lazyAction } from '../../../terminal/exit-code.js';
@@ -60,12 +60,12 @@ export function register(program: Command): void {
     .option('--steps <n>', 'how many of the last steps of a durable run to list', wholeNumber(1, 100_000), 50)
     .action(lazyAction(async () => (await import('./show-task.js')).showTask));
   registerLogsCommand(task);
-  addRunOrFilters(addNodeOptions(task.command('retry')), 'retry', ['with', 'input'])
+  addRunOrFilters(addRetryOptions(addNodeOptions(task.command('retry'))), 'retry', ['with', 'input', 'repeat'])
     .summary('rerun a finished run, or all that match filters')
-    .description('Creates a new run from a finished one, with a new idempotency key, and prints its id.')
+    .description('Continues a failed run as a new run with the same idempotency keys, and prints its id.')
     .option('--with <file>', 'use the corrected task definition in this file')
     .option('--input <json>', "a new input for the task's function")
-    .option('--from-failed-step', 'continue a durable run, keeping its recorded results and idempotency keys')
+    .option('--from-failed-step', 'refuse a retry that would start from the top')
     .action(async (runId: string | undefined, flags: RetryFlags) => {
       if (runId === undefined) return changeMatching('retry', flags);
       const retry = flags.dryRun

@@ -1,4 +1,3 @@
-import { stepRetryId, type RunRecord } from '../../../scheduler/model/index.js';
 import type { SchedulerAnswer } from '../../../scheduler/requests/index.js';
 import type { ControlRequestBody } from '../../../service/control/control-protocol.js';
 import type { StepSummary } from '../../../service/journal/describe-journal.js';
@@ -6,7 +5,7 @@ import { readSteps, type RunSteps } from '../../../service/journal/read-steps.js
 import { jsonOf } from '../../../service/values/json.js';
 import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import { stripControls } from '../../client/format.js';
-import type { NodeClient, Result } from '../../client/with-node.js';
+import type { NodeClient } from '../../client/with-node.js';
 
 const DETAIL_LENGTH = 80;
 
@@ -15,12 +14,6 @@ export function fetchSteps(client: NodeClient, runId: string): Promise<RunSteps 
     ({ type: verb, ...fields }) => client.ask({ verb, ...fields } as ControlRequestBody) as Promise<SchedulerAnswer>,
     runId,
   );
-}
-
-/** Finds the run that retries `run` from its failed step. */
-export async function fetchRetry(client: NodeClient, run: RunRecord): Promise<RunRecord | null> {
-  if (run.task.durable !== true || run.state !== 'FAILED') return null;
-  return ((await client.ask({ verb: 'show', executionId: stepRetryId(run) })) as Result<'shown'>).execution;
 }
 
 /** Prints the last `count` steps of a durable run, and its buffered signals. */

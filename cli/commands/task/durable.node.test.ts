@@ -50,17 +50,16 @@ test('task signal, show, cancel and retry work on a durable run', async () => {
     { retry: { maxAttempts: 1 } },
   );
   await expect((await flaky.submit(null, { key: 'a' })).result()).rejects.toThrow('down');
-  const preview = (...args: readonly string[]) => task('retry', ...args, '--from-failed-step', '--dry-run');
+  const preview = (...args: readonly string[]) => task('retry', ...args, '--dry-run');
   const listed = expect.stringMatching(/count\s+step\s+kept\nflaky\s+step\s+runs again with the same key/);
   expect(await preview('flaky~a')).toMatchObject({ code: 0, stdout: listed });
   expect(await preview('--task', 'flaky')).toMatchObject({ code: 0, stdout: 'flaky~a\n', stderr: listed });
-  expect(await preview('order~o1')).toMatchObject({ code: 1, stderr: expect.stringContaining('it is CANCELLED') });
-  expect([(await task('retry', 'flaky~a', '--dry-run')).code, calls]).toEqual([2, 2]);
-  const retried = await task('retry', 'flaky~a', '--from-failed-step');
+  expect([(await preview('flaky~a', '--repeat', 'typo')).stderr, calls]).toEqual([expect.stringContaining('typo'), 2]);
+  const retried = await task('retry', 'flaky~a');
   expect(await scheduler.run(retried.stdout.trim()).result()).toBe(1);
   expect((await task('retry', 'flaky~a', '--from-failed-step')).stderr).toContain('already retried');
   expect((await preview('flaky~a')).stderr).toContain('already retried');
   expect((await task('show', 'flaky~a')).stdout).toContain(`as ${retried.stdout.trim()}  SUCCEEDED`);
-  const warning = expect.stringContaining(`as ${retried.stdout.trim()} (SUCCEEDED)`);
-  expect(await task('retry', 'flaky~a')).toMatchObject({ code: 0, stderr: warning });
+  const fresh = await task('retry', 'flaky~a', '--fresh');
+  expect(await scheduler.run(fresh.stdout.trim()).result()).toBe(4);
 });

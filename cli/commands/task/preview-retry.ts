@@ -7,13 +7,13 @@ import { REFUSED, withNode, type NodeClient, type Result } from '../../client/wi
 import type { RetryFlags } from './retry-run.js';
 
 export function previewRetry(runId: string, flags: RetryFlags): Promise<ExitCode> {
-  if (flags.fromFailedStep !== true || (flags.with ?? flags.input) !== undefined) {
+  if ((flags.fresh ?? flags.with ?? flags.input) !== undefined) {
     throw new UsageError(
-      'with a run id, --dry-run needs --from-failed-step, and takes no --with or --input; a plain retry of a durable run keeps no step',
+      'with a run id, --dry-run lists the steps that a durable run keeps, so it takes no --fresh, --with or --input',
     );
   }
   return withNode(flags, async (client, output) => {
-    const preview = await fetchPreview(client, runId);
+    const preview = await fetchPreview(client, runId, flags.repeat);
     if (flags.json === true) output.print(JSON.stringify(preview, null, 2));
     else if (preview.refusal === null) output.print(renderPreview(output, preview));
     else output.note(`${runId} would not be retried: ${stripControls(preview.refusal)}`);
@@ -21,16 +21,16 @@ export function previewRetry(runId: string, flags: RetryFlags): Promise<ExitCode
   });
 }
 
-async function fetchPreview(client: NodeClient, executionId: string): Promise<RetryPreview> {
-  const result = await client.ask({ verb: 'preview-retry', executionId });
+async function fetchPreview(client: NodeClient, executionId: string, repeat?: string[]): Promise<RetryPreview> {
+  const result = await client.ask({ verb: 'preview-retry', executionId, ...(repeat && { repeat }) });
   const { type: _type, ...preview } = result as Result<'retry-preview'>;
   return preview;
 }
 
-/** A retry by filter gives the runs that are not durable a plain retry, so those have no preview. */
+/** Only a durable run that is continued has a preview. */
 export async function previewIfDurable(client: NodeClient, executionId: string): Promise<RetryPreview | undefined> {
   const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
-  return execution?.task.durable === true ? fetchPreview(client, executionId) : undefined;
+  return execution?.task.durable === true && execution.state !== 'SUCCEEDED' && execution.undo?.state !== 'UNDO_FAILED' ? fetchPreview(client, executionId) : undefined;
 }
 
 export function renderPreview(output: Output, { steps, omitted }: RetryPreview): string {

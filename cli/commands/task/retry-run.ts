@@ -1,19 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import type { TaskDefinition } from '../../../scheduler/index.js';
-import type { RunRecord } from '../../../scheduler/model/index.js';
-import { ControlError } from '../../../service/control/control-client.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import { keptDespiteChanges } from '../workflow/kept-steps.js';
-import { fetchRetry } from './durable-steps.js';
 import { jsonOption, taskInFile } from './task-arguments.js';
 
 export interface RetryFlags extends TaskFlags {
   readonly with?: string;
   /** The new input for the run, as a JSON string. */
   readonly input?: string;
+  readonly fresh?: boolean;
+  readonly repeat?: string[];
   readonly fromFailedStep?: boolean;
   readonly dryRun?: boolean;
 }
@@ -22,14 +21,15 @@ export async function retryRun(runId: string, { with: file, input, ...flags }: R
   const corrected = file === undefined ? {} : { task: taskInFile('--with', file, runId) };
   const changed = input === undefined ? {} : { input: jsonOption('--input', input) };
   return withNode(flags, async (client, output) => {
-    const kept = corrected.task === undefined ? [] : await fetchKeptSteps(client, runId, corrected.task);
-    const earlier = flags.fromFailedStep === true ? null : await fetchEarlierRetry(client, runId);
+    const kept = corrected.task && flags.fresh !== true ? await fetchKeptSteps(client, runId, corrected.task) : [];
     const result = await client.ask({
       verb: 'retry-run',
       executionId: runId,
-      submissionId: `retry-${randomUUID()}`,
+      submissionId: randomUUID(),
       ...corrected,
       ...changed,
+      ...(flags.fresh === true && { fresh: true }),
+      ...(flags.repeat && { repeat: flags.repeat }),
       ...(flags.fromFailedStep === true && { fromFailedStep: true }),
     });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
@@ -37,20 +37,12 @@ export async function retryRun(runId: string, { with: file, input, ...flags }: R
     else if ('reason' in result) output.note(`${runId} was not retried: ${stripControls(result.reason)}`);
     else output.note(`${runId} was not retried: ${result.type}`);
     if (result.type !== 'accepted') return REFUSED;
-    if (earlier !== null && !result.isDuplicate)
-      output.note(
-        `${runId} was already retried from its failed step as ${earlier.executionId} (${earlier.state}). The new run repeats every step. To stop it, run "orrery task cancel ${result.executionId}".`,
-      );
-    if (flags.fromFailedStep === true && result.isDuplicate)
-      output.note(
-        `${runId} was already retried as ${result.executionId}. If that run has failed too, retry it instead.`,
-      );
-    if (corrected.task === undefined) return EXIT.fine;
     if (result.isDuplicate) {
+      const [without, advice] = file === undefined ? ['', ''] : [', and this file was not applied', ' with the file'];
       output.note(
-        `${runId} was already retried as ${result.executionId}, without this file. Retry that run with the file instead.`,
+        `${runId} was already retried as ${result.executionId}${without}. To go on after that run has ended, retry it${advice}.`,
       );
-      return REFUSED;
+      return file === undefined ? EXIT.fine : REFUSED;
     }
     if (kept.length > 0)
       output.note(
@@ -58,17 +50,6 @@ export async function retryRun(runId: string, { with: file, input, ...flags }: R
       );
     return EXIT.fine;
   });
-}
-
-async function fetchEarlierRetry(client: NodeClient, executionId: string): Promise<RunRecord | null> {
-  try {
-    const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
-    return execution && (await fetchRetry(client, execution));
-  } catch (error) {
-    // The result only adds a warning, so a failed read must not prevent the retry.
-    if (error instanceof ControlError) return null;
-    throw error;
-  }
 }
 
 async function fetchKeptSteps(

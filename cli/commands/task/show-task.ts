@@ -6,7 +6,8 @@ import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
-import { fetchRetry, fetchSteps, printSteps } from './durable-steps.js';
+import { fetchRetry } from '../../client/fetch-retry.js';
+import { fetchSteps, printSteps } from './durable-steps.js';
 import { colouredState, dueOf } from './list-tasks.js';
 import { formatProgress, stripControls, formatWork } from '../../client/format.js';
 import { REFUSED, withNode, type Result } from '../../client/with-node.js';
@@ -21,16 +22,16 @@ export async function showTask(executionId: string, flags: ShowFlags): Promise<E
     const read = run?.task.durable === true ? await fetchSteps(client, executionId) : undefined;
     if (typeof read === 'string') output.note(stripControls(read));
     const steps = typeof read === 'string' ? undefined : read;
+    const retry = run && (await fetchRetry(client, run));
     if (flags.json === true) {
       const durable = run && steps && { wait: waitOf(run) ?? null, ...steps };
-      output.print(JSON.stringify(durable ? { ...run, durable } : run, null, 2));
+      output.print(JSON.stringify(run && { ...run, ...(durable && { durable }), retriedBy: retry?.executionId }, null, 2));
     } else if (run !== null) {
       const heldBack = await heldBackReasons(client, [run]);
       printRun(output, run, heldBack.get(executionId) ?? dueOf(run));
       if (steps !== undefined) printSteps(output, steps, flags.steps);
-      const retry = await fetchRetry(client, run);
       if (retry !== null)
-        output.print(`  retried from its failed step as ${retry.executionId}  ${colouredState(output, retry)}`);
+        output.print(`  retried as ${retry.executionId}  ${colouredState(output, retry)}`);
     }
     if (run !== null) return EXIT.fine;
     // If the argument looks like a task id instead of a run id, suggest listing that task's runs.

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { namespaceValue, addNodeOptions, stateOption } from '../../client/flags.js';
 import type { RetryFlags } from '../task/retry-run.js';
-import { addSearchOptions } from '../../client/search-options.js';
+import { addRetryOptions, addSearchOptions } from '../../client/search-options.js';
 import { lazyAction } from '../../../terminal/exit-code.js';
 
 const EXAMPLES = `
@@ -37,7 +37,7 @@ export function register(program: Command): void {
     .description("Shows a run's progress and each of its steps, failed steps first.")
     .argument('<run>', 'the run id, as printed by `list`')
     .action(lazyAction(async () => (await import('./show-workflow.js')).showWorkflow));
-  addNodeOptions(workflow.command('retry'))
+  addRetryOptions(addNodeOptions(workflow.command('retry')))
     .summary('resume a run from the steps that failed')
     .description('Starts a new run that reuses the results of all steps that do not need to run again.')
     .argument('<run>', 'the id of a failed or cancelled run')

@@ -4,6 +4,7 @@ import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { colouredState } from '../task/list-tasks.js';
+import { fetchRetry } from '../../client/fetch-retry.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
 import { stripControls } from '../../client/format.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
@@ -26,8 +27,10 @@ export async function showWorkflow(runId: string, flags: TaskFlags): Promise<Exi
     const { execution: run } = (await client.ask({ verb: 'show', executionId: runId })) as Result<'shown'>;
     const isRun = run?.task.executor.kind === 'workflow';
     if (run !== null && isRun) {
-      if (flags.json === true) output.print(JSON.stringify({ ...run, steps: stepsOf(run) }, null, 2));
-      else printRun(output, run, await readRows(client, run));
+      const retry = await fetchRetry(client, run);
+      if (flags.json === true)
+        output.print(JSON.stringify({ ...run, steps: stepsOf(run), retriedBy: retry?.executionId }, null, 2));
+      else printRun(output, run, await readRows(client, run), retry);
       return EXIT.fine;
     }
     if (flags.json === true) output.print('null');
@@ -52,7 +55,7 @@ async function readRows(client: NodeClient, run: RunRecord): Promise<readonly Ro
   return rows.map((row) => ({ ...row, REASON: row.REASON || (heldBack.get(row.EXECUTION) ?? '') }));
 }
 
-function printRun(output: Output, run: RunRecord, rows: readonly Row[]): void {
+function printRun(output: Output, run: RunRecord, rows: readonly Row[], retry: RunRecord | null): void {
   const { executionId, history } = run;
   const undo = run.undo === undefined ? '' : `, ${UNDO_WORDS[run.undo.state]}`;
   output.print(`${executionId}  ${colouredState(output, run)}${undo}`);
@@ -61,6 +64,7 @@ function printRun(output: Output, run: RunRecord, rows: readonly Row[]): void {
   const columns: (keyof Row)[] = ['STEP', 'STATE', ...undoColumn, 'AFTER', 'TOOK', 'EXECUTION', 'REASON'];
   const cells = rows.map((row) => columns.map((name) => row[name]));
   printTable(output, columns, cells, [columns.indexOf('TOOK')]);
+  if (retry !== null) return output.print(`  retried as ${retry.executionId}  ${colouredState(output, retry)}`);
   if (run.state !== 'FAILED' && run.state !== 'CANCELLED') return;
   const advice =
     run.undo?.state === 'UNDO_FAILED'

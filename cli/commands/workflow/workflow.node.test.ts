@@ -77,7 +77,7 @@ it('shows the failed step first, and a retry resumes from it', async () => {
 
   writeFileSync(join(folder, 'fixed'), '');
   const retried = await orrery('retry', 'flow=one');
-  expect(retried).toMatchObject({ code: 0, stdout: expect.stringMatching(/^flow=retry-\S+\n$/) });
+  expect(retried).toMatchObject({ code: 0, stdout: expect.stringMatching(/^flow=resumed-\S+\n$/) });
   const next = retried.stdout.trim();
   await reaches(next, 'SUCCEEDED');
   expect(readFileSync(join(folder, 'effects'), 'utf8')).toBe('first\nthird\n');

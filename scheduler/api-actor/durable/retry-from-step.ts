@@ -5,7 +5,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { runIdOfScope, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { newRun } from '../../model/run/run.js';
-import { dedupedRunId, rootRunIdOf } from '../../model/run/ids.js';
+import { dedupedRunId } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
@@ -13,7 +13,6 @@ import { reject, callerOf, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { doneKey, expiringKey, inboxKey, journalKey, openKey, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
-import { resumesCompensation } from '../../workflows/resumed-compensation.js';
 import type { CopyContinuation, RetryContinuation, RetryKeyContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { STORE_IS_FULL, createManualRun } from '../submit/capacity.js';
@@ -78,15 +77,10 @@ export function retryFromFailedStep(
   readKey(context, state, { kind: 'retry-key', execution, failedId, ...caller });
 }
 
-function whyNotRetried(run: RunRecord, { task, input }: RequestOf<'retry-run'>): string | undefined {
-  const owner = run.stepsBefore === undefined ? run.parent?.executionId : rootRunIdOf(run.executionId);
-  if (owner !== undefined) return `it is a step of ${owner}; retry that run instead`;
-  if (run.task.durable !== true) return 'only a durable function or a workflow has steps; use a plain retry';
-  if (run.state !== 'FAILED') return `it is ${run.state}, so it has no failed step; a plain retry starts it afresh`;
-  if (resumesCompensation(run))
-    return 'its compensation is unfinished; finish it with a plain retry, and then retry that run from its failed step';
-  if (task === undefined && input === undefined) return undefined;
-  return 'its recorded results belong to its input and definition, so these cannot change; use a plain retry';
+function whyNotRetried({ parent }: RunRecord, { task }: RequestOf<'retry-run'>): string | undefined {
+  if (parent !== undefined) return `it is a step of ${parent.executionId}; retry that run instead, or pass \`fresh\``;
+  if (task === undefined) return undefined;
+  return 'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`';
 }
 
 function keyIdOf({ task }: RunRecord): string {
@@ -117,7 +111,7 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   }
   const keyId = keyIdOf(run);
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
-  // A plain retry has the task's key in its definition, but the key still belongs to the first run.
+  // A retry that started afresh has the task's key in its definition, but the key still belongs to the first run.
   const ids = new Set([failedId, retryOf!, ...(hasReusableKey(task) ? [keyId] : [])]);
   const keys = [...[...ids].map(successorKey), ...(takesKey ? [expiringKey(keyId)] : [])];
   createManualRun(context, state, request, run, {

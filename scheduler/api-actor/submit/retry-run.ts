@@ -2,19 +2,19 @@ import { readStore, type Completed } from '../../../protocols/recipes/client/cli
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { functionCall } from '../../model/values/opaque.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
-import { scopeOf } from '../../model/durable/durable-run.js';
+import { scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
 import { rootRunIdOf, submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
 import { stepsToRetry } from '../../workflows/retry.js';
+import { keysOfRetry } from '../../workflows/retry-keys.js';
+import { correctedTask, startsAfresh } from '../../workflows/retry-kind.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { storedValue } from '../../model/values/value-types.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, rejectSubmission, respond } from '../../requests/responses.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
@@ -25,8 +25,8 @@ import { createManualRun } from './capacity.js';
 import { attachInput, inputAmong, readInput } from '../../store/inputs.js';
 
 /**
- * Retries a finished run as a new run. A workflow keeps its completed steps. A durable function starts again with an
- * empty journal. If the compensation of either has failed, the new run only resumes the compensation.
+ * Retries a finished run as a new run, which continues the old one unless it `startsAfresh`. If a compensation has
+ * failed, the new run only resumes the compensation.
  */
 export function retryRun(context: ApiContext, state: ApiState, request: RequestOf<'retry-run'>): void {
   const { executionId, submissionId, task } = request;
@@ -52,41 +52,37 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const stored = record && attachInput(record, inputAmong(settled.results));
   const run = stored === undefined || isRememberedKey(stored) ? query.archived : stored;
   if (run === undefined) return refuse(NO_FINISHED_RUN);
-  if (query.fromFailedStep === true && run.task.executor.kind !== 'workflow')
-    return retryFromFailedStep(context, state, request, run);
-  const resumesJournal = run.task.durable === true && resumesCompensation(run);
   const task = correctedTask(run, query);
+  const isFresh = startsAfresh(run, query);
   const reason =
-    validateRequest(run, task, query) ?? findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
+    validateChanges(run, task, query) ??
+    (isFresh ? validateFreshStart(run, query) : validateContinuation(run, task, query)) ??
+    findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
   if (reason !== undefined) return refuse(reason);
-  const { nominalMs, generation } = run;
-  const createdMs = clusterMs(context, state);
-  const times = { nominalMs, createdMs, notBeforeMs: createdMs };
-  const nextId = resumedCompensationId(run) ?? submittedRunId(task.id, submissionId);
-  if (resumesJournal && query.hasJournal !== true)
+  const hasJournal = run.task.durable === true && !isFresh;
+  if (hasJournal && !resumesCompensation(run)) return retryFromFailedStep(context, state, request, run);
+  const nextId = isFresh ? submittedRunId(task.id, submissionId) : (resumedCompensationId(run) ?? stepRetryId(run));
+  if (hasJournal && query.hasJournal !== true)
     return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
-  const next = newRun({ executionId: nextId, task, generation, ...times });
-  let retry = resumesJournal ? resumedJournal(next, run) : next;
-  if (task.executor.kind === 'workflow') retry = resumedWorkflow(next, run);
-  const { trace, failure } = run;
+  const { nominalMs, generation, trace, failure } = run;
+  const createdMs = clusterMs(context, state);
+  const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs: createdMs });
+  const retry = isFresh ? next : continuing(next, run, query.repeat);
+  if (typeof retry === 'string') return refuse(retry);
   createManualRun(context, state, request, { ...retry, ...(trace && { trace }), ...(failure && { failure }) });
 }
 
 export const NO_FINISHED_RUN =
   'no finished run has this id, or its history has been deleted; pass a run id, not a task id';
 
-function correctedTask(run: RunRecord, request: RequestOf<'retry-run'>): TaskDefinition {
-  const { task: corrected = run.task, input, inputTypes } = request;
-  const { executor } = corrected;
-  const task = { ...corrected, schedule: run.task.schedule };
-  if (input === undefined || executor.kind !== 'function') return task;
-  return { ...task, executor: functionCall(executor.name, storedValue(input, inputTypes)) };
-}
-
-function resumedWorkflow(next: RunRecord, { task, undo, steps = [] }: RunRecord): RunRecord {
-  return undo?.state === 'UNDO_FAILED'
-    ? { ...next, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } }
-    : { ...next, steps: stepsToRetry(next.task, steps, task) };
+/** Gives `next` the progress and the idempotency keys of `run`. Returns a reason if that is not safe. */
+function continuing(next: RunRecord, run: RunRecord, repeat: readonly string[] | undefined): RunRecord | string {
+  const { task, undo, steps = [], executionId, retryOf = executionId } = run;
+  if (task.executor.kind !== 'workflow') return task.durable === true ? resumedJournal(next, run) : { ...next, retryOf };
+  if (undo?.state === 'UNDO_FAILED')
+    return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
+  const keys = keysOfRetry(run, next.task, repeat);
+  return typeof keys === 'string' ? keys : { ...next, ...keys, steps: stepsToRetry(next.task, steps, task) };
 }
 
 /** The replay that finds the compensations needs the same function and input as the failed run. */
@@ -100,11 +96,10 @@ function resumedJournal(next: RunRecord, run: RunRecord): RunRecord {
   };
 }
 
-function validateRequest(run: RunRecord, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
+function validateChanges(run: RunRecord, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
   const isWorkflow = run.task.executor.kind === 'workflow';
   if (run.stepsBefore !== undefined)
     return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
-  if (isWorkflow && run.state === 'SUCCEEDED') return 'it has succeeded, so there is nothing to retry';
   if (task.id !== run.task.id || isWorkflow !== (task.executor.kind === 'workflow'))
     return `the definition of ${task.id} must have the same id and kind (task or workflow) as the run's task, ${run.task.id}`;
   if (input !== undefined && task.executor.kind !== 'function') {
@@ -116,11 +111,30 @@ function validateRequest(run: RunRecord, task: TaskDefinition, { input }: Reques
   if (input !== undefined && withOwnInput !== undefined) {
     return `version ${withOwnInput.name} would not get this input; pass a corrected definition instead`;
   }
+  return undefined;
+}
+
+function validateFreshStart(run: RunRecord, query: RequestOf<'retry-run'>): string | undefined {
+  const { fresh, fromFailedStep, repeat } = query;
+  const hasSucceeded = run.state === 'SUCCEEDED';
+  if (fromFailedStep === true || repeat !== undefined) {
+    const why = hasSucceeded ? 'it has succeeded' : '`fresh` or a new input starts from the top';
+    return `${why}, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``;
+  }
+  return hasSucceeded && fresh !== true && run.task.executor.kind === 'workflow'
+    ? 'it has succeeded, so there is nothing to retry; pass `fresh` to run all its steps again'
+    : undefined;
+}
+
+function validateContinuation(run: RunRecord, task: TaskDefinition, query: RequestOf<'retry-run'>): string | undefined {
+  const { fresh, input, repeat, fromFailedStep } = query;
+  const isWorkflow = run.task.executor.kind === 'workflow';
+  if (repeat !== undefined && !isWorkflow && run.task.durable !== true)
+    return 'only a durable function or a workflow has steps to repeat; pass `fresh` for a new idempotency key';
   if (!resumesCompensation(run)) return undefined;
-  if (!isWorkflow)
-    return input === undefined
-      ? undefined
-      : 'a retry only resumes the compensation of this run; retry it without an input';
+  if (fresh === true || input !== undefined || repeat !== undefined || (fromFailedStep === true && !isWorkflow))
+    return 'a retry only resumes the compensation of this run; retry it without options, and then retry the new run';
+  if (!isWorkflow) return undefined;
   const left = findForgottenStep(run, task);
   return left === undefined
     ? undefined

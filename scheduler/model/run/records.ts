@@ -164,7 +164,7 @@ export const runRecordType = t.object({
   journalBytes: t.optional(t.int),
   /** For a durable run: how the last step of its latest attempt ended. */
   lastStep: t.optional(t.oneOf('succeeded', 'failed')),
-  /** For a retry from a failed step, or its child: the run whose idempotency keys it uses. */
+  /** For a retry that continues a run, or its child: the run whose idempotency keys it uses. */
   retryOf: t.optional(t.string),
   /** For a durable run that a restored cluster may create again: its idempotency keys depend only on its id. */
   hasStableKeys: t.optional(t.bool),

@@ -18,7 +18,7 @@ const endFields = {
   resultTypes: t.optional(t.plain),
   /** Why the step did not succeed, or '' if it did. */
   reason: t.string,
-  /** The step did not succeed but may have had its side effect. Set only for steps that have a compensation. */
+  /** The step did not succeed but may have had its side effect. */
   isUncertain: t.optional(t.bool),
   /** An attempt did not stop within the grace period, and may outlast the compensation. */
   isStillRunning: t.optional(t.bool),

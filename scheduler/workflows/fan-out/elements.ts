@@ -1,5 +1,5 @@
 import { LIMITS } from '../../model/limits.js';
-import { hasChildren, hasUndo } from '../../model/workflow/sub-workflows.js';
+import { hasUndo } from '../../model/workflow/sub-workflows.js';
 import type { Step } from '../../model/task.js';
 import { stepRunId } from '../../model/run/ids.js';
 import { demandsOf, followWorker, resultsByNode, skippedIfLeft } from './broadcasts.js';
@@ -23,12 +23,14 @@ import { listOfResults } from '../../model/values/value-types.js';
  * broadcast has no workers.
  */
 export function startElements(turn: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
-  // A retry of a workflow reuses the elements of the earlier run.
-  if (step.elements !== undefined) return { ...step, state: 'RUNNING' };
+  // A retry of a workflow reuses the elements of the earlier run. A broadcast adds the workers that have joined since.
+  const { elements: kept = [] } = step;
+  if (step.elements !== undefined && definition.broadcast === undefined) return { ...step, state: 'RUNNING' };
   const elements = waitingElements(turn, scope, definition);
   if (typeof elements === 'string') return { ...step, state: 'FAILED', reason: elements };
-  if (elements === undefined || !turn.room.reserve(bytesOfElements(scope.id, elements))) return step;
-  return { ...step, state: 'RUNNING', elements };
+  const added = elements?.filter(({ node }) => !kept.some((other) => other.node === node));
+  if (added === undefined || !turn.room.reserve(bytesOfElements(scope.id, added))) return step;
+  return { ...step, state: 'RUNNING', elements: [...kept, ...added] };
 }
 
 function waitingElements(turn: Turn, scope: Scope, definition: Step): readonly ElementRun[] | string | undefined {
@@ -104,7 +106,7 @@ function startElement(
 function endElements({ room }: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
   const { elements: last = [], ...bare } = step;
   const elements = last.map((element): ElementRun => (isOpen(element) ? { ...element, state: 'UNREACHED' } : element));
-  const unfinished = hasChildren(definition) ? { ...bare, elements } : bare;
+  const unfinished = { ...bare, elements };
   const broken = elements.findIndex(hasFailed);
   if (broken >= 0) {
     const reason = `${nameOfElement(definition, elements, broken)}: ${elements[broken]?.reason ?? ''}`;

@@ -98,7 +98,9 @@ export class ShellExecutor implements Executor {
       ...this.options.environment,
       ...optionsOf(input).env,
       ORRERY_TASK: input.taskId,
-      ORRERY_EXECUTION_ID: input.executionId,
+      // Commands use this variable as their idempotency key.
+      ORRERY_EXECUTION_ID: input.idempotencyKey ?? input.executionId,
+      ORRERY_RUN_ID: input.executionId,
       ORRERY_ATTEMPT: String(input.attempt),
       ORRERY_FENCING_TOKEN: String(input.fencingToken),
       ORRERY_NOMINAL_MS: String(input.nominalMs),

@@ -1,4 +1,4 @@
-import type { RunOutcome } from '../../client/matching-runs.js';
+import type { RunOutcome } from '../../client/replies.js';
 import type { ControlReply, StreamRequestBody } from '../../control/control-protocol.js';
 import type { Caller } from '../../client/roles.js';
 import type { Log } from '../../log/log.js';

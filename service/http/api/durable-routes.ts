@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { findNotPlain, type Plain } from '../../../runtime/schema/data.js';
 import {
-  stepRetryId,
   dedupedRunId,
   inNamespace,
   isFullTaskId,
@@ -14,6 +13,8 @@ import {
 } from '../../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest, Signal } from '../../../scheduler/requests/index.js';
 import type { RequestFailure, SchedulerClient } from '../../client/scheduler-client.js';
+import { findRetry } from '../../client/find-retry.js';
+import { orFailure, runFinder } from '../../client/replies.js';
 import { RETRY_ACTIONS } from '../../client/retry-preview.js';
 import { FOLLOWS_RUNS, SUBMITS_RUNS } from '../../client/roles.js';
 import { readSteps } from '../../journal/read-steps.js';
@@ -23,7 +24,7 @@ import { briefQuery, briefReply, omittedField } from './brief-reply.js';
 import { getRoute, postRoute, queryCount, type DescribedRoute } from './described-route.js';
 import { cached } from './response-cache.js';
 import { failureReply, schedulerReply } from './responses.js';
-import { onceQuery } from './write-routes.js';
+import { onceQuery, retryQuery, stepNamesIn } from './write-routes.js';
 
 const ms = z.int().describe('Milliseconds since the epoch.');
 const stepKind = z.enum(['step', 'sleep', 'signal', 'call', 'undo']);
@@ -54,7 +55,7 @@ const stepListResponse = z.strictObject({
     .describe('The oldest signals that the run has not received yet.'),
   hasMoreSignals: z.boolean(),
   ...omittedField,
-  retriedAs: z.string().exactOptional().describe('The id of the run that retries this one from its failed step.'),
+  retriedAs: z.string().exactOptional().describe('The id of the run that retries this one.'),
 });
 export type StepList = z.infer<typeof stepListResponse>;
 
@@ -117,11 +118,12 @@ export function durableRoutes(
     cached(
       getRoute('tasks/{id}/retry-preview', {
         name: 'previewRetry',
-        summary: 'List what a retry from the failed step would keep, and what would run again',
+        summary: 'List what the retry of a durable run would keep, and what would run again',
         role: FOLLOWS_RUNS,
+        query: retryQuery.pick({ repeat: true }),
         response: retryPreviewResponse,
-        async handle({ named: { id = '' } }) {
-          const preview = await client().previewRetry(id);
+        async handle({ named: { id = '' } }, { repeat }) {
+          const preview = await client().previewRetry(id, stepNamesIn(repeat));
           return 'ok' in preview ? failureReply(preview) : jsonReply(preview);
         },
       }),
@@ -158,11 +160,10 @@ function stepsReply(
       return shown;
     }, executionId);
     if (typeof read === 'string') return failure === undefined ? plainText(409, read) : failureReply(failure);
-    const retriedAs = stepRetryId(shown.execution);
-    const retry =
-      shown.execution.state === 'FAILED' ? await client.ask({ type: 'show', executionId: retriedAs }) : undefined;
-    const isRetried = retry?.ok === true && retry.result.type === 'shown' && retry.result.execution !== null;
-    const wait = waitOf(shown.execution);
+    const { execution: run } = shown;
+    const retry = await orFailure(() => findRetry(runFinder((request) => client.ask(request)), run));
+    if (retry !== null && 'ok' in retry) return failureReply(retry);
+    const wait = waitOf(run);
     const total = read.steps.length;
     return (brief ? briefReply : jsonReply)({
       wait: wait === undefined ? null : { untilMs: null, ...wait },
@@ -171,7 +172,7 @@ function stepsReply(
       next: after + limit < total ? after + limit : null,
       signals: [...read.signals],
       hasMoreSignals: read.hasMoreSignals,
-      ...(isRetried && { retriedAs }),
+      ...(retry && { retriedAs: retry.executionId }),
     } satisfies StepList);
   });
 }

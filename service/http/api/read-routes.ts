@@ -1,5 +1,7 @@
 import type { RunRecord } from '../../../scheduler/model/index.js';
 import { stepsOf } from '../../client/run-facts.js';
+import { findRetry } from '../../client/find-retry.js';
+import { orFailure, runFinder } from '../../client/replies.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { FOLLOWS_RUNS, includesRole } from '../../client/roles.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
@@ -86,13 +88,17 @@ function shownRun(
   isMeant: (found: RunRecord) => boolean,
   isBrief = false,
 ): Promise<Reply> {
-  return schedulerReply(client, { type: 'show', executionId: id }, (response) => {
+  return schedulerReply(client, { type: 'show', executionId: id }, async (response) => {
     const run = response.type === 'shown' ? response.execution : null;
     if (run === null) return plainText(404, `there is no run ${id}`);
     if (!isMeant(run)) return plainText(404, `${id} is not a workflow run; see /api/v1/tasks/${id}`);
-    return (isBrief ? briefReply : jsonReply)(
-      run.task.executor.kind === 'workflow' ? { ...run, steps: stepsOf(run) } : run,
-    );
+    const retry = await orFailure(() => findRetry(runFinder((request) => client.ask(request)), run));
+    if (retry !== null && 'ok' in retry) return failureReply(retry);
+    return (isBrief ? briefReply : jsonReply)({
+      ...run,
+      ...(run.task.executor.kind === 'workflow' && { steps: stepsOf(run) }),
+      ...(retry && { retriedBy: retry.executionId }),
+    });
   });
 }
 

@@ -97,6 +97,7 @@ export const runRecordResponse = z.looseObject({
   createdMs: ms,
   finishedMs: ms,
   result: z.unknown().describe('The value that the task returned, or null.'),
+  retriedBy: z.string().exactOptional().describe('The id of the run that retries this one.'),
   history: z.array(
     z.looseObject({
       attempt: count,

@@ -39,12 +39,25 @@ export const onceQuery = z.strictObject({
     .optional()
     .describe('An idempotency key. Requests with the same key take effect once.'),
 });
-const retryQuery = onceQuery.extend({
-  fromFailedStep: z
-    .stringbool()
-    .default(false)
-    .describe('Continues a durable run from its failed step, with its recorded results and idempotency keys.'),
+export const retryQuery = z.strictObject({
+  submission: onceQuery.shape.submission.describe('Not needed, because repeating a retry has no further effect.'),
+  fresh: z.stringbool().default(false).describe('Starts from the top with new idempotency keys, so effects repeat.'),
+  repeat: z
+    .string()
+    .refine((text) => stepNamesIn(text) !== undefined, 'use a JSON array of step names, such as ["notify"]')
+    .optional()
+    .describe('A JSON array of the steps that count as undone, and so run again with new keys.'),
+  fromFailedStep: z.stringbool().default(false).describe('Refuses a retry that would start from the top.'),
 });
+
+export function stepNamesIn(text = ''): string[] | undefined {
+  try {
+    return z.array(z.string()).min(1).parse(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}
+
 const submitQuery = onceQuery.extend({
   namespace: namespaceName.optional().describe('The namespace for all the submitted tasks.'),
 });
@@ -83,10 +96,10 @@ export function writeRoutes(client: () => SchedulerClient, definitions: Definiti
       name: 'retryWorkflow',
       summary: 'Continue a failed workflow run as a new run, optionally with a corrected definition in the body',
       role: SUBMITS_RUNS,
-      query: onceQuery,
+      query: retryQuery,
       definitions: 'optional',
       response: acceptedResponse,
-      handle: (asked, { submission }) => retry(client(), definitions, asked, submission),
+      handle: (asked, query) => retry(client(), definitions, asked, query),
     }),
     postRoute('tasks/{id}/retry', {
       name: 'retryTask',
@@ -95,8 +108,7 @@ export function writeRoutes(client: () => SchedulerClient, definitions: Definiti
       query: retryQuery,
       definitions: 'optional',
       response: acceptedResponse,
-      handle: (asked, { submission, fromFailedStep }) =>
-        retry(client(), definitions, asked, submission, fromFailedStep),
+      handle: (asked, query) => retry(client(), definitions, asked, query),
     }),
     ...scheduleRoutes(client),
   ];
@@ -152,8 +164,7 @@ async function retry(
   client: SchedulerClient,
   definitions: DefinitionsReader,
   { named: { id = '' }, body, type }: RouteRequest,
-  submissionId = `retry-${randomUUID()}`,
-  fromFailedStep = false,
+  { submission: submissionId = randomUUID(), fresh, fromFailedStep, ...query }: z.infer<typeof retryQuery>,
 ): Promise<Reply> {
   const tasks = body.trim() === '' ? [] : await definitions.read({ body, type });
   if ('status' in tasks) return tasks;
@@ -162,10 +173,13 @@ async function retry(
   if (tasks.length > 0 && corrected === undefined) {
     return plainText(400, `the definitions do not include ${taskId}, the task of the run ${id}`);
   }
+  const repeat = stepNamesIn(query.repeat);
   const request = {
     type: 'retry-run',
     executionId: id,
     submissionId,
+    ...(fresh && { fresh }),
+    ...(repeat && { repeat }),
     ...(fromFailedStep && { fromFailedStep }),
   } as const;
   return schedulerReply(client, corrected === undefined ? request : { ...request, task: corrected }, (response) =>

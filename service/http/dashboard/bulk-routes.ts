@@ -1,10 +1,10 @@
-import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { isIn, type RunState } from '../../../scheduler/model/index.js';
-import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import { mapInBatches } from '../../client/map-in-batches.js';
-import { changeMatching, outcomeOf, retrySubmissionId, validateMatching } from '../../client/matching-runs.js';
+import { changeMatching, validateMatching } from '../../client/matching-runs.js';
+import { outcomeOf, type RunOutcome } from '../../client/replies.js';
 import { MATCHING_CURSOR } from '../../client/request-table.js';
+import { retryMany } from '../../client/retry-many.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { runsIn } from '../access/audit.js';
 import { outsideOf } from '../access/namespace-scope.js';
@@ -12,7 +12,7 @@ import { postRoute, type DescribedRoute } from '../api/described-route.js';
 import { attributesIn, listQuery } from '../api/list-tasks.js';
 import { gapsField } from '../api/response-schemas.js';
 import { failureReply } from '../api/responses.js';
-import { onceQuery } from '../api/write-routes.js';
+import { retryQuery } from '../api/write-routes.js';
 import { jsonReply, plainText, type Reply, type RouteRequest } from '../route.js';
 
 const MAX_RUNS = 200;
@@ -29,7 +29,11 @@ const bulkResponse = z.strictObject({
     z.strictObject({
       executionId: z.string(),
       error: z.string().nullable().describe('Why the action failed for this run. Null if it succeeded.'),
-      retriedAs: z.string().exactOptional().describe('The id of the new run.'),
+      retriedAs: z.string().exactOptional().describe('The id of the new run, or of the earlier retry.'),
+      skipped: z
+        .enum(['already-retried', 'with-parent'])
+        .exactOptional()
+        .describe('Why the run needed no retry: it has one, or the retry of its parent covers it.'),
     }),
   ),
 });
@@ -57,18 +61,20 @@ export function bulkRoutes(client: () => SchedulerClient): readonly DescribedRou
       json: bulkBody,
       response: bulkResponse,
       handle: (asked, _query, { executionIds }) =>
-        bulkReply(client(), asked, executionIds, (executionId) => ({ type: 'cancel', executionId })),
+        bulkReply(asked, executionIds, () =>
+          mapInBatches([...new Set(executionIds)], async (executionId) =>
+            outcomeOf(executionId, await client().ask({ type: 'cancel', executionId })),
+          ),
+        ),
     }),
     postRoute('bulk/retry', {
       name: 'retryTasks',
-      summary: `Retry up to ${MAX_RUNS} finished runs as new runs, and report the outcome for each`,
-      query: onceQuery,
+      summary: `Retry up to ${MAX_RUNS} finished runs, each at most once, and report the outcome for each`,
+      query: retryQuery.pick({ submission: true, fresh: true }),
       json: bulkBody,
       response: bulkResponse,
-      handle: (asked, { submission = randomUUID() }, { executionIds }) =>
-        bulkReply(client(), asked, executionIds, (executionId) => {
-          return { type: 'retry-run', executionId, submissionId: retrySubmissionId(submission, executionId) };
-        }),
+      handle: (asked, { fresh }, { executionIds }) =>
+        bulkReply(asked, executionIds, () => retryMany((request) => client().ask(request), executionIds, { fresh })),
     }),
     postRoute('bulk/cancel-matching', {
       name: 'cancelMatchingTasks',
@@ -80,9 +86,7 @@ export function bulkRoutes(client: () => SchedulerClient): readonly DescribedRou
     postRoute('bulk/retry-matching', {
       name: 'retryMatchingTasks',
       summary: 'Retry the next page of failed runs that match the filters, each at most once',
-      query: matchingQuery.extend({
-        fromFailedStep: z.stringbool().default(false).describe('Durable runs keep their recorded steps.'),
-      }),
+      query: matchingQuery.extend(retryQuery.pick({ fresh: true, fromFailedStep: true }).shape),
       response: matchingResponse,
       handle: (_, query) => matchingReply(client(), 'retry', query),
     }),
@@ -103,14 +107,11 @@ async function matchingReply(
 }
 
 async function bulkReply(
-  client: SchedulerClient,
   { caller: { namespace } }: RouteRequest,
   runIds: readonly string[],
-  requestFor: (runId: string) => SchedulerRequest,
+  change: () => Promise<readonly RunOutcome[]>,
 ): Promise<Reply> {
   if (!runIds.every((id) => isIn(namespace, id))) return plainText(403, outsideOf(namespace ?? ''));
-  const results = await mapInBatches([...new Set(runIds)], async (runId) =>
-    outcomeOf(runId, await client.ask(requestFor(runId))),
-  );
+  const results = await change();
   return { ...jsonReply({ results }), about: runsIn(results) };
 }

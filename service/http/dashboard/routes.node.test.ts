@@ -56,7 +56,9 @@ it('cancels and retries each run of a list, and a repeated retry has no further 
     expect.stringMatching(/^twin=/),
   ]);
   expect(first.retriedAs).not.toBe(second.retriedAs);
-  expect(await call('operator', 'bulk/retry?submission=k', { executionIds })).toEqual(retried);
+  const { results } = await call('operator', 'bulk/retry?fresh=true', { executionIds });
+  expect(results).toEqual([first, second].map((result) => ({ ...result, skipped: 'already-retried' })));
+  expect(await call('operator', 'tasks/twin=a')).toMatchObject({ retriedBy: first.retriedAs });
   expect(node.logged).toContainEqual(
     expect.objectContaining({ about: { count: '3', runs: 'twin=a,twin=b,twin=typo' } }),
   );

@@ -37,12 +37,13 @@ export function drawDataflow(random: Random, cluster: Cluster): readonly WorkIte
       faultMs,
     ),
   );
-  const retries = pickSome(random, Object.entries(RETRY_CASES), 4).flatMap(([id, { steps, fixed, retried }]) => {
+  const retries = pickSome(random, Object.entries(RETRY_CASES), 4).flatMap(([id, { steps, fixed, repeat, retried }]) => {
     const executionId = submittedRunId(id, CASE_SUBMISSION);
     const retry = {
       type: 'retry-run',
       executionId,
       submissionId: 'retry-1',
+      ...(repeat && { repeat }),
       ...(fixed && { task: workflowTask(id, fixed) }),
     } as const;
     const expected = retried === 'refused' ? (['not-retried', 'rejected'] as const) : undefined;

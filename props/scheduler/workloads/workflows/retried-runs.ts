@@ -5,6 +5,8 @@ import { over, ranSteps, step, subWorkflow, work, type DataflowCase, type Outcom
 export interface RetryCase extends DataflowCase {
   /** The fixed steps that the retry request supplies. Default: the original steps. */
   readonly fixed?: readonly Step[];
+  /** The steps that the retry request names to repeat. */
+  readonly repeat?: readonly string[];
   readonly retried: Outcome | 'refused';
 }
 
@@ -13,7 +15,7 @@ export interface RetryCase extends DataflowCase {
  * originally submitted.
  */
 export function isRetriedRun(runId: string): boolean {
-  return /=(retry|undoing)-/.test(runId);
+  return /=(retry|resumed|undoing)-/.test(runId);
 }
 
 const BROKEN = 3;
@@ -28,6 +30,10 @@ function repaired(stepsWith: (exitCode: number) => readonly Step[], ran: Outcome
 
 function ifSource(value: boolean): Partial<Step> {
   return { if: { needs: 'all', of: [{ step: 'a', path: '', operator: 'exists', value }] } };
+}
+
+function chain(exitCode: number): readonly Step[] {
+  return [step('a', []), step('b', ['a'], work({}, exitCode)), step('c', ['b']), step('clean-up', ['b'], { when: 'always' })];
 }
 
 function saga(undoExitCode: number): readonly Step[] {
@@ -68,16 +74,11 @@ const SAGA_UNDONE = Object.freeze({ ...SAGA_HALF_UNDONE, ...SAGA_REST_UNDONE });
 
 /** Keyed by task id. */
 export const RETRY_CASES: Readonly<Record<string, RetryCase>> = Object.freeze({
-  'retried-chain': repaired(
-    (code) => [
-      step('a', []),
-      step('b', ['a'], work({}, code)),
-      step('c', ['b']),
-      step('clean-up', ['b'], { when: 'always' }),
-    ],
-    ranSteps('a', 'b', 'clean-up'),
-    { state: 'SUCCEEDED', ran: ranSteps('b', 'c', 'clean-up') },
-  ),
+  'retried-chain': {
+    ...repaired(chain, ranSteps('a', 'b', 'clean-up'), { state: 'SUCCEEDED', ran: ranSteps('b', 'c', 'clean-up') }),
+    repeat: ['b', 'clean-up'],
+  },
+  'repeated-clean-up': { steps: chain(BROKEN), state: 'FAILED', ran: ranSteps('a', 'b', 'clean-up'), retried: 'refused' },
   'retried-condition': repaired(
     (code) => [
       step('a', []),
@@ -125,18 +126,19 @@ export const RETRY_CASES: Readonly<Record<string, RetryCase>> = Object.freeze({
     ranSteps('source', 'plan+p', 'plan+q'),
     { state: 'SUCCEEDED', ran: ranSteps('plan+q') },
   ),
-  'retried-shards': repaired(
+  'retried-shards': { ...repaired(
     (code) => [step('a', [], { ...work({}, code), shards: { count: code === 0 ? 3 : 2, atOnce: 1 } })],
     ranSteps('a+1', 'a+2'),
     {
       state: 'SUCCEEDED',
       ran: ranSteps('a+1', 'a+2', 'a+3'),
     },
-  ),
+  ), repeat: ['a'] },
   'retried-undone-saga': {
     steps: saga(0),
     state: 'FAILED',
     ran: SAGA_UNDONE,
+    repeat: ['last'],
     retried: { state: 'FAILED', ran: SAGA_UNDONE },
   },
   'retried-compensation': repaired(saga, SAGA_HALF_UNDONE, { state: 'FAILED', ran: SAGA_REST_UNDONE }),

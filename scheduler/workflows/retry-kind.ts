@@ -1,0 +1,40 @@
+import { plainEqual } from '../../protocols/store/index.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import type { RunRecord } from '../model/run/records.js';
+import type { Executor, TaskDefinition } from '../model/task.js';
+import { functionCall, withExpandedInput } from '../model/values/opaque.js';
+import { storedValue } from '../model/values/value-types.js';
+import type { RequestOf } from '../requests/messages.js';
+import { resumesCompensation } from './resumed-compensation.js';
+
+type RetryRequest = RequestOf<'retry-run'>;
+
+/** The definition that the retry runs with. */
+export function correctedTask(run: RunRecord, request: RetryRequest): TaskDefinition {
+  const { task: corrected = run.task, input, inputTypes } = request;
+  const { executor } = corrected;
+  const task = { ...corrected, schedule: run.task.schedule };
+  if (input === undefined || executor.kind !== 'function') return task;
+  return { ...task, executor: functionCall(executor.name, storedValue(input, inputTypes)) };
+}
+
+/**
+ * Whether the retry is new work, which starts from the top with new idempotency keys. Any other retry continues the
+ * run, and keeps the keys of the work that was not undone.
+ */
+export function startsAfresh(run: RunRecord, request: RetryRequest): boolean {
+  if (resumesCompensation(run)) return false;
+  return request.fresh === true || run.state === 'SUCCEEDED' || !hasSameInput(run.task, correctedTask(run, request));
+}
+
+/** A corrected command, address or header is still the same work. */
+export function hasSameInput(left: { executor: Executor }, right: { executor: Executor }): boolean {
+  return plainEqual(inputIn(withExpandedInput(left).executor), inputIn(withExpandedInput(right).executor));
+}
+
+function inputIn(executor: Executor): Plain {
+  if (executor.kind === 'function') return executor.input;
+  if (executor.kind === 'http') return executor.body;
+  if (executor.kind === 'grpc') return executor.request;
+  return executor.kind === 'script' ? executor.args : null;
+}

@@ -1,0 +1,168 @@
+import { describe, expect, it } from 'vitest';
+import { PermanentFailure, type Run } from '../../tasks/index.js';
+import { startedScheduler } from './test-scheduler.fixture.js';
+
+const ONCE = { retry: { maxAttempts: 1 } };
+type Keyed = { readonly idempotencyKey: string };
+
+/** A scheduler and a fake service that logs each call. The number after a name tells its idempotency keys apart. */
+async function open(options = {}) {
+  const { scheduler } = await startedScheduler(options);
+  const [log, keys, errors] = [[] as string[], new Map<string, string[]>(), new Map<string, Error>()];
+  const call = (name: string, { idempotencyKey }: Keyed): string => {
+    keys.set(name, [...new Set([...(keys.get(name) ?? []), idempotencyKey])]);
+    log.push(`${name} ${keys.get(name)!.indexOf(idempotencyKey) + 1}`);
+    if (errors.has(name)) throw errors.get(name)!;
+    return name;
+  };
+  return {
+    scheduler,
+    errors,
+    call,
+    step: (name: string) => (_input: unknown, _before: unknown, context: Keyed) => call(name, context),
+    /** The calls that were made until the run ended. */
+    async callsOf(run: Run<unknown> | Promise<Run<unknown>>): Promise<string[]> {
+      await (await run).result().catch(() => undefined);
+      return log.splice(0);
+    },
+  };
+}
+
+describe('the retry of a plain run', () => {
+  async function failedCharge(input: unknown = { cents: 5, to: 'ann' }) {
+    const setup = await open();
+    setup.errors.set('charge', new Error('no response'));
+    const task = setup.scheduler.handle('charge', (_: unknown, context) => setup.call('charge', context), ONCE);
+    const first = await task.submit(input);
+    await setup.callsOf(first);
+    return { ...setup, first };
+  }
+
+  it('keeps the key of the first run, through any number of retries', async () => {
+    const { first, callsOf } = await failedCharge();
+    const second = await first.retry();
+    expect(await callsOf(second)).toEqual(['charge 1']);
+    expect(await callsOf(second.retry())).toEqual(['charge 1']);
+  });
+
+  it.each([5, 5_000, 200_000])('keeps the key if it is given the same input of %i characters', async (length) => {
+    const { first, callsOf } = await failedCharge({ cents: 5, to: 'a'.repeat(length) });
+    expect(await callsOf(first.retry({ input: { to: 'a'.repeat(length), cents: 5 } }))).toEqual(['charge 1']);
+  });
+
+  it('gets a new key with `fresh`, with a new input, and after a success', async () => {
+    const { first, callsOf, errors } = await failedCharge();
+    expect(await callsOf(first.retry({ fresh: true }))).toEqual(['charge 2']);
+    errors.clear();
+    const mended = await first.retry({ input: 6 });
+    expect(await callsOf(mended)).toEqual(['charge 3']);
+    await expect(mended.retry({ fromFailedStep: true })).rejects.toThrow('it has succeeded');
+    expect(await callsOf(mended.retry())).toEqual(['charge 4']);
+  });
+
+  it.each([{}, { fresh: true }, { input: 6 }])('has one effect if it is asked for twice with %o', async (options) => {
+    const { first, callsOf } = await failedCharge();
+    expect(await first.retriedBy()).toBeUndefined();
+    const [one, other] = await Promise.all([first.retry(options), first.retry(options)]);
+    expect(await callsOf(one)).toHaveLength(1);
+    const later = [await first.retry(options), await first.retry(), await first.retriedBy()];
+    expect([other, ...later].map((run) => run?.id)).toEqual(Array(4).fill(one.id));
+    expect([one, other, later[0]].map((run) => run?.isDuplicate)).toEqual([false, true, true]);
+    expect(await callsOf(one)).toEqual([]);
+  });
+
+  it('runs each of several new inputs once', async () => {
+    const { first } = await failedCharge();
+    const runs = await Promise.all([6, 7, 8, 7].map((input) => first.retry({ input })));
+    expect(runs.map(({ id }) => runs.findIndex((run) => run.id === id))).toEqual([0, 1, 2, 1]);
+  });
+
+  it('rejects options that do not apply', async () => {
+    const { first } = await failedCharge();
+    await expect(first.retry({ repeat: ['charge'] })).rejects.toThrow('has steps to repeat');
+    await expect(first.retry({ fresh: 'no' as never })).rejects.toThrow('fresh');
+    await expect(first.retry({ fresh: true, fromFailedStep: true })).rejects.toThrow('starts from the top');
+  });
+});
+
+it('a durable run is continued, unless the retry is fresh', async () => {
+  const { scheduler, call, callsOf, errors } = await open();
+  errors.set('ship', new PermanentFailure('down'));
+  const order = scheduler.durable('order', async (_: null, run) => {
+    for (const name of ['charge', 'ship']) await run.step(name, (context) => call(name, context));
+  });
+  const first = await order.submit(null);
+  await callsOf(first);
+  errors.clear();
+  expect(await callsOf(first.retry())).toEqual([expect.stringMatching(/^ship/)]);
+  expect(await callsOf(first.retry({ fresh: true }))).toEqual(['charge 2', expect.stringMatching(/^ship/)]);
+});
+
+describe('the retry of a workflow', () => {
+  it('keeps the finished elements, and the key of the one that failed', async () => {
+    const { scheduler, call, callsOf, errors } = await open();
+    errors.set('bob', new Error('no response'));
+    const payout = scheduler
+      .workflow('payout')
+      .step('sellers', [], () => ['ann', 'bob', 'cy'])
+      .each('pay', 'sellers', (seller, ...rest) => call(seller, rest.at(-1) as Keyed), { ...ONCE, concurrency: 1 });
+    const first = await payout.submit(null);
+    expect(await callsOf(first)).toEqual(['ann 1', 'bob 1']);
+    const second = await first.retry();
+    expect(await callsOf(second)).toEqual(['bob 1']);
+    errors.clear();
+    const third = await second.retry();
+    expect(await callsOf(third)).toEqual(['bob 1', 'cy 1']);
+    expect(await third.result()).toMatchObject({ pay: ['ann', 'bob', 'cy'] });
+    expect((await first.retry()).id).toBe(second.id);
+    expect(await callsOf(third.retry({ fresh: true }))).toEqual(['ann 2', 'bob 2', 'cy 2']);
+  });
+
+  it('keeps the key of a broadcast on each worker', async () => {
+    const { scheduler, step, callsOf, errors } = await open();
+    errors.set('flush', new Error('no response'));
+    const first = await scheduler.workflow('all').broadcast('flush', [], step('flush'), ONCE).submit(null);
+    await callsOf(first);
+    expect(await callsOf(first.retry())).toEqual(['flush 1']);
+  });
+
+  it('gives a new key to a step that was undone, and keeps that of a concurrent step', async () => {
+    const { scheduler, step, callsOf, errors } = await open();
+    errors.set('charge', new Error('no response'));
+    const saga = scheduler
+      .workflow('saga')
+      .step('reserve', [], step('reserve'), { undo: step('release') })
+      .step('charge', [], step('charge'), ONCE);
+    const first = await saga.submit(null);
+    await callsOf(first);
+    expect((await callsOf(first.retry())).sort()).toEqual(['charge 1', 'release 2', 'reserve 2']);
+  });
+
+  it('is refused if a step without an undo relied on one that was undone', async () => {
+    const { scheduler, step, callsOf, errors } = await open();
+    errors.set('ship', new PermanentFailure('down'));
+    const saga = scheduler
+      .workflow('saga')
+      .step('reserve', [], step('reserve'), { undo: step('release') })
+      .step('charge', ['reserve'], step('charge'))
+      .step('ship', ['charge'], step('ship'));
+    const first = await saga.submit(null);
+    await callsOf(first);
+    await expect(first.retry()).rejects.toThrow('step charge may have had an effect that was not undone');
+    await expect(first.retry({ repeat: ['charge', 'chrage'] })).rejects.toThrow('chrage is not a step');
+    expect(await callsOf(first.retry({ repeat: ['charge'] }))).toEqual(['reserve 2', 'charge 2', 'ship 2', 'release 2']);
+  });
+
+  it('is refused after a step that reacted to the failure', async () => {
+    const { scheduler, step, callsOf, errors } = await open();
+    errors.set('ship', new PermanentFailure('down'));
+    const order = scheduler
+      .workflow('order')
+      .step('charge', [], step('charge'))
+      .step('ship', ['charge'], step('ship'))
+      .onFailure('refund', ['ship'], step('refund'));
+    const first = await order.submit(null);
+    expect(await callsOf(first)).toEqual(['charge 1', 'ship 1', 'refund 1']);
+    await expect(first.retry()).rejects.toThrow('step refund may have had an effect');
+  });
+});
