@@ -126,6 +126,8 @@ export type SchedulerObservation =
     }
   /** The store needs space, so retention removes finished runs, or their values, that no archive has. */
   | { readonly type: 'history-dropped' }
+  /** The store keeps `count` dedupe markers, and refuses new keys from `countMax`. */
+  | { readonly type: 'dedupe-keys-high'; readonly count: number; readonly countMax: number }
   | { readonly type: 'record-damaged'; readonly key: string };
 
 type AttemptId = { readonly executionId: string; readonly attempt: number };

@@ -76,10 +76,8 @@ export type SchedulerOptions = {
    * applies to submission ids from a definitions file. The minimum is one day.
    */
   readonly dedupeKeyMs: number;
-  /**
-   * A dedupe key can outlive its deleted run. At most this many such keys are kept, and the oldest are dropped first.
-   */
-  readonly dedupeKeyCount: number;
+  /** For tests that keep a long history: a run with a dedupe key is deleted when its key expires. */
+  readonly keysEndRuns?: boolean;
   /** Set if the node copies finished runs to an archive. Retention then lets the archive read them first. */
   readonly hasArchive?: boolean;
   /** The interval between cleanup passes. Each pass deletes expired records until none is left. */
@@ -108,6 +106,5 @@ export const DEFAULT_SCHEDULER_OPTIONS: SchedulerOptions = Object.freeze({
   retentionBytes: 128_000_000,
   retentionLeastMs: 60_000,
   dedupeKeyMs: 30 * 86_400_000,
-  dedupeKeyCount: 50_000,
   pruneEveryMs: 60_000,
 });

@@ -13,7 +13,7 @@ export interface HistorySettings {
   readonly megabytes?: number;
   /** How many days a finished run's `key` is remembered for deduplication. 1 to 3,650. Default 30. */
   readonly dedupeKeyDays?: number;
-  /** How many deduplication keys are kept after their runs were removed, 0 to 1,000,000. Default 50,000. */
+  /** @deprecated Has no effect, because a key is never dropped before its time. */
   readonly dedupeKeyCount?: number;
 }
 

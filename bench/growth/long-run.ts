@@ -86,7 +86,6 @@ function setupOf({ forMs, submitEveryMs, kept }: LongRun): Setup {
     auditsExecutions: false,
     retentionMs: Math.floor(forMs / 7),
     retentionCount: kept,
-    dedupeKeyCount: kept,
   };
   const coordinator = {
     ...stretched({ heartbeatMs: 100, forwardTimeoutMs: 3000 }),

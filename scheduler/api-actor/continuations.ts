@@ -165,6 +165,8 @@ export type ReadBackContinuation = { readonly kind: 'read-back'; readonly writte
 
 export type RegisterContinuation = Submitter & {
   readonly kind: 'register';
+  /** Set by the library, whose schedule must not replace one that runs anything else. */
+  readonly keepsSchedule?: true;
   readonly task: TaskDefinition;
   /** The schedule's generation number in this write. It increases whenever the definition changes. */
   readonly generation: number;
@@ -195,7 +197,7 @@ export type SweepContinuation = {
   readonly runs: readonly WaitingRun[];
   readonly checkedCount: number;
   readonly triesLeft: number;
-  /** Null if no caller is waiting. */
+  /** Null once it has been sent. */
   readonly reply: Reply | null;
 };
 
@@ -211,8 +213,6 @@ export type CreateContinuation = Submitter & {
   readonly signal?: Signal;
   /** Set if the submission is a row of an outbox table. */
   readonly row?: OutboxEpoch;
-  /** Set if the transaction in flight also removes the task's schedule. */
-  readonly stopped?: StoppedGenerations;
   /**
    * Set while a run with an order key is in its line or being written. The key's queue must end before `fromMs`.
    * `isAlone` is false if other runs with the same key are written with it.

@@ -54,6 +54,34 @@ it.each(SMALL)(
   },
 );
 
+it('keeps dedupe keys for their whole time, and refuses only new keys once their space is used up', () => {
+  const coordinator = raftCoordinator;
+  const actors = coordinator.memberActors('n1', { members: ['n1'], stores: [] }, { maxStateBytes, ...raft });
+  const history = { retentionCount: 1, retentionLeastMs: 500, pruneEveryMs: 1_000, dedupeKeyMs: 100_000 };
+  const node = new SingleNode(
+    { ...coordinator, memberActors: () => actors },
+    ...schedulerActors(coordinator.guarantees, history),
+  );
+  node.passMs(16_000, 100);
+  let submissions = 0;
+  const submit = (dedupeKey: string) => {
+    const request = { type: 'submit', submissionId: `s${++submissions}`, task: { ...taskOf('hook'), dedupeKey } };
+    const answer = node.ask('n1/scheduler', request as never);
+    node.passMs(100, 50);
+    for (const { workId } of node.node.works.splice(0)) node.node.node.workDone(workId, { ok: true, value: null });
+    for (const prepared of node.node.storage.prepared.values()) prepared.state = 'ready';
+    return answer;
+  };
+  let answer = submit('first');
+  while (answer?.type === 'accepted' && submissions < 400) answer = submit(`k${submissions}`);
+  expect(answer).toMatchObject({ type: 'rejected', reason: expect.stringMatching(/room for about 1\d\d dedupe keys/) });
+  const [warning] = node.node.observed.filter(({ observation }) => observation.type === 'dedupe-keys-high');
+  expect(warning?.observation['count']).toBeLessThan(Number(warning?.observation['countMax']));
+  expect([submit('first'), submit('')]).toMatchObject([{ isDuplicate: true }, { isDuplicate: false }]);
+  node.passMs(120_000, 200);
+  expect(submit('first')).toMatchObject({ type: 'accepted', isDuplicate: false });
+});
+
 it('on gossip, rejects new tasks while there is still room to finish the others, and survives a completely full store', () => {
   const node = alone(gossipCoordinator, { registersMax: 60 });
   node.passMs(3_000, 20);

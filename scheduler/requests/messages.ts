@@ -86,7 +86,7 @@ export const schedulerRequests = messages('scheduler-request', {
   /**
    * Runs a task, or registers its schedule. Requests count as one submission if they share a `submissionId`, or a task
    * and dedupe key. This holds across nodes. For a one-off task, the attempts continue the distributed trace in
-   * `trace`. Submitting a one-off task also removes its schedule, unless `keepsSchedule` is set. Response: `accepted`,
+   * `trace`. A one-off task is rejected if a schedule has its id, unless `keepsSchedule` is set. Response: `accepted`,
    * `rejected` or `scheduler-failed`.
    */
   submit: {

@@ -1,2 +1,3 @@
 export { forgottenMs, isRememberedKey } from './remembered-key.js';
 export { RETENTION_ACTOR } from './requests.js';
+export { KEYS_REMEDY } from './key-space.js';

@@ -17,10 +17,10 @@ const NOW_MS = 100_000_000;
 const MINUTE_MS = 60_000;
 
 class History extends SingleNode {
-  readonly #reads: { scans: number; markers: number; deletions: number };
+  readonly #reads: { scans: number; deletions: number };
 
   constructor(options: Partial<SchedulerOptions>, scanFails = (): boolean => false, coordinator = raftCoordinator) {
-    const reads = { scans: 0, markers: 0, deletions: 0 };
+    const reads = { scans: 0, deletions: 0 };
     const counting = withCoordinatorHandlers(coordinator, (handle, context, message) => {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
       if (page?.kind === 'range' && page.prefix === KEYS.doneRuns) {
@@ -29,10 +29,6 @@ class History extends SingleNode {
           return context.answer(context.replyTo(), { type: 'failed', requestId: '', error: 'invalid', detail: '' });
       }
       const { then = [] } = message as { then?: readonly Operation[] };
-      if (context.sender.endsWith(RETENTION_ACTOR))
-        reads.markers += then
-          .flatMap((change) => (change.kind === 'txn' ? change.then : change))
-          .filter(({ kind }) => kind === 'put').length;
       for (const change of then) if (change.kind === 'txn') reads.deletions += change.then.length - 1;
       handle(context);
     });
@@ -72,9 +68,6 @@ class History extends SingleNode {
   /** Counts the deletions of listed runs that have been sent to the store. */
   get runsDeleted(): number {
     return this.#reads.deletions;
-  }
-  get markersWritten(): number {
-    return this.#reads.markers;
   }
   ids(prefix: string = KEYS.doneRuns): readonly string[] {
     return this.read(prefix).map(({ key }) => lastPartOf(key));
@@ -116,9 +109,9 @@ it('a scan that failed is repeated by the next cleanup', () => {
   history.end('a=1', 10);
   history.age();
   scanFails = true;
-  expect(history.prune()).toBe(true);
+  expect(history.prune(60)).toBe(true);
   scanFails = false;
-  expect([history.prune(1), history.prune(2)]).toEqual([true, false]);
+  expect([history.prune(61), history.prune(62)]).toEqual([true, false]);
 });
 
 it('an old index entry does not delete a newer run with the same id', () => {
@@ -158,13 +151,12 @@ it.each(['the archive has read them', 'the archive has not responded for 30 s'])
   },
 );
 
-it('runs whose markers would exceed dedupeKeyCount are deleted without one', () => {
-  const history = new History({ retentionCount: 1, dedupeKeyCount: 2 });
+it('every run with a key leaves a marker, however many later keys there are', () => {
+  const history = new History({ retentionCount: 1 });
   for (const ago of [50, 40, 30, 20, 10]) history.end(`a~${ago}`, ago);
   history.age();
   history.prune();
-  expect(history.ids()).toEqual(['a~10', 'a~20', 'a~30']);
-  expect(history.markersWritten).toBe(2);
+  expect(history.ids()).toEqual(['a~10', 'a~20', 'a~30', 'a~40', 'a~50']);
 });
 
 it('runs beyond the count limit are deleted as they turn a minute old, without a periodic cleanup', () => {

@@ -96,7 +96,7 @@ function rememberedForMs(runId: string, { dedupeKeyMs, retentionLeastMs }: Sched
 }
 
 /**
- * Whether a record stands for a run that ended within `retentionLeastMs`. No limit on markers applies to it.
+ * Whether a record stands for a run that ended within `retentionLeastMs`.
  * @param measuredMs When the run ended, measured with the monotonic clock (cluster time).
  */
 export function isRecentReceipt(

@@ -24,14 +24,8 @@ const MINUTE_MS = 60_000;
 const WITHOUT_PEERS = { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true, assigns: false };
 
 class Archive extends SingleNode {
-  constructor(
-    coordinator: Coordinator,
-    retentionMs: number,
-    retentionCount: number,
-    dedupeKeyCount = 1000,
-    retentionBytes = 1e9,
-  ) {
-    const params = { ...WITHOUT_PEERS, retentionMs, retentionCount, retentionBytes, dedupeKeyCount };
+  constructor(coordinator: Coordinator, retentionMs: number, retentionCount: number, retentionBytes = 1e9) {
+    const params = { ...WITHOUT_PEERS, retentionMs, retentionCount, retentionBytes };
     super(
       coordinator,
       { name: RETENTION_ACTOR, definition: retention, params },
@@ -100,7 +94,7 @@ describe.each([
   });
 
   it('above the size limit, keeps the newest runs that fit', () => {
-    const archive = new Archive(coordinator, 1000 * MINUTE_MS, 10_000, 1000, 200_000);
+    const archive = new Archive(coordinator, 1000 * MINUTE_MS, 10_000, 200_000);
     const heavy = upTo(40).map((ago) => ({
       ...exampleRun(`a=${ago}`, 'SUCCEEDED', 1, NOW_MS - (ago + 2) * MINUTE_MS),
       result: 'x'.repeat(10_000),
@@ -129,13 +123,13 @@ describe.each([
     expect(knownAfter(30.1)).toEqual([]);
   });
 
-  it('above the key limit, remembers the newest keys', () => {
-    const archive = new Archive(coordinator, DAY_MS, 10_000, 20);
+  it('remembers every key of the runs that it removes', () => {
+    const archive = new Archive(coordinator, DAY_MS, 10);
     const ids = upTo(50).map((n) => `a~${n}`);
     archive.write(ids.map((id, n) => put(doneKey(id), exampleRun(id, 'SUCCEEDED', 1, NOW_MS + n))));
     archive.removeOld(undefined, NOW_MS + 2 * DAY_MS);
     const known = archive.read(KEYS.doneRuns).map(({ key }) => lastPartOf(key));
-    expect(known.sort()).toEqual(ids.slice(-20).sort());
+    expect(known.sort()).toEqual(ids.sort());
   });
 
   it('a deposed planner deletes nothing, and its successor deletes all expired runs', () => {

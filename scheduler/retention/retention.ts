@@ -3,6 +3,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { newStoreClient } from '../../protocols/recipes/client/client.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
+import { noMarkers } from './key-space.js';
 import { newReminder, remindPlanner, startReminder, storeChanged } from './reminder.js';
 import { newRevisionAges, noteRevision } from './revision-ages.js';
 import {
@@ -14,7 +15,15 @@ import {
   type RetentionState,
 } from './state.js';
 import { readPage, resumeScan, scan, scanSettled } from './scan.js';
-import { archiveResponded, followIndex, indexChanged, newTrim, startPass, trimSettled } from './trim.js';
+import {
+  archiveResponded,
+  followIndex,
+  indexChanged,
+  markersCounted,
+  newTrim,
+  startPass,
+  trimSettled,
+} from './trim.js';
 
 const store = storeHandlers<RetentionState, RetentionContext>(onStore);
 
@@ -31,6 +40,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     epochMs: null,
     trim: newTrim(),
     lastScan: null,
+    markers: noMarkers(),
     reminder: newReminder(),
     ages: newRevisionAges(),
     pruned: { revision: 0, endedMs: 0 },
@@ -78,6 +88,8 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
 function onStore(context: RetentionContext, state: RetentionState, event: StoreEvent<RetentionContinuation>): void {
   if (event.kind === 'changed') return indexChanged(context, state, event.changes);
   const { continuation } = event.settled;
-  if ('of' in continuation) scanSettled(context, state, { ...event.settled, continuation });
-  else trimSettled(context, state, { ...event.settled, continuation });
+  if (!('of' in continuation)) return trimSettled(context, state, { ...event.settled, continuation });
+  const { lastScan } = state;
+  scanSettled(context, state, { ...event.settled, continuation });
+  if (state.lastScan !== lastScan) markersCounted(context, state);
 }

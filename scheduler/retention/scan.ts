@@ -29,6 +29,7 @@ import {
   type Round,
   type ScanContinuation,
 } from './state.js';
+import { addMarker, noMarkers } from './key-space.js';
 import { oldestOf } from './finished-runs.js';
 
 /*
@@ -43,6 +44,8 @@ const SURPLUS_UNDER_LOAD = 1 / 4;
 const SCAN_EVERY_MS = 3_600_000;
 /** With this many times `retentionCount`, the cluster is busy, and a scan would read mostly runs that must stay. */
 const BUSY_FACTOR = 4;
+/** Markers expire all the time. For each one in the store, the scan that deletes them comes this much later. */
+const SCAN_PAUSE_MS_PER_MARKER = 3;
 
 type RoundStart = Cleanup & Pick<Round, 'of' | 'archive'>;
 
@@ -50,7 +53,7 @@ type RoundStart = Cleanup & Pick<Round, 'of' | 'archive'>;
 export function scan(context: RetentionContext, state: RetentionState, of: Records, cleanup: Cleanup): void {
   const round = state.rounds.get(of);
   const archive = of === 'executions' && state.options.hasArchive === true ? 'unasked' : 'none';
-  if (round === undefined) startRound(context, state, { ...cleanup, of, archive }, 0);
+  if (round === undefined) startRound(context, state, { ...cleanup, of, archive });
   else round.guard = cleanup.guard;
 }
 
@@ -59,10 +62,9 @@ export function scanIfDue(context: RetentionContext, state: RetentionState, clea
   const { options, trim, lastScan } = state;
   const { entries, count } = trim.runs;
   const isBusy = count > BUSY_FACTOR * Math.max(options.retentionCount, DEFAULT_SCHEDULER_OPTIONS.retentionCount);
-  if (trim.hasNewMarkers || (!isBusy && isScanDue(state, cleanup))) {
-    trim.hasNewMarkers &&= state.rounds.has('executions');
-    return scan(context, state, 'executions', cleanup);
-  }
+  // Only a scan deletes markers.
+  const hasMarkers = state.markers.count > 0 || trim.areKeysRefused;
+  if ((hasMarkers || !isBusy) && isScanDue(state, cleanup)) return scan(context, state, 'executions', cleanup);
   // Runs beyond the count or size limit are deleted as soon as they are old enough.
   const hasExcess =
     entries.size > 1 &&
@@ -80,13 +82,11 @@ export function resumeScan(context: RetentionContext, state: RetentionState): vo
   proceed(context, state, round);
 }
 
-function startRound(context: RetentionContext, state: RetentionState, start: RoundStart, keysMs: number): void {
+function startRound(context: RetentionContext, state: RetentionState, start: RoundStart): void {
   const { of, guard, nowMs, startedMs } = start;
   const reading = startScan(of === 'others' ? OTHER_PREFIXES : [KEYS.doneRuns]);
-  const { retentionMs, retentionLeastMs } = state.options;
-  const runsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
-  const kept = { runsMs: newAgeSample(), keysMs: newAgeSample() };
-  const from = { runsMs, keysMs };
+  const { retentionMs, retentionLeastMs, dedupeKeyMs, keysEndRuns } = state.options;
+  const runsFromMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
   const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
   const changing = { changes: [], transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
   const round: Round = {
@@ -96,13 +96,14 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
     startedMs,
     archive: start.archive,
     expiryMs: Infinity,
-    from,
+    runsFromMs,
     reading,
-    scanDueMs: Infinity,
+    scanDueMs: keysEndRuns === true ? nowMs + dedupeKeyMs : Infinity,
     scheduledRollouts: new Set(),
     ...pace,
     ...changing,
-    kept,
+    keptRuns: newAgeSample(),
+    markers: noMarkers(),
   };
   state.rounds.set(of, round);
   proceed(context, state, round);
@@ -164,22 +165,22 @@ export function readPage(context: RetentionContext, { store }: RetentionState, {
  * endless scanning, an excess of up to `SURPLUS_UNDER_LOAD` is tolerated.
  */
 function endRound(context: RetentionContext, state: RetentionState, round: Round): void {
-  const { of, nowMs, kept } = round;
+  const { of, nowMs, keptRuns: runs, markers } = round;
   state.rounds.delete(of);
   const finish = (expiryMs: number): void => scanFinished(context, state, round.startedMs + expiryMs - nowMs);
   if (of !== 'executions') return finish(round.expiryMs);
-  const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
-  const { runsMs: runs, keysMs: keys } = kept;
+  const { retentionCount, retentionBytes, retentionLeastMs } = state.options;
   state.roomFromMs = Math.max(startOfNewest(runs, retentionCount), startWithin(runs, retentionBytes));
-  const keysFromMs = startOfNewest(keys, dedupeKeyCount);
   const oldFromMs = nowMs - retentionLeastMs;
   const surplus = shareBefore(runs, Math.min(state.roomFromMs, oldFromMs));
   const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
-  if (isTooMuch || shareBefore(keys, keysFromMs) > 0) return startRound(context, state, round, keysFromMs);
-  state.lastScan = { guard: round.guard, atMs: nowMs, dueMs: round.scanDueMs };
+  if (isTooMuch) return startRound(context, state, round);
+  const dueMs = Math.max(round.scanDueMs, nowMs + SCAN_PAUSE_MS_PER_MARKER * markers.count);
+  state.lastScan = { guard: round.guard, atMs: nowMs, dueMs };
+  state.markers = markers;
   // Runs beyond the count or size limit are deleted as soon as they are old enough.
   if (shareBefore(runs, state.roomFromMs) > 0) return finish(nowMs);
-  finish(round.expiryMs);
+  finish(Math.min(round.expiryMs, dueMs));
 }
 
 /** Whether the runs themselves must be read. Another planner may have left records that the index no longer lists. */
@@ -204,10 +205,9 @@ export function scanSettled(
   else proceed(context, state, round);
 }
 
-/** The next cleanup must scan again, because the last complete scan did not see the newer dedupe markers. */
+/** The scan is still due, so the next cleanup starts it again. */
 function abandonRound(state: RetentionState, of: Records): void {
   state.rounds.delete(of);
-  if (of === 'executions') state.lastScan = null;
 }
 
 function pageSettled(context: RetentionContext, state: RetentionState, round: Round, settled: Settled): void {
@@ -242,11 +242,12 @@ function changeOfRun(state: RetentionState, round: Round, entry: KeyValue): Oper
   const left = mustWait ? run : leftByTimestamp;
   // A run whose removal is delayed stays out of the age sample. It would count as surplus there, and restart the scan.
   if (mustWait) noteExpiry(round, round.nowMs);
-  else if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
-  else if (left !== undefined) addToSample(round.kept.runsMs, left.finishedMs, retainedBytesOf(left));
+  else if (left !== undefined && !isRememberedKey(left))
+    addToSample(round.keptRuns, left.finishedMs, retainedBytesOf(left));
   if (left !== undefined)
     noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
-  if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
+  if (left !== undefined && isRememberedKey(left)) addMarker(round.markers, key);
+  if (left !== undefined) round.scanDueMs = Math.min(round.scanDueMs, keyEndMsOf(options, left));
   if (left === run) return undefined;
   if (!isRememberedKey(run)) notePruned(state, entry.modRevision, run.finishedMs);
   const packed = left && typeof entry.value === 'string' ? packRun(left) : undefined;
@@ -267,15 +268,22 @@ export function notePruned(state: RetentionState, endRevision: number, finishedM
 /** Whether a run that has expired by its timestamp would be kept if it had ended at `measuredMs`. */
 function isTooRecent(state: RetentionState, { nowMs }: Round, run: RunRecord, measuredMs: number): boolean {
   const { retentionMs, retentionLeastMs } = state.options;
+  if (keyEndMsOf(state.options, run) < nowMs) return false;
   const keptMs = run.finishedMs < state.roomFromMs ? Math.min(retentionMs, retentionLeastMs) : retentionMs;
   return !isRememberedKey(run) && measuredMs >= nowMs - keptMs;
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */
-function leftOf(options: SchedulerOptions, { nowMs, from }: Round, run: RunRecord): RunRecord | undefined {
-  const isKey = isRememberedKey(run);
-  if (!isKey && run.finishedMs >= from.runsMs) return run;
-  if (!isKey && !isToBeRemembered(run.executionId)) return undefined;
-  const key = isKey ? run : rememberedKey(run, options.dedupeKeyMs);
-  return forgottenMs(key) >= nowMs && key.finishedMs >= from.keysMs ? key : undefined;
+function leftOf(options: SchedulerOptions, { nowMs, runsFromMs }: Round, run: RunRecord): RunRecord | undefined {
+  if (keyEndMsOf(options, run) < nowMs) return undefined;
+  if (isRememberedKey(run) || run.finishedMs >= runsFromMs) return run;
+  if (!isToBeRemembered(run.executionId)) return undefined;
+  const key = rememberedKey(run, options.dedupeKeyMs);
+  return forgottenMs(key) >= nowMs ? key : undefined;
+}
+
+/** When a record is deleted because its dedupe key has expired. */
+function keyEndMsOf({ keysEndRuns, dedupeKeyMs }: SchedulerOptions, run: RunRecord): number {
+  if (isRememberedKey(run)) return forgottenMs(run);
+  return keysEndRuns === true && isToBeRemembered(run.executionId) ? run.finishedMs + dedupeKeyMs : Infinity;
 }

@@ -37,7 +37,7 @@ export function selectRemovals(
   { nowMs, expiredMs }: { readonly nowMs: number; readonly expiredMs: number },
   measuredMsOf: (entry: KeyValue) => number,
 ): Removal[] {
-  const { retentionCount, retentionLeastMs, dedupeKeyCount, isSole } = options;
+  const { retentionCount, retentionLeastMs, isSole } = options;
   const removals: Removal[] = [];
   const left: Totals = { ...runs };
   const pacedCount = runs.count - deletionsAfter(runs.addedCount);
@@ -51,9 +51,7 @@ export function selectRemovals(
     const staysForUndo = listed.sagas.length === count && listed.sagas.every((id) => runs.openSagas.has(id));
     const keptFromMs = isExcess ? Math.max(expiredMs, nowMs - retentionLeastMs) : expiredMs;
     if (Math.max(finishedMs, measuredMsOf(entry)) < keptFromMs) {
-      // With enough later keys, these markers would be the first to exceed `dedupeKeyCount`.
-      const needsMarkers = keyedCount > 0 && left.keyedCount - keyedCount < dedupeKeyCount + retentionCount;
-      removals.push({ entry, action: needsMarkers ? 'mark' : 'delete' });
+      removals.push({ entry, action: keyedCount > 0 ? 'mark' : 'delete' });
       if (!staysForUndo) neededBytes -= listed.bytes;
     } else if (neededBytes > 0 && left.shrinkableBytes > 0) {
       if (shrinkableBytes > 0 && !staysForUndo) {

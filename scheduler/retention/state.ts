@@ -10,6 +10,7 @@ import type { Reading } from '../store/pages.js';
 import type { AgeSample } from './age-sample.js';
 import { revisionUpdates, timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { FinishedRuns } from './finished-runs.js';
+import type { MarkerTotals } from './key-space.js';
 import type { Removal } from './selection.js';
 
 /**
@@ -62,11 +63,6 @@ export const INDEX_MIRROR = 'ended';
 /** Finished runs are deleted after this long, even if the archive has not read them. */
 export const ARCHIVE_TIMEOUT_MS = 30_000;
 
-/**
- * Cutoff times for deletion. `runsMs` applies to finished runs, and `keysMs` applies to dedupe markers.
- */
-type Bounds = { readonly runsMs: number; readonly keysMs: number };
-
 /** One scan through a group of records. */
 export type Round = {
   readonly of: Records;
@@ -82,7 +78,8 @@ export type Round = {
   scanDueMs: number;
   /** The rollouts that a schedule refers to. All schedules are read before the first rollout. */
   readonly scheduledRollouts: Set<string>;
-  readonly from: Bounds;
+  /** Runs that ended before this time are removed. */
+  readonly runsFromMs: number;
   /** The scan position, or undefined when everything has been read. */
   reading: Reading | undefined;
   /** The scan pauses until this monotonic time. */
@@ -96,7 +93,9 @@ export type Round = {
   transactionsMax: number;
   /** True if the planner lost its leadership or the store failed. The next request starts a new scan. */
   hasFailed: boolean;
-  readonly kept: { readonly [K in keyof Bounds]: AgeSample };
+  readonly keptRuns: AgeSample;
+  /** The dedupe markers that the scan has kept, and those that were written meanwhile. */
+  readonly markers: MarkerTotals;
 };
 
 /** A record that has already expired is ignored, because this scan deletes it. */
@@ -121,6 +120,8 @@ export interface Pass {
   makesRoom: boolean;
   /** The revision of the request for room that this pass serves, or 0. */
   requestRevision: number;
+  /** The write of `keysFull` that has not been sent yet. */
+  keysChange?: Operation | undefined;
   /** The removals that have not been sent yet, newest first. */
   removals: Removal[];
   /** While the pass waits for the archive: the revision that the archive must reach. Otherwise 0. */
@@ -144,8 +145,8 @@ export interface Trim {
   isArchiveBehind: boolean;
   /** The revision of the last request for room that a pass has served and deleted. */
   servedRevision: number;
-  /** Whether runs have left dedupe markers since the last scan, which limits their number. */
-  hasNewMarkers: boolean;
+  /** Whether the store had the key `keysFull` at the last pass. */
+  areKeysRefused: boolean;
 }
 
 export interface RetentionState extends KnowsTime {
@@ -156,7 +157,9 @@ export interface RetentionState extends KnowsTime {
   roomFromMs: number;
   readonly trim: Trim;
   /** The last complete scan of the finished runs themselves: its planner, its time, and when the next one is due. */
-  lastScan: { readonly guard: Compare; readonly atMs: number; readonly dueMs: number } | null;
+  lastScan: { readonly guard: Compare; readonly atMs: number; dueMs: number } | null;
+  /** The dedupe markers in the store. They are valid only if `lastScan` is of this planner. */
+  markers: MarkerTotals;
   readonly reminder: Reminder;
   readonly ages: RevisionAges;
   /** Covers the finished runs that this actor has deleted, or is about to. */

@@ -21,6 +21,7 @@ import { endedRunsIn, prunedRunsIn } from '../store/ended-runs.js';
 import { doneKey, finishedMsOf, KEYS } from '../store/keys.js';
 import { foundIn, put } from '../store/operations.js';
 import { applyChange, noFinishedRuns } from './finished-runs.js';
+import { addMarker, areKeysFull, keyShortageOf, writeKeysFull } from './key-space.js';
 import { isReplaced, operationsOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
 import { noteRevision, noteWrite, writtenMsOf } from './revision-ages.js';
@@ -63,7 +64,7 @@ export function newTrim(): Trim {
     pass: null,
     cleanup: null,
     servedRevision: 0,
-    hasNewMarkers: false,
+    areKeysRefused: false,
     ...archive,
   };
 }
@@ -127,7 +128,25 @@ export function startPass(context: RetentionContext, { store, trim, epochMs }: R
   trim.cleanup = null;
   trim.runs.addedBytes = 0;
   // The response to any read has the store's usage.
-  readStore(context, store, [{ kind: 'get', key: KEYS.pruned }], { kind: 'usage' });
+  const reads = [KEYS.pruned, KEYS.keysFull].map((key): Operation => ({ kind: 'get', key }));
+  readStore(context, store, reads, { kind: 'usage' });
+}
+
+/** Call when a scan has ended. A pass then starts or stops refusing new dedupe keys, if that is due. */
+export function markersCounted(context: RetentionContext, state: RetentionState): void {
+  const { trim } = state;
+  const shortage = keyShortageOf(state.markers, state.store.usage);
+  if (trim.guard !== null && areKeysFull(shortage) !== trim.areKeysRefused) startPass(context, state);
+}
+
+/** Warns of a shortage of space for dedupe keys, and returns the write that brings `keysFull` up to date. */
+function reviewKeySpace(context: RetentionContext, state: RetentionState, pass: Pass): Operation | undefined {
+  const isCounted = plainEqual(state.lastScan?.guard ?? null, pass.guard);
+  const shortage = keyShortageOf(state.markers, state.store.usage);
+  const isChanged = isCounted && areKeysFull(shortage) !== state.trim.areKeysRefused;
+  if (isCounted && shortage !== undefined && (isChanged || pass.cleanup !== null))
+    observe(context, { type: 'dedupe-keys-high', ...shortage });
+  return isChanged ? writeKeysFull(shortage) : undefined;
 }
 
 export function trimSettled(
@@ -153,7 +172,7 @@ function select(
   context: RetentionContext,
   state: RetentionState,
   pass: Pass,
-  [read]: readonly OperationResult[],
+  [read, keysFull]: readonly OperationResult[],
 ): void {
   // An earlier leader may have replaced newer runs than this pass removes.
   const pruned = prunedRunsIn(read && foundIn(read));
@@ -161,6 +180,8 @@ function select(
   const { options, trim } = state;
   const nowMs = clusterMs(context, state);
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
+  trim.areKeysRefused = keysFull !== undefined && foundIn(keysFull) !== undefined;
+  pass.keysChange = reviewKeySpace(context, state, pass);
   pass.requestRevision = openRequestRevision(state);
   pass.makesRoom = pass.requestRevision > 0;
   const measuredMsOf = (entry: KeyValue): number =>
@@ -205,7 +226,13 @@ export function archiveResponded(
 
 /** Sends the next batches. The longer the previous ones took, the more are sent together. */
 function proceed(context: RetentionContext, state: RetentionState, pass: Pass): void {
-  const { removals, sentMs } = pass;
+  const { removals, sentMs, keysChange } = pass;
+  if (keysChange !== undefined) {
+    pass.keysChange = undefined;
+    state.trim.areKeysRefused = keysChange.kind === 'put';
+    pass.batchesInFlight++;
+    return commit(context, state, pass, [keysChange]);
+  }
   if (pass.hasFailed || (removals.length === 0 && !pass.makesRoom)) return endPass(context, state, pass);
   if (removals.length === 0) {
     pass.makesRoom = false;
@@ -239,7 +266,6 @@ function sendBatch(context: RetentionContext, state: RetentionState, pass: Pass)
     for (const run of runs.filter((one) => isReplaced(removal, one))) {
       reads.push({ kind: 'get', key: doneKey(run.executionId) });
       bytes += run.bytes;
-      state.trim.hasNewMarkers ||= removal.action === 'mark';
     }
   }
   pass.batchesInFlight++;
@@ -257,8 +283,24 @@ function write(
   const records = new Map(results.flatMap((result) => foundIn(result) ?? []).map((record) => [record.key, record]));
   const nowMs = clusterMs(context, state);
   const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, nowMs));
+  for (const removal of batch) if (removal.action === 'mark') noteMarkers(state, removal, records);
   for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
   commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);
+}
+
+/** Counts the markers that a removal leaves. The next scan corrects the estimate, and must come when they expire. */
+function noteMarkers(state: RetentionState, { entry }: Removal, records: ReadonlyMap<string, KeyValue>): void {
+  const { options, lastScan, rounds } = state;
+  const round = rounds.get('executions');
+  const dueMs = finishedMsOf(entry.key) + options.dedupeKeyMs;
+  if (lastScan !== null) lastScan.dueMs = Math.min(lastScan.dueMs, dueMs);
+  if (round !== undefined) round.scanDueMs = Math.min(round.scanDueMs, dueMs);
+  for (const { executionId } of endedRunsIn(entry)) {
+    const key = doneKey(executionId);
+    if (!records.has(key)) continue;
+    addMarker(state.markers, key);
+    if (round !== undefined) addMarker(round.markers, key);
+  }
 }
 
 function commit(

@@ -30,6 +30,8 @@ export const KEYS = Object.freeze({
   reserveHolders: 'scheduler-reserve',
   /** How far retention has deleted finished runs. See `PrunedRuns`. */
   pruned: 'scheduler-pruned',
+  /** Present while dedupe markers have used up their space. See `retention/key-space.ts`. */
+  keysFull: 'scheduler-keys-full',
   claims: 'scheduler/claims/',
   /** Waiting runs, ordered by due time. */
   due: 'scheduler/due/',

@@ -16,6 +16,8 @@ const ENDED = '=ended';
 const PAUSED = '=paused';
 /** This marker comes just before `ENDED` or `PAUSED`. Its suffix says when the schedule stopped firing. */
 const SINCE = '=since-';
+/** Stored like a submission id. Its suffix is the last tick that was planned before the clock went back. */
+const AHEAD = '=ahead-';
 /** A schedule may be this far ahead of the clock because of latency or drift. It then just waits for the clock. */
 const AHEAD_TOLERANCE_MS = 5_000;
 
@@ -216,12 +218,13 @@ export function adoptedSchedule(cursor: Cursor, task: TaskDefinition, submission
   return { ...cursor, submissions: submissionsWith(cursor, submissionId) };
 }
 
-/** Appends a submission id. Keeps the most recent ids, the last id from a file, and the pause markers. */
+/** Appends a submission id. Keeps the most recent ids, the last id from a file, and the markers. */
 function submissionsWith(cursor: Cursor, submissionId: string): readonly string[] {
   const all = [...submissionIdsOf(cursor), submissionId];
   const latest = all.slice(-SUBMISSIONS_REMEMBERED);
   const declared = latest.some(isDeclared) ? [] : all.filter(isDeclared).slice(-1);
-  return [...declared, ...latest, ...(isPaused(cursor) ? cursor.submissions.filter(isMarker) : [])];
+  const ahead = all.slice(0, -SUBMISSIONS_REMEMBERED).filter((id) => id.startsWith(AHEAD));
+  return [...declared, ...ahead, ...latest, ...(isPaused(cursor) ? cursor.submissions.filter(isMarker) : [])];
 }
 
 /**
@@ -255,11 +258,20 @@ export function isInFuture(timeMs: number, nowMs: number): boolean {
   return timeMs - nowMs > AHEAD_TOLERANCE_MS;
 }
 
-/**
- * Restarts a schedule at `nowMs` as a new generation with the same definition. The old generation keeps its recorded
- * ticks. Any tick that fired too early fires again at the right time.
- */
-export function restartedSchedule(cursor: Cursor, nowMs: number): Cursor {
+/** Moves a schedule that is ahead of the clock back to `nowMs`, and notes how far it had been planned. */
+export function rewoundSchedule(cursor: Cursor, nowMs: number): Cursor {
+  const mark = `${AHEAD}${Math.max(plannedAheadMs(cursor), cursor.throughMs)}`;
+  const submissions = [...cursor.submissions.filter((id) => !id.startsWith(AHEAD)), mark];
+  return { ...restartedSchedule(cursor, nowMs), submissions };
+}
+
+/** Ticks up to this time may have run while the clock was ahead. 0 if the schedule was never rewound. */
+export function plannedAheadMs({ submissions }: Cursor): number {
+  return Number(submissions.find((id) => id.startsWith(AHEAD))?.slice(AHEAD.length) ?? 0);
+}
+
+/** Restarts a schedule at `nowMs` as a new generation with the same definition. The old one keeps its recorded ticks. */
+function restartedSchedule(cursor: Cursor, nowMs: number): Cursor {
   return { ...cursor, generation: cursor.generation + 1, startMs: nowMs, throughMs: nowMs, replaced: null };
 }
 

@@ -2,8 +2,18 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from '../model/task.js';
-import { notStarted, WAITING, type Branch, type ElementRun, type StepRun } from '../model/workflow/steps.js';
+import {
+  hasFailed,
+  isOpen,
+  notStarted,
+  WAITING,
+  type Branch,
+  type ElementRun,
+  type StepRun,
+} from '../model/workflow/steps.js';
 import { definitionsBelow } from '../model/workflow/tree.js';
+import type { RunRecord } from '../model/run/records.js';
+import { hasSameInput } from './retry-kind.js';
 
 /**
  * Returns the initial step states for retrying a workflow run. `earlier` is the definition that the old run used. A
@@ -47,7 +57,7 @@ function isDone({ state, undo }: Branch): boolean {
 }
 
 /** Whether two definitions of a step have the same children. If not, the old children cannot be reused. */
-export function hasSameShape(left: Step, right: Step): boolean {
+function hasSameShape(left: Step, right: Step): boolean {
   return plainEqual(shapeOf(left), shapeOf(right));
 }
 
@@ -75,4 +85,107 @@ function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 's
       return isDone(element) ? element : { ...WAITING, ...stepsOf(element), ...(node !== undefined && { node }) };
     }),
   };
+}
+
+/*
+ * The rest of this file decides whether a workflow can be retried, and with which idempotency keys. A step with an `undo` uses its own run id,
+ * because a failed run has undone it. The other steps use their id in the run that `RunRecord.retryOf` names.
+ */
+
+/** A step or element that started in the old run, and runs again in the retry. */
+export interface RepeatedStep {
+  /** The step's run id without the workflow's, such as `shops+2+load`. */
+  readonly path: string;
+  /** It depends on a step that runs again, or its list has changed. So it may get other data than before. */
+  readonly isAfterCut: boolean;
+  /** It may have had an effect, and was not undone. */
+  readonly mayHaveEffect: boolean;
+  /** It was undone, or has a new input. */
+  readonly isNewWork: boolean;
+  /** Its definition in the retry. */
+  readonly definition: Step;
+}
+
+const NAMES_MAX = 10;
+
+/** Returns the retry's `retryOf`, or the reason to refuse the retry. `repeat` names steps that count as undone. */
+export function keysOfRetry(
+  run: RunRecord,
+  task: TaskDefinition,
+  repeat: readonly string[] = [],
+): Pick<RunRecord, 'retryOf'> | string {
+  const steps = repeatedSteps(run, task);
+  const unknown = repeat.find((name) => !steps.some((step) => isNamed(step, [name])));
+  if (unknown !== undefined) return `repeat: ${unknown} is not a step that has run and would run again`;
+  const needsNewKey = (step: RepeatedStep): boolean => step.isNewWork || isNamed(step, repeat);
+  const unsafe = steps.filter(
+    (step) => step.mayHaveEffect && (step.isAfterCut || step.definition.undo !== undefined) && !isNamed(step, repeat),
+  );
+  if (unsafe.length > 0) return refusalOf(unsafe, 'may have had an effect that was not undone, and would be repeated');
+  const sharing = steps.filter(({ definition }) => definition.undo === undefined);
+  const keeping = sharing.filter((step) => !step.isAfterCut && !needsNewKey(step));
+  if (keeping.length > 0 && sharing.some(needsNewKey))
+    return refusalOf(keeping, 'cannot keep an idempotency key while other steps without an undo get new ones');
+  return sharing.length > 0 && keeping.length === 0 ? {} : { retryOf: run.retryOf ?? run.executionId };
+}
+
+/** The name of a sub-workflow or a fan-out covers all its parts. */
+export function isNamed({ path }: RepeatedStep, names: readonly string[]): boolean {
+  return names.some((name) => `${path}+`.startsWith(`${name}+`));
+}
+
+export function refusalOf(steps: readonly RepeatedStep[], problem: string): string {
+  const names = steps.slice(0, NAMES_MAX).map(({ path }) => path);
+  const more = steps.length > NAMES_MAX ? ` and ${steps.length - NAMES_MAX} more` : '';
+  const subject = `${steps.length === 1 ? 'step' : 'steps'} ${names.join(', ')}${more}`;
+  return `${subject} ${problem}; to run a step again with a new key, name it in \`repeat\` (--repeat)`;
+}
+
+export function repeatedSteps({ task: earlier, steps = [] }: RunRecord, task: TaskDefinition): readonly RepeatedStep[] {
+  const level = { earlier: stepsIn(earlier), definitions: stepsIn(task), next: stepsToRetry(task, steps, earlier) };
+  return repeatedAmong(steps, { ...level, prefix: '', isAfterCut: false });
+}
+
+/** The steps of one workflow or sub-workflow: their old and new definitions, and their initial states in the retry. */
+interface Level {
+  readonly earlier: readonly Step[];
+  readonly definitions: readonly Step[];
+  readonly next: readonly StepRun[];
+  readonly prefix: string;
+  readonly isAfterCut: boolean;
+}
+
+function repeatedAmong(steps: readonly StepRun[], level: Level): readonly RepeatedStep[] {
+  const isKept = (id: string): boolean => level.next.some((step) => step.id === id && !isOpen(step));
+  return steps.flatMap((step) => {
+    const [was, definition] = [level.earlier, level.definitions].map((all) => all.find(({ id }) => id === step.id));
+    if (was === undefined || definition === undefined || isKept(step.id)) return [];
+    const isAfterCut = level.isAfterCut || !definition.after.every(isKept) || !hasSameShape(definition, was);
+    const repeatedIn = (branch: Branch, next: Branch | undefined, path: string): readonly RepeatedStep[] => {
+      const { steps: below } = branch;
+      if (next !== undefined && !isOpen(next)) return [];
+      if (below !== undefined && definition.executor.kind === 'workflow') {
+        const [earlier, definitions] = [definitionsBelow(was, below), definitionsBelow(definition, below)];
+        return repeatedAmong(below, { earlier, definitions, next: next?.steps ?? [], prefix: `${path}+`, isAfterCut });
+      }
+      const hasRun = branch.state === 'RUNNING' || branch.state === 'SUCCEEDED';
+      if (!hasRun && !hasFailed(branch)) return [];
+      const isUndone = branch.undo?.state === 'SUCCEEDED';
+      const mayHaveEffect = !isUndone && (hasRun || branch.isUncertain === true || hasLostElements(was, branch));
+      return [{ path, isAfterCut, mayHaveEffect, isNewWork: isUndone || !hasSameInput(was, definition), definition }];
+    };
+    const next = level.next.find(({ id }) => id === step.id);
+    const path = level.prefix + step.id;
+    return (
+      step.elements?.flatMap((element, index) =>
+        repeatedIn(element, next?.elements?.[index], `${path}+${index + 1}`),
+      ) ?? repeatedIn(step, next, path)
+    );
+  });
+}
+
+/** A stored fan-out may lack its elements. Some of them may have succeeded. */
+function hasLostElements({ forEach, shards, broadcast }: Step, branch: Branch): boolean {
+  const hasStarted = branch.state === 'CANCELLED' || ('executionId' in branch && branch.executionId !== '');
+  return (forEach ?? shards ?? broadcast) !== undefined && 'id' in branch && hasStarted;
 }

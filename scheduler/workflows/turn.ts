@@ -93,7 +93,7 @@ export class Started {
 /** Creates the run of a step or of one of its fan-out elements. */
 export function runOfStep(scope: Scope, definition: Step, nowMs: number): RunRecord {
   const { executionId, retryOf } = scope.run;
-  // See `retry-keys.ts`.
+  // See `keysOfRetry`.
   const earlierKey = retryOf === undefined ? {} : { idempotencyKey: retryOf + scope.id.slice(executionId.length) };
   return {
     ...runOf(scope, definition, nowMs),

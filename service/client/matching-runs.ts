@@ -16,11 +16,11 @@ type Filter = Omit<SearchQuery, 'limit' | 'before' | 'workflows'>;
 
 /** Cancels or retries the runs that match the filters of a list. */
 export type MatchingChange = { readonly [Name in keyof Filter]: Filter[Name] | undefined } & RetryOptions & {
-  readonly change: 'cancel' | 'retry';
-  readonly force?: boolean | undefined;
-  /** The `next` of the previous page: a pass over one state, and a place in that state's list. */
-  readonly cursor?: string | undefined;
-};
+    readonly change: 'cancel' | 'retry';
+    readonly force?: boolean | undefined;
+    /** The `next` of the previous page: a pass over one state, and a place in that state's list. */
+    readonly cursor?: string | undefined;
+  };
 
 /** A page can be empty and still have a `next`. A run that changes its state meanwhile can be on several pages. */
 export type MatchingPage = WithGaps<{ readonly results: readonly RunOutcome[]; readonly next: string | null }>;

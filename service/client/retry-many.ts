@@ -34,7 +34,8 @@ export function retryUnlessRetried(ask: AskScheduler, run: RunRecord, options: R
   const find = runFinder(ask);
   return outcomeOrFailure(executionId, async () => {
     const earlier = await findRetry(find, run);
-    if (earlier !== null) return { executionId, error: null, retriedAs: earlier.executionId, skipped: 'already-retried' };
+    if (earlier !== null)
+      return { executionId, error: null, retriedAs: earlier.executionId, skipped: 'already-retried' };
     if (dryRun === true) return { executionId, error: null };
     // The id of a run with a key can be used again, and a retry would then take the newer run.
     const newest = task.dedupeKey === '' ? run : await find(executionId);

@@ -61,7 +61,8 @@ const historySchema = z.strictObject({
   megabytes: z.int().min(1).max(10_000).optional(),
   /** How many days to remember a finished run's deduplication key, even if the run itself is deleted. */
   dedupeKeyDays: z.int().min(1).max(3650).default(30),
-  dedupeKeyCount: z.int().min(0).max(1_000_000).default(50_000),
+  /** Has no effect, because a key is never dropped before its time. */
+  dedupeKeyCount: z.int().min(0).max(1_000_000).optional(),
 });
 
 const limitsSchema = z.strictObject({

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { archiveLimitsOf } from './history-limits.js';
 
 const DAY_MS = 86_400_000;
-const history = { hours: 24, count: 100, megabytes: 1, dedupeKeyDays: 1, dedupeKeyCount: 0 };
+const history = { hours: 24, count: 100, megabytes: 1, dedupeKeyDays: 1 };
 
 it.each([
   [{}, { successMs: DAY_MS, failureMs: DAY_MS, count: 100, bytes: 1e6 }],

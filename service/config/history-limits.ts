@@ -6,20 +6,23 @@ const DAY_MS = 24 * HOUR_MS;
 const MEGABYTE = 1_000_000;
 const ARCHIVE_MEGABYTES = 2_000;
 
+/** A field of `history` that only a `TestScheduler` sets. See `SchedulerOptions.keysEndRuns`. */
+export const KEYS_END_RUNS = 'keysEndRuns';
+
 /** The limits on finished runs in the replicated store. */
 export function storeLimitsOf({
   history,
 }: Pick<NodeConfig, 'history'>): Pick<
   SchedulerOptions,
-  `retention${'Ms' | 'Count' | 'Bytes'}` | `dedupeKey${'Ms' | 'Count'}`
+  `retention${'Ms' | 'Count' | 'Bytes'}` | 'dedupeKeyMs' | 'keysEndRuns'
 > {
-  const { hours = 24, count = 10_000, megabytes = 128, dedupeKeyDays, dedupeKeyCount } = history;
+  const { hours = 24, count = 10_000, megabytes = 128, dedupeKeyDays } = history;
   return {
     retentionMs: hours * HOUR_MS,
     retentionCount: count,
     retentionBytes: megabytes * MEGABYTE,
     dedupeKeyMs: dedupeKeyDays * DAY_MS,
-    dedupeKeyCount,
+    ...(KEYS_END_RUNS in history && { keysEndRuns: true }),
   };
 }
 

@@ -43,10 +43,10 @@ export interface DeclaredChange {
   readonly taskId: string;
   /**
    * `add`, `change` and `remove` apply to schedules, and `remove` happens only with pruning. `once` runs a one-off
-   * task. `run` also runs a one-off task, and removes the schedule with the same id. `reject` marks a task that uses a
-   * feature which the gossip coordinator does not support.
+   * task. `conflict` marks a one-off task with the id of a schedule. `reject` marks a task that uses a feature which the
+   * gossip coordinator does not support.
    */
-  readonly change: 'add' | 'change' | 'run' | 'once' | 'remove' | 'reject';
+  readonly change: 'add' | 'change' | 'conflict' | 'once' | 'remove' | 'reject';
   /** The changed or rejected fields, named as in the file, such as `schedule.cron` or `steps.load.timeout`. */
   readonly fields: readonly string[];
 }
@@ -80,7 +80,7 @@ function changesOf(
     const rejected = coordinator === 'gossip' ? findFieldNeedingDispatcher(task) : undefined;
     if (rejected !== undefined) return [{ taskId, change: 'reject', fields: [rejected] }];
     if (task.schedule.kind !== 'cron') {
-      if (before !== undefined) return [{ taskId, change: 'run', fields: [] }];
+      if (before !== undefined) return [{ taskId, change: 'conflict', fields: [] }];
       return toRun.has(task) ? [{ taskId, change: 'once', fields: [] }] : [];
     }
     if (before === undefined) return [{ taskId, change: 'add', fields: [] }];

@@ -2,6 +2,7 @@ import type { StoreClient } from '../../protocols/recipes/client/client.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { performance } from '../../runtime/node/real-time.js';
 import { SCHEDULER_ACTOR } from '../../scheduler/requests/index.js';
+import { KEYS_REMEDY } from '../../scheduler/retention/index.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import type { Log } from '../log/log.js';
 import { capacityOf, capacityRemedy, gossipCapacity, isNearlyFull, type Capacity } from './capacity.js';
@@ -26,8 +27,17 @@ export function capacityWarningsPart(coordinator: string, log: Log): NodePart {
   };
   return {
     started: (node) => void (running = node),
-    observedTypes: ['task-accepted', 'task-rejected', 'raft-state-large', 'store-state-large', 'history-dropped'],
-    observed({ observation: { type, size, maxStateBytes } }) {
+    observedTypes: [
+      'task-accepted',
+      'task-rejected',
+      'raft-state-large',
+      'store-state-large',
+      'history-dropped',
+      'dedupe-keys-high',
+    ],
+    observed({ observation: { type, size, maxStateBytes, count, countMax } }) {
+      if (type === 'dedupe-keys-high')
+        return warn(type, { keys: Number(count), newKeysRefusedFrom: Number(countMax), remedy: KEYS_REMEDY });
       if (type === 'history-dropped')
         return warn(type, {
           reason: 'the store needed space, and dropped the inputs and results of finished runs that are not archived',

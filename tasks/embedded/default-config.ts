@@ -51,7 +51,7 @@ export function defaultConfigOf(settings: SchedulerSettings): NodeConfig | undef
     drainSeconds: 5,
     abortGraceMs: DEFAULT_ABORT_GRACE_MS,
     healing: [],
-    history: { dedupeKeyDays: 30, dedupeKeyCount: 50_000 },
+    history: { dedupeKeyDays: 30 },
     limits: {},
   };
 }

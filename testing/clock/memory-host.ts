@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { virtualTime } from '../../runtime/node/real-time.js';
+import { KEYS_END_RUNS } from '../../service/config/history-limits.js';
 import { retryOnce } from '../../service/client/retries.js';
 import { SchedulerClient, useRetries } from '../../service/client/scheduler-client.js';
 import type { DiskImage, SimulatedDisk } from '../../sim/disk/index.js';
@@ -103,7 +104,9 @@ export class MemoryHost implements SchedulerHost {
         functions.set(name, this.#noticingPauses(this.handlers.tracking(work)));
     };
     track();
-    const node = await startHostedNode(config, { ...options, functions }, (runtime) =>
+    // A long history must not make keys last longer than they do in production.
+    const history = { ...config.history, [KEYS_END_RUNS]: true };
+    const node = await startHostedNode({ ...config, history }, { ...options, functions }, (runtime) =>
       startMemoryNode(runtime, this.#disk, `${this.seed}/${this.#generation}`),
     );
     const functionsAdded = (): void => {

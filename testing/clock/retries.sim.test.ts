@@ -150,7 +150,12 @@ describe('the retry of a workflow', () => {
     await callsOf(first);
     await expect(first.retry()).rejects.toThrow('step charge may have had an effect that was not undone');
     await expect(first.retry({ repeat: ['charge', 'chrage'] })).rejects.toThrow('chrage is not a step');
-    expect(await callsOf(first.retry({ repeat: ['charge'] }))).toEqual(['reserve 2', 'charge 2', 'ship 2', 'release 2']);
+    expect(await callsOf(first.retry({ repeat: ['charge'] }))).toEqual([
+      'reserve 2',
+      'charge 2',
+      'ship 2',
+      'release 2',
+    ]);
   });
 
   it('is refused after a step that reacted to the failure', async () => {

@@ -5,7 +5,8 @@ import type { WaitLimits } from './running-handlers.js';
 
 /**
  * The settings of a `Scheduler`, without `folder` and `config`, and the settings of the virtual clock. A `url` and
- * its token are ignored. Unless `history` is set, finished runs are kept for a year.
+ * its token are ignored. Unless `history` is set, finished runs are kept for a year. A run with a dedupe key is
+ * deleted when that key expires.
  */
 export interface TestSchedulerSettings extends Omit<SchedulerSettings, 'folder' | 'config'>, Partial<RemoteSettings> {
   /** The time at which the clock starts: a Date, an ISO 8601 string or epoch milliseconds. Default `Date.now()`. */

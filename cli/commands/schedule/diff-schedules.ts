@@ -11,7 +11,7 @@ import { noteZoneWarnings } from './zone-warnings.js';
 const WORDS: Readonly<Record<DeclaredChange['change'], string>> = Object.freeze({
   add: 'is new',
   change: 'changes',
-  run: 'stops being a schedule and runs once',
+  conflict: 'would be rejected, because a schedule has its id; remove that schedule first',
   once: 'runs once',
   remove: 'is no longer in any file: `prune: true` removes it',
   reject: 'would be rejected, because gossip does not support',

@@ -73,7 +73,11 @@ async function changeAll(
         const { executionId, error } = outcome;
         if (outcomes.get(executionId)?.error === null) continue;
         const preview =
-          request.dryRun && request.change === 'retry' && !request.fresh && error === null && (await previewIfDurable(client, executionId));
+          request.dryRun &&
+          request.change === 'retry' &&
+          !request.fresh &&
+          error === null &&
+          (await previewIfDurable(client, executionId));
         outcomes.set(executionId, preview ? { executionId, error: preview.refusal, preview } : outcome);
       }
       progress.update(outcomes.size);

@@ -30,7 +30,9 @@ async function fetchPreview(client: NodeClient, executionId: string, repeat?: st
 /** Only a durable run that is continued has a preview. */
 export async function previewIfDurable(client: NodeClient, executionId: string): Promise<RetryPreview | undefined> {
   const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
-  return execution?.task.durable === true && execution.state !== 'SUCCEEDED' && execution.undo?.state !== 'UNDO_FAILED' ? fetchPreview(client, executionId) : undefined;
+  return execution?.task.durable === true && execution.state !== 'SUCCEEDED' && execution.undo?.state !== 'UNDO_FAILED'
+    ? fetchPreview(client, executionId)
+    : undefined;
 }
 
 export function renderPreview(output: Output, { steps, omitted }: RetryPreview): string {

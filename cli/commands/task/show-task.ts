@@ -25,13 +25,14 @@ export async function showTask(executionId: string, flags: ShowFlags): Promise<E
     const retry = run && (await fetchRetry(client, run));
     if (flags.json === true) {
       const durable = run && steps && { wait: waitOf(run) ?? null, ...steps };
-      output.print(JSON.stringify(run && { ...run, ...(durable && { durable }), retriedBy: retry?.executionId }, null, 2));
+      output.print(
+        JSON.stringify(run && { ...run, ...(durable && { durable }), retriedBy: retry?.executionId }, null, 2),
+      );
     } else if (run !== null) {
       const heldBack = await heldBackReasons(client, [run]);
       printRun(output, run, heldBack.get(executionId) ?? dueOf(run));
       if (steps !== undefined) printSteps(output, steps, flags.steps);
-      if (retry !== null)
-        output.print(`  retried as ${retry.executionId}  ${colouredState(output, retry)}`);
+      if (retry !== null) output.print(`  retried as ${retry.executionId}  ${colouredState(output, retry)}`);
     }
     if (run !== null) return EXIT.fine;
     // If the argument looks like a task id instead of a run id, suggest listing that task's runs.

@@ -75,7 +75,7 @@ export const schedulerCapacityScenario: Scenario = onAnyCoordinator({
   coordinators: ['lease', 'etcd', 'raft'],
   setup(random, idle, cluster) {
     const capacityBytes = pickOne(random, [60_000, 100_000, 300_000]);
-    const history = pickOne(random, [{}, { dedupeKeyCount: 1, pruneEveryMs: 1_500 }, drawShortHistory(random)]);
+    const history = pickOne(random, [{}, { pruneEveryMs: 1_500 }, drawShortHistory(random)]);
     const small = withOptions(withCapacity(idle, capacityBytes), history as PlainObject);
     return withItems(small, drawPayloads(random, cluster, capacityBytes));
   },

@@ -110,7 +110,7 @@ function scheduleAfter(
   if (request.type !== 'submit' || request.task.id !== taskId || request.keepsSchedule === true) return {};
   // A duplicate submission changes nothing, even if the schedule has since been removed.
   const isRepeated = answer?.type === 'accepted' && answer.isDuplicate && request.submissionId === 'first';
-  if (request.task.schedule.kind !== 'cron') return { exists: false, isPaused: false };
+  if (request.task.schedule.kind !== 'cron') return {};
   return isRepeated ? {} : { exists: true };
 }
 

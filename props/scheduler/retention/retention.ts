@@ -35,16 +35,7 @@ function expiredHistoryIsRemoved(setup: Setup, shared: Shared): Monitor {
         const dueMs = end.simulatedMs + log.clockOffsetMs.min - GRACE_MS;
         const entries = [...auditedRecords(end, node).values()];
         const overdue = entries.find((entry) => expiryMsOf(entry, options) < dueMs);
-        if (overdue !== undefined) return `${node} still has ${overdue.key}`;
-        const keys = entries
-          .flatMap((entry) => (entry.key.startsWith(KEYS.doneRuns) && runIn(entry)?.value) || [])
-          .filter(isRememberedKey);
-        // Count distinct timestamps, because dedupe keys with the same timestamp are kept or removed together. One more
-        // key may have been added since the last cleanup pass.
-        const count = new Set(keys.map(({ finishedMs }) => finishedMs)).size;
-        return count > options.dedupeKeyCount + 1
-          ? `${node} keeps ${count} dedupe keys, but the limit is ${options.dedupeKeyCount}`
-          : undefined;
+        return overdue && `${node} still has ${overdue.key}`;
       }),
   };
 }
@@ -73,9 +64,9 @@ const keysOutliveTheirRuns = ofEachResponse('submit', (operation, { setup, runs,
   const createdBy = ({ answers: [answer] }: Operation): string | undefined =>
     answer?.type === 'accepted' && !answer.isDuplicate ? answer.executionId : undefined;
   const runId = createdBy(operation);
-  const { dedupeKeyMs, dedupeKeyCount } = optionsOf(setup);
+  const { dedupeKeyMs } = optionsOf(setup);
   const isRemembered = runId?.includes('~') === true || request.submissionId.startsWith('definition-');
-  if (runId === undefined || runId === '' || !isRemembered || dedupeKeyCount < 10) return undefined;
+  if (runId === undefined || runId === '' || !isRemembered) return undefined;
   const earlier = operations.find(
     (other) =>
       other !== operation &&

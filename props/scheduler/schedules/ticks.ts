@@ -147,8 +147,8 @@ export function ticksMakeRuns(): Monitor {
 }
 
 /**
- * Submitting a one-off task under the id of a cron task ends the schedule. Checks that the schedule creates no run at a
- * later store revision, unless it is registered again.
+ * A one-off task under the id of a schedule is accepted only once that schedule is removed. Checks that the schedule
+ * creates no run at a later store revision, unless it is registered again.
  */
 export function endedSchedulesRest(setup: Setup): Monitor {
   const ends = new Set(setup.workload.flatMap(({ message }) => endIn(message)));

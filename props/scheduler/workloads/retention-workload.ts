@@ -5,7 +5,7 @@ import { pickOne } from '../../../sim/faults/draws.js';
 import type { PlannedFault, WorkItem } from '../../../sim/index.js';
 import { requester, type Cluster } from './client-workload.js';
 import { task, cron } from './tasks/default-tasks.js';
-import { oneIn, sometimes } from './draws.js';
+import { oneIn } from './draws.js';
 
 /** Generates retention limits that are reached within seconds instead of days. */
 export function drawShortHistory(random: Random): Partial<SchedulerOptions> {
@@ -16,7 +16,6 @@ export function drawShortHistory(random: Random): Partial<SchedulerOptions> {
     dedupeKeyMs: pickOne(random, [14_000, 22_000, 86_400_000]),
     pruneEveryMs: pickOne(random, [300, 1_500]),
     ...pickOne(random, bounds),
-    ...sometimes(random, 3, { dedupeKeyCount: random.between(1, 4) }),
   };
 }
 

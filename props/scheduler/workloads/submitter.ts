@@ -27,6 +27,8 @@ const submitterRequests = messages('submitter', {
   },
   /** Sends one cancellation to the next member, without retrying. */
   'cancel-execution': { executionId: t.string },
+  /** Sends one removal to the next member, without retrying. */
+  'remove-schedule': { taskId: t.string },
   'try-again': { submissionId: t.string },
 });
 const understood = combineMessages('submitter', submitterRequests, schedulerAnswers);
@@ -77,6 +79,8 @@ export const submitter: Actor<SubmitterState, SubmitterMessage, SubmitterParamet
     },
     'cancel-execution': (context, state, { executionId }) =>
       askNext(context, state, { type: 'cancel', executionId }, null),
+    'remove-schedule': (context, state, { taskId }) =>
+      askNext(context, state, { type: 'change-schedule', taskId, change: 'remove' }, null),
     'try-again': (context, state, { submissionId }) => submit(context, state, submissionId),
     accepted: (context, state, { submissionId }) => end(context, state, submissionId, 'accepted'),
     rejected: (context, state, { submissionId }) =>

@@ -106,7 +106,7 @@ function drawTasks(random: Random, { tasks, operations }: WorkloadShape): readon
   return tasks.filter((task) => kept.has(task) || random.between(0, 999) < operations.tasksPermille);
 }
 
-/** The id of the submission that replaces a schedule with a one-off run. */
+/** The id of the submission of a one-off task under the id of a schedule that is being removed. */
 export function endOf(taskId: string): string {
   return `end-${taskId}`;
 }
@@ -123,7 +123,11 @@ function registrations(random: Random, shape: WorkloadShape, task: TaskDefinitio
   const isEnded = shape.operations.changes && random.between(0, 7) === 0;
   if (isEnded) {
     const once: TaskDefinition = { ...task, schedule: { kind: 'now' } };
-    return [...first, ...submissions(random, shape, once, endOf(task.id), random.between(5_000, shape.faultMs))];
+    const onceMs = random.between(5_000, shape.faultMs);
+    const message = { type: 'remove-schedule', taskId: task.id };
+    // The one-off task races with the removal, and is rejected unless the removal wins.
+    const removal = { atMs: onceMs + random.between(-1_000, 500), to: `${shape.clients[0] ?? ''}/client`, message };
+    return [...first, removal, ...submissions(random, shape, once, endOf(task.id), onceMs)];
   }
   if (changes < 2) return first;
   const changed = edition(task, 2);

@@ -198,23 +198,29 @@ test('lists schedules in pages', () => {
   expect(found).toEqual(ids);
 });
 
-test('submitting a task to run once removes its schedule, until the schedule is submitted again', () => {
-  const cluster = new Cluster();
-  const everySecond = taskOf('beat', { ...everyHour('beat', 0).schedule, expression: '* * * * * *' } as never);
-  cluster.submit('one', everySecond);
-  cluster.passMs(3_000, 20);
-  const once = taskOf('beat');
-  expect(cluster.submit('two', once)).toMatchObject({ type: 'accepted', executionId: 'beat=two', isDuplicate: false });
-  const ticks = cluster.ticks();
-  expect(ticks.length).toBeGreaterThan(2);
-  cluster.passMs(3_000, 20);
-  expect(cluster.ticks()).toEqual(ticks);
-  expect(isEnded(cluster.schedule('beat'))).toBe(true);
+test.each([{}, { dedupeKey: 'k', dedupeForMs: 1_000 }, { dedupeKey: 'k', debounceMs: 1_000 }])(
+  'a task to run once is rejected until the schedule with its id is removed: %o',
+  (options) => {
+    const cluster = new Cluster();
+    cluster.submit('one', beat());
+    const once = { ...taskOf('beat'), ...options };
+    expect(cluster.submit('two', once)).toMatchObject({ reason: expect.stringContaining('a schedule has the id') });
+    expect(isEnded(cluster.schedule('beat'))).toBe(false);
+    cluster.insist({ type: 'change-schedule', taskId: 'beat', change: 'remove' });
+    expect(cluster.submit('two', once)).toMatchObject({ executionId: 'beat=two', isDuplicate: false });
+    cluster.submit('three', beat());
+    expect(cluster.submit('two', once)).toMatchObject({ type: 'accepted', isDuplicate: true });
+  },
+);
 
-  expect(cluster.submit('three', everySecond)).toMatchObject({ type: 'accepted', isDuplicate: false });
-  expect(cluster.submit('two', once)).toMatchObject({ type: 'accepted', isDuplicate: true });
-  cluster.passMs(3_000, 20);
-  expect(cluster.ticks().length).toBeGreaterThan(ticks.length + 2);
+test.each([
+  { first: 'by-hand', type: 'rejected' },
+  { first: declaredId('a'), type: 'accepted' },
+])('a file may change the function only of a schedule that a file has declared: $type', ({ first, type }) => {
+  const cluster = new Cluster();
+  cluster.submit(first, beat());
+  const other = { ...beat(), executor: { kind: 'shell', command: 'true' } } as const;
+  expect(cluster.submit(declaredId('b'), other)).toMatchObject({ type });
 });
 
 test('a schedule that a file has declared stays marked as from a file until it is removed', () => {
@@ -282,7 +288,7 @@ test('a schedule that is paused in a backup in the middle of a change has no tic
   expect(cluster.ticks()).not.toEqual([]);
 });
 
-test.each(['pause', 'remove', 'retime', 'run once'] as const)(
+test.each(['pause', 'remove', 'retime'] as const)(
   'after a month without a planner, %s leaves only the ticks within the retention period to be recorded',
   (change) => {
     const cluster = new Cluster({ plans: false });
@@ -292,7 +298,6 @@ test.each(['pause', 'remove', 'retime', 'run once'] as const)(
     const behind = { ...cluster.schedule('beat'), startMs: monthAgoMs, throughMs: monthAgoMs };
     cluster.write([put(scheduleKey('beat'), behind)]);
     if (change === 'retime') cluster.submit('two', everyHour('beat', 0));
-    else if (change === 'run once') cluster.submit('two', taskOf('beat'));
     else cluster.insist({ type: 'change-schedule', taskId: 'beat', change });
     const { throughMs, endMs } = cluster.schedule('beat').replaced!;
     expect(Math.abs(endMs - throughMs - DEFAULT_SCHEDULER_OPTIONS.retentionMs)).toBeLessThan(10_000);
@@ -301,7 +306,6 @@ test.each(['pause', 'remove', 'retime', 'run once'] as const)(
 
 test.each([
   { change: 'remove', ticks: 10_001, left: 1 },
-  { change: 'run once', ticks: 10_001, left: 1 },
   { change: 'remove', ticks: 10_000, left: 10_000 },
   { change: 'pause', ticks: 10_001, left: 10_001 },
 ] as const)('$change leaves $left of $ticks expired ticks of a backfill', (given) => {
@@ -311,7 +315,6 @@ test.each([
   const endMs = Math.floor(cluster.schedule('beat').startMs / 1_000) * 1_000 - 30 * 86_400_000;
   const backfilled = backfilledSchedule(cluster.schedule('beat'), endMs - given.ticks * 1_000, endMs)!;
   cluster.write([put(scheduleKey('beat'), backfilled)]);
-  if (given.change === 'run once') cluster.submit('two', taskOf('beat'));
-  else cluster.insist({ type: 'change-schedule', taskId: 'beat', change: given.change });
+  cluster.insist({ type: 'change-schedule', taskId: 'beat', change: given.change });
   expect(Math.ceil((endMs - cluster.schedule('beat').backfill!.throughMs) / 1_000)).toBe(given.left);
 });

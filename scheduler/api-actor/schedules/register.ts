@@ -1,17 +1,18 @@
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import type { TaskDefinition } from '../../model/task.js';
+import type { Executor, TaskDefinition } from '../../model/task.js';
 import { observe } from '../../observations.js';
 import { scheduleKey } from '../../store/keys.js';
 import { withMissedTicks } from '../../store/tick-timing.js';
 import { isPresent, isAbsent, put } from '../../store/operations.js';
-import { adoptedSchedule, isKnown, newSchedule, nextGeneration } from '../../store/schedule.js';
+import { adoptedSchedule, isEnded, isFromFile, isKnown, newSchedule, nextGeneration } from '../../store/schedule.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
-import { askToRetry, respond } from '../../requests/responses.js';
+import { askToRetry, rejectSubmission, respond } from '../../requests/responses.js';
 import { entriesIn } from '../../store/pages.js';
 import { readSchedule, replaceSchedule, scheduleIn } from './schedule-changes.js';
+import type { Cursor } from '../../model/run/records.js';
 import type { RegisterContinuation } from '../continuations.js';
 import { capacityOf, hasRoom, IN_FLIGHT_SHARE } from '../../capacity/gate.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
@@ -25,11 +26,15 @@ const SMALL_CHANGE_BYTES = 256;
  * Registers a schedule. If the task already has one, an identical definition is acknowledged as a duplicate, and a
  * different definition replaces it with a higher generation number.
  */
-export function register(context: ApiContext, state: ApiState, submissionId: string, task: TaskDefinition): void {
+export function register(
+  context: ApiContext,
+  state: ApiState,
+  submitter: Pick<RegisterContinuation, 'submissionId' | 'replyTo' | 'keepsSchedule'>,
+  task: TaskDefinition,
+): void {
   const key = scheduleKey(task.id);
-  const replyTo = context.replyTo();
-  const request: RegisterContinuation = { kind: 'register', submissionId, task, generation: 1, triesLeft: 10, replyTo };
-  const cursor = newSchedule(task, clusterMs(context, state), submissionId);
+  const request: RegisterContinuation = { kind: 'register', ...submitter, task, generation: 1, triesLeft: 10 };
+  const cursor = newSchedule(task, clusterMs(context, state), submitter.submissionId);
   // An application registers its schedules at every start, and must be able to start in order to drain the store.
   // So without room the schedule is first only read, by a transaction that cannot succeed.
   if (!reserveRoom(state, request, key.length + plainSizeBytes(cursor)))
@@ -73,6 +78,8 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
     const accepted = { submissionId, taskId, executionId: '', generation, isDuplicate };
     return respond(context, request, { type: 'accepted', ...accepted });
   }
+  const conflict = found && findOtherTask(found.value, task, request.keepsSchedule === true);
+  if (conflict !== undefined) return rejectSubmission(context, request, conflict);
   if (adopted === undefined && needsRoom(task, found?.value.task)) {
     if (!hasRoom(state.store, 'intake'))
       return respond(context, request, { type: 'rejected', submissionId, reason: STORE_IS_FULL, awaitsRoom: true });
@@ -94,6 +101,25 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
   const write = replaceSchedule(taskId, found.revision, stored);
   const transaction = { ...write, then: [...write.then, ...roomForTicks(state, task)] };
   transact(context, state.store, transaction, { ...request, generation: next.generation, triesLeft: triesLeft - 1 });
+}
+
+/**
+ * Returns the reason to reject `task` if the schedule runs another handler. A file names its tasks by their ids, so it
+ * may change the work of a schedule, unless an application may have created that schedule.
+ */
+function findOtherTask(cursor: Cursor, task: TaskDefinition, isFromLibrary: boolean): string | undefined {
+  const [before, after] = [handlersOf(cursor.task.executor), handlersOf(task.executor)];
+  if (isEnded(cursor) || before.some((name) => after.includes(name))) return undefined;
+  if ((before.length === 0 || isFromFile(cursor)) && (!isFromLibrary || after.length === 0)) return undefined;
+  return `the schedule ${task.id} already runs ${before[0] ?? 'a task from a file'}; use another id, or remove that schedule first`;
+}
+
+/** The names of a workflow's functions start with its own name. Those of a sub-workflow may be shared with others. */
+function handlersOf(executor: Executor): readonly string[] {
+  if (executor.kind === 'function') return executor.name.split('+', 1);
+  if (executor.kind !== 'workflow') return [];
+  const own = executor.steps.filter((step) => step.executor.kind === 'function');
+  return (own.length > 0 ? own : executor.steps).flatMap((step) => handlersOf(step.executor));
 }
 
 /** A task definition below this size fits easily in any reasonable store request limit, so it needs no size check. */

@@ -25,7 +25,7 @@ export function cancelUnstartedRuns(
   context: ApiContext,
   state: ApiState,
   generations: StoppedGenerations,
-  reply: Reply | null,
+  reply: Reply,
 ): void {
   const reading = startScan([openTickRunsPrefix(generations.taskId)]);
   const progress = { reading, runs: [], checkedCount: 0, triesLeft: LOOKUPS_MAX };

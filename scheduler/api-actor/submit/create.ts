@@ -4,13 +4,13 @@ import { addToLane, transactTogether } from '../../../protocols/recipes/client/l
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { observe } from '../../observations.js';
 import { isToBeRemembered } from '../../retention/remembered-key.js';
-import { expiringKeyIn, readSuccessor } from '../../store/expiring-key.js';
-import { idKeys, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
-import { createRun, foundIn, isAbsent, isUnchanged, put, readRun } from '../../store/operations.js';
+import { expiringKeyIn } from '../../store/expiring-key.js';
+import { idKeys, KEYS, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
+import { createRun, foundIn, isAbsent, isUnchanged, readRun } from '../../store/operations.js';
 import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey } from '../../store/order-keys.js';
 import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type RunRecord } from '../../model/run/records.js';
-import { endedSchedule, isEnded, stoppedGenerations } from '../../store/schedule.js';
+import { isEnded } from '../../store/schedule.js';
 import { signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
 import { withoutExpiredTicks } from '../../store/tick-timing.js';
@@ -66,7 +66,7 @@ function createAssigned(context: ApiContext, state: ApiState, submission: Create
   const { execution: run } = submission;
   const keys = idKeys(run.executionId);
   const { compare, then } = claimSlot(context, state, holdingOrderKey(run, run.notBeforeMs), slot, keys);
-  const transaction = unlessRetried(run, {
+  const transaction = withKeyGuards(run, {
     compare: [...compare, ...scheduleGuards(submission)],
     then,
     else: keyOnlyReads(keys, scheduleKey(run.task.id)),
@@ -90,13 +90,17 @@ function mergingOf({ execution, inOrder }: CreateContinuation): Merging | undefi
   return execution.task.dedupeKey === '' && inOrder?.isAlone !== false ? MERGE : undefined;
 }
 
-/** A retry from a failed step holds the key of the first run, also after retention has forgotten that run. */
-function unlessRetried({ executionId }: RunRecord, creation: Transaction): Transaction {
+/**
+ * A new dedupe key needs room for its marker. And the retry of a durable run holds the key of the first run, also after
+ * retention has forgotten that run.
+ */
+function withKeyGuards({ executionId, task }: RunRecord, creation: Transaction): Transaction {
   if (!isToBeRemembered(executionId)) return creation;
+  const keys = [successorKey(executionId), ...(task.dedupeKey === '' ? [] : [KEYS.keysFull])];
   return {
-    compare: [...creation.compare, isAbsent(successorKey(executionId))],
+    compare: [...creation.compare, ...keys.map(isAbsent)],
     then: creation.then,
-    else: [...creation.else, readSuccessor(executionId)],
+    else: [...creation.else, ...keys.map((key): Operation => ({ kind: 'get', key }))],
   };
 }
 
@@ -111,8 +115,8 @@ function scheduleGuards({ execution, keepsSchedule }: CreateContinuation): reado
 }
 
 /**
- * Creates a pending run, which waits in the store for a worker. `schedule` adds conditions and operations on the task's
- * schedule to the transaction. The default is `scheduleGuards`.
+ * Creates a pending run, which waits in the store for a worker. `schedule` adds conditions and operations to
+ * the transaction. The default is `scheduleGuards`.
  */
 export function createQueued(
   context: ApiContext,
@@ -126,7 +130,6 @@ export function createQueued(
   // A debounced submission has come through the line of its key, and its position is its due time.
   if (queue !== undefined && inOrder === undefined && submission.isDebounced !== true)
     return createInOrder(context, state, joinLine(context, state, submission, schedule));
-  const continuation = withStopped(submission, schedule.then);
   const { execution: run, signal } = submission;
   const isPlaced = options.assigns;
   const { compare, then } = isPlaced ? placeNew(run) : createRun(run);
@@ -135,26 +138,18 @@ export function createQueued(
     then: [...then, ...schedule.then, ...(signal ? signalWrites(run, signal, run.createdMs) : [])],
     else: [...conflictReads(run, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
   };
-  const transaction = isPlaced ? unlessRetried(run, creation) : creation;
+  const transaction = isPlaced ? withKeyGuards(run, creation) : creation;
   const followsPrevious = inOrder !== undefined && run.notBeforeMs > inOrder.fromMs;
-  const part = { transaction, continuation, followsPrevious };
+  const part = { transaction, continuation: submission, followsPrevious };
   if (namespaceOf(run.task.id) !== '') queueForAdmission(context, state, part);
   else if (isPlaced && followsPrevious) addToLane(context, store, 'submissions', part);
-  else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation, mergingOf(submission));
-  else transact(context, store, transaction, continuation);
+  else if (isPlaced) transactTogether(context, store, 'submissions', transaction, submission, mergingOf(submission));
+  else transact(context, store, transaction, submission);
 }
 
 /** Writes a group of submissions from the line of an order key. */
 export function createInOrder(context: ApiContext, state: ApiState, group: readonly CreateContinuation[]): void {
   for (const submission of group) createQueued(context, state, submission, submission.inOrder?.further);
-}
-
-function withStopped(submission: CreateContinuation, writes: readonly Operation[]): CreateContinuation {
-  if (writes.length === 0 && submission.stopped === undefined) return submission;
-  const { stopped: _ofEarlierTry, ...rest } = submission;
-  const key = scheduleKey(rest.execution.task.id);
-  const ending = writes.find((write) => write.kind === 'put' && write.key === key);
-  return ending?.kind === 'put' ? { ...rest, stopped: stoppedGenerations(ending.value as Cursor) } : rest;
 }
 
 /**
@@ -196,23 +191,18 @@ export function accept(
   respond(context, submission, { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate });
 }
 
-/**
- * Returns the operations that remove a task's schedule when the task is resubmitted as a one-off. Returns undefined
- * while the planner is still applying the previous change to that schedule.
- */
-export function scheduleRemoval(
-  context: ApiContext,
-  state: ApiState,
+/** The condition for creating the run of a one-off task, or the reason to reject it: a schedule has its id. */
+export function scheduleAllowing(
   { execution, keepsSchedule }: CreateContinuation,
   schedule: KeyValue | undefined,
-): FurtherWrites | undefined {
-  if (keepsSchedule === true) return { compare: [], then: [] };
-  const key = scheduleKey(execution.task.id);
-  const compare = [schedule === undefined ? isAbsent(key) : isUnchanged(key, schedule.modRevision)];
-  const cursor = schedule && decodeCursor(schedule)?.value;
-  if (cursor === undefined || isEnded(cursor)) return { compare, then: [] };
-  const ended = endedSchedule(cursor, clusterMs(context, state));
-  return ended && { compare, then: [put(key, scheduleToStore(context, state, ended))] };
+): readonly Compare[] | string {
+  if (keepsSchedule === true) return [];
+  const taskId = execution.task.id;
+  const key = scheduleKey(taskId);
+  if (schedule === undefined) return [isAbsent(key)];
+  const cursor = decodeCursor(schedule)?.value;
+  if (cursor === undefined || isEnded(cursor)) return [isUnchanged(key, schedule.modRevision)];
+  return `a schedule has the id ${taskId}; use another id, run it once with "orrery schedule run ${taskId}", or remove it first`;
 }
 
 /** Returns a changed, paused or removed schedule without the superseded ticks that are too old to keep. */

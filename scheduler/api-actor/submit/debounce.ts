@@ -5,7 +5,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { debounceOrderKey } from '../../model/task.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { askToRetry, fail } from '../../requests/responses.js';
+import { askToRetry, rejectSubmission, fail } from '../../requests/responses.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { doneKey, openKey, scheduleKey } from '../../store/keys.js';
@@ -14,7 +14,7 @@ import { awaitsOrderKey } from '../../store/order-keys.js';
 import { decodePlaced, rewriteWaiting, type StoredPlaced } from '../../store/places.js';
 import type { CreateContinuation, DebounceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { accept, createQueued, scheduleRemoval } from './create.js';
+import { accept, createQueued, scheduleAllowing } from './create.js';
 import { keysOf } from './reusable-keys.js';
 
 /*
@@ -162,9 +162,9 @@ function create(
 ): void {
   const { executionId, notBeforeMs } = submission.execution;
   const [key, noteKey] = keysOf(submission.execution);
-  const ending = scheduleRemoval(context, state, submission, schedule);
-  if (ending === undefined) {
-    askToRetry(context, submission);
+  const noSchedule = scheduleAllowing(submission, schedule);
+  if (typeof noSchedule === 'string') {
+    rejectSubmission(context, submission, noSchedule);
     return nextGroup(context, state, key);
   }
   const taken: ExpiringKey = { executionId, untilMs: notBeforeMs, whileOpen: true };
@@ -173,8 +173,8 @@ function create(
     state,
     { ...submission, isDebounced: true },
     {
-      compare: [...ending.compare, isUnchanged(key, record?.modRevision ?? 0), isAbsent(noteKey)],
-      then: [...ending.then, put(key, taken)],
+      compare: [...noSchedule, isUnchanged(key, record?.modRevision ?? 0), isAbsent(noteKey)],
+      then: [put(key, taken)],
     },
   );
 }

@@ -39,6 +39,7 @@ it.each([false, true])(
       const task = { ...MAIL, schedule: { kind: 'cron', expression: '0 0 0 1 1 *', timeZone: 'UTC', ...policies } };
       const answer = member.ask('n1/scheduler', { type: 'submit', submissionId: 'yearly', task } as Message);
       expect(answer).toMatchObject({ type: 'accepted' });
+      member.ask('n1/scheduler', { type: 'change-schedule', taskId: MAIL.id, change: 'remove' } as Message);
     }
     sent(3, member).passMs(50);
     expect(answersOf(member)).toMatchObject(

@@ -9,9 +9,8 @@ import { rootRunIdOf, submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
-import { stepsToRetry } from '../../workflows/retry.js';
-import { keysOfRetry } from '../../workflows/retry-keys.js';
-import { correctedTask, startsAfresh } from '../../workflows/retry-kind.js';
+import { keysOfRetry, stepsToRetry } from '../../workflows/retry.js';
+import { correctedTask, resumedCompensationId, resumesCompensation, startsAfresh } from '../../workflows/retry-kind.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
@@ -20,7 +19,6 @@ import { callerOf, rejectSubmission, respond } from '../../requests/responses.js
 import { validateDispatcherFields } from '../needs-dispatcher.js';
 import { validateSubmissionId } from './create.js';
 import type { RetryContinuation } from '../continuations.js';
-import { resumedCompensationId, resumesCompensation } from '../../workflows/resumed-compensation.js';
 import { createManualRun } from './capacity.js';
 import { attachInput, inputAmong, readInput } from '../../store/inputs.js';
 
@@ -78,7 +76,8 @@ export const NO_FINISHED_RUN =
 /** Gives `next` the progress and the idempotency keys of `run`. Returns a reason if that is not safe. */
 function continuing(next: RunRecord, run: RunRecord, repeat: readonly string[] | undefined): RunRecord | string {
   const { task, undo, steps = [], executionId, retryOf = executionId } = run;
-  if (task.executor.kind !== 'workflow') return task.durable === true ? resumedJournal(next, run) : { ...next, retryOf };
+  if (task.executor.kind !== 'workflow')
+    return task.durable === true ? resumedJournal(next, run) : { ...next, retryOf };
   if (undo?.state === 'UNDO_FAILED')
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
   const keys = keysOfRetry(run, next.task, repeat);

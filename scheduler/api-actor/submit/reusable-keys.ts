@@ -7,10 +7,10 @@ import { dedupedRunId } from '../../model/run/ids.js';
 import { expiringKey, openKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { accept, createQueued, scheduleRemoval, conflictReads } from './create.js';
+import { accept, createQueued, conflictReads, scheduleAllowing } from './create.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation, KeyContinuation } from '../continuations.js';
-import { askToRetry } from '../../requests/responses.js';
+import { askToRetry, rejectSubmission } from '../../requests/responses.js';
 
 /** Creates the run of a submission, unless another run still holds its dedupe key. */
 export function createUnlessKeyIsHeld(
@@ -72,14 +72,14 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
     const transaction: Transaction = { compare, then: [put(ofSubmission, note)], else: [] };
     return transactTogether(context, state.store, 'duplicates', transaction, { ...lookup, duplicateOf });
   }
-  const ending = scheduleRemoval(context, state, submission, schedule);
-  if (ending === undefined) return askToRetry(context, submission);
+  const noSchedule = scheduleAllowing(submission, schedule);
+  if (typeof noSchedule === 'string') return rejectSubmission(context, submission, noSchedule);
   const taken: ExpiringKey =
     task.dedupeForMs === undefined
       ? { executionId, untilMs: notBeforeMs, whileOpen: true }
       : { executionId, untilMs: createdMs + task.dedupeForMs };
   createQueued(context, state, submission, {
-    compare: [...ending.compare, ...compare],
-    then: [...ending.then, put(ofKey, taken)],
+    compare: [...noSchedule, ...compare],
+    then: [put(ofKey, taken)],
   });
 }

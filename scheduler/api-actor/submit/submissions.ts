@@ -3,9 +3,11 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { runIdOfSubmission, hasReusableKey, type TaskDefinition } from '../../model/task.js';
 import { withStableKeys } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
+import { keysAreFull } from '../../retention/key-space.js';
+import { KEYS } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { traceIn, type TraceHeaders } from '../../model/run/trace.js';
-import { accept, createInOrder, createQueued, retryAmong, scheduleRemoval, validateSubmissionId } from './create.js';
+import { accept, createInOrder, createQueued, retryAmong, validateSubmissionId, scheduleAllowing } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
 import { knowsHandlers, withDeclaredOptions } from '../workers.js';
@@ -17,7 +19,6 @@ import { isRowRefused, rowConflicted } from './outbox.js';
 import type { CreateContinuation, OutboxEpoch } from '../continuations.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { askToRetry, fail, reject, rejectSubmission, type Submitter } from '../../requests/responses.js';
-import { cancelUnstartedRuns } from '../schedules/unstarted-runs.js';
 import { findDefinitionFault, validateInput } from '../../definitions/validate/validate-definition.js';
 import { register } from '../schedules/register.js';
 import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../requests/batch.js';
@@ -45,7 +46,7 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
   if (signal !== undefined && task.schedule.kind === 'cron')
     return rejectSubmission(context, submitter, 'signal: a schedule cannot be signalled; signal one of its runs');
   if (signal !== undefined && isSignalRefused(context, state, submitter, signal)) return;
-  if (task.schedule.kind === 'cron') return register(context, state, submissionId, task);
+  if (task.schedule.kind === 'cron') return register(context, state, submitter, task);
   submitRun(context, state, row ? { ...submitter, row } : submitter, task, request.trace && traceIn(request.trace));
 }
 
@@ -83,10 +84,6 @@ function storableTask({ options }: ApiState, task: TaskDefinition): TaskDefiniti
   return options.assigns && task.schedule.kind !== 'cron' ? withOpaqueInput(task) : withExpandedInput(task);
 }
 
-/**
- * Creates the run of a one-off task. If the task had a schedule, the same transaction removes it. So a late duplicate
- * of this request cannot remove a newer schedule.
- */
 function submitRun(
   context: ApiContext,
   state: ApiState,
@@ -107,7 +104,6 @@ function submitRun(
 /** Handles the result of a submission's write. */
 export function submissionSettled(context: ApiContext, state: ApiState, settled: Settled<CreateContinuation>): void {
   const { continuation: submission } = settled;
-  if (settled.kind === 'done' && submission.stopped) cancelUnstartedRuns(context, state, submission.stopped, null);
   state.intake.hasWritten ||= settled.kind !== 'failed';
   countGiven(context, state, submission, settled);
   if (submission.isDebounced && !debouncedRunSettled(context, state, settled)) return;
@@ -137,12 +133,15 @@ function finishSubmission(
   const [open, done, schedule] = settled.results.map(foundIn);
   const retryId = isDone || (open ?? done) ? undefined : retryAmong(run, settled.results);
   const hasRun = (open ?? done ?? retryId) !== undefined;
+  const keysFull =
+    isDone || hasRun ? undefined : settled.results.map(foundIn).find((one) => one?.key === KEYS.keysFull);
+  if (keysFull !== undefined) return rejectSubmission(context, submission, keysAreFull(keysFull));
   if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
   if (isDone || hasRun) return accept(context, state, submission, retryId ?? run.executionId, !isDone);
   if (hasReusableKey(run.task)) return createUnlessKeyIsHeld(context, state, submission);
-  const ending = scheduleRemoval(context, state, submission, schedule);
-  // The planner is still applying the previous schedule change, or this write has conflicted too often.
-  if (triesLeft === 0 || ending === undefined) return askToRetry(context, submission);
+  const compare = scheduleAllowing(submission, schedule);
+  if (typeof compare === 'string') return rejectSubmission(context, submission, compare);
+  if (triesLeft === 0) return askToRetry(context, submission);
   const { inOrder: _formerPlace, ...again } = submission;
-  createQueued(context, state, { ...again, triesLeft: triesLeft - 1, slotFrom: null }, ending);
+  createQueued(context, state, { ...again, triesLeft: triesLeft - 1, slotFrom: null }, { compare, then: [] });
 }

@@ -7,7 +7,7 @@ import { tickRunId } from '../../model/run/ids.js';
 import type { CronSchedule } from '../../model/task.js';
 import type { Cursor, RunRecord, Tick, TickOutcome } from '../../model/run/records.js';
 import {
-  restartedSchedule,
+  rewoundSchedule,
   cronOf,
   isAheadOfClock,
   isEnded,
@@ -15,6 +15,9 @@ import {
   lastTickUpTo,
   nextTickOf,
 } from '../../store/schedule.js';
+
+/** The ticks up to `throughMs` that got their run too early. Later ticks must wait for another read. */
+export type EarlyTicks = { readonly throughMs: number; readonly ranMs: readonly number[] };
 
 export interface PlanInput {
   readonly cursor: Cursor;
@@ -32,6 +35,8 @@ export interface PlanInput {
    * unfinished.
    */
   readonly existing: ReadonlyMap<string, boolean>;
+  /** Set while the schedule passes through ticks that were planned before the clock went back. */
+  readonly earlyTicks?: EarlyTicks | undefined;
   /** The maximum number of ticks and runs in one planner transaction. The rest go into the next one. */
   readonly maxTicks: number;
   readonly maxRuns: number;
@@ -61,7 +66,7 @@ export interface Plan {
 export function planTicks(input: PlanInput): Plan | undefined {
   const { cursor, nowMs } = input;
   if (cursor.replaced !== null) return planReplaced(input, cursor.replaced);
-  if (isAheadOfClock(cursor, nowMs)) return { ticks: [], runs: [], cursor: restartedSchedule(cursor, nowMs) };
+  if (isAheadOfClock(cursor, nowMs)) return { ticks: [], runs: [], cursor: rewoundSchedule(cursor, nowMs) };
   // If runs must not overlap, backfill ticks and regular ticks take turns, so that a frequent schedule cannot starve
   // its backfill.
   const isTurnOfBackfill = cronOf(cursor).overlap !== 'allow' && !isLastOfBackfill(cursor);
@@ -84,7 +89,7 @@ export function nextChangeMs(cursor: Cursor, calendar: Calendar, nowMs: number):
 }
 
 function planDue(input: PlanInput): Plan | undefined {
-  const { nowMs, calendar, maxTicks, maxRuns } = input;
+  const { nowMs, calendar, maxTicks, maxRuns, earlyTicks } = input;
   const cursor = withoutForgotten(input);
   const schedule = policiesOf(cursor);
   const ticks: Tick[] = [];
@@ -94,7 +99,7 @@ function planDue(input: PlanInput): Plan | undefined {
   let replacesLast = false;
   let nominalMs = nextTickOf(calendar, schedule, throughMs);
   while (nominalMs !== undefined && nominalMs <= nowMs && ticks.length < maxTicks) {
-    if (runs.length === maxRuns) break;
+    if (runs.length === maxRuns || nominalMs > (earlyTicks?.throughMs ?? Infinity)) break;
     assert(nominalMs > throughMs, `the calendar went back from ${throughMs} to ${nominalMs}`);
     // A tick's run is created only after its jitter delay. Until then the tick overlaps no other run, and changing or
     // pausing the schedule still affects it.
@@ -103,7 +108,8 @@ function planDue(input: PlanInput): Plan | undefined {
     const nextMs = nextTickOf(calendar, schedule, nominalMs);
     const isNextDue = nextMs !== undefined && nextMs <= nowMs;
     if (isLastOpen && mustWait(input, dueMs, isNextDue)) break;
-    const outcome = outcomeOf(input, dueMs, isNextDue, isLastOpen);
+    const hasRun = earlyTicks?.ranMs.includes(nominalMs) === true;
+    const outcome = hasRun ? 'superseded' : outcomeOf(input, dueMs, isNextDue, isLastOpen);
     const tick = recordTick(input, cursor.generation, nominalMs, outcome);
     ticks.push(tick);
     if (outcome === 'ran') {

@@ -1,5 +1,6 @@
 import { actor, type Actor } from '../../../runtime/actor/actor.js';
 import type { Plain } from '../../../runtime/schema/data.js';
+import { earlyTicksRead } from './early-ticks.js';
 import { readStore, type Settled } from '../../../protocols/recipes/client/client.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { leaderElection, type Leadership } from '../../election/leadership.js';
@@ -147,6 +148,9 @@ function onSettled(context: PlannerContext, state: LeaderState, settled: Settled
       if (continuation.stoppingId !== undefined)
         return stopRequested(context, state, continuation, settled.kind === 'done');
       return lastWaits(context, state, continuation, settled.kind === 'done' ? settled.results : []);
+    case 'early-ticks':
+      if (earlyTicksRead(context, state, { ...settled, continuation })) planUnknown(context, state, continuation);
+      return;
     case 'reap': {
       const doneRevision = settled.kind === 'done' ? settled.revision : undefined;
       return reapSettled(context, state, continuation, doneRevision);

@@ -8,7 +8,8 @@ import type { LostAttempt } from '../../observations.js';
 import type { SchedulerOptions } from '../../options.js';
 import type { Leadership } from '../../election/leadership.js';
 import type { StoredPlaced } from '../../store/places.js';
-import type { Cursor, Stored } from '../../model/run/records.js';
+import type { EarlyTicks } from './plan-ticks.js';
+import type { Cursor, Stored, Tick } from '../../model/run/records.js';
 import { newDueTimes, type DueTimes } from '../../../runtime/collections/timer-heap.js';
 import type { CronSchedule } from '../../model/task.js';
 
@@ -68,6 +69,8 @@ export interface Planning {
   toReplace: StoredPlaced | undefined;
   /** The id of the durable run that a tick has asked to cancel itself. */
   stoppingId?: string;
+  /** What `early-ticks.ts` has read for the schedule's record at `revision`. */
+  earlyTicks?: (EarlyTicks & { readonly revision: number }) | undefined;
 }
 
 export interface Yield {
@@ -106,6 +109,15 @@ export type WaitingContinuation = {
   readonly stoppingId?: string;
 };
 
+/** With `ticks`, the request reads their runs. Otherwise it reads the records of the ticks up to `throughMs`. */
+export type EarlyTicksContinuation = {
+  readonly kind: 'early-ticks';
+  readonly taskId: string;
+  readonly revision: number;
+  readonly throughMs: number;
+  readonly ticks?: readonly Tick[];
+};
+
 export interface ReapContinuation {
   readonly kind: 'reap';
   readonly lost: LostAttempt;
@@ -114,6 +126,7 @@ export interface ReapContinuation {
 export type PlannerContinuation =
   | PlanContinuation
   | WaitingContinuation
+  | EarlyTicksContinuation
   | ReapContinuation
   | { readonly kind: 'prune-read' | 'prune' | 'measure' };
 

@@ -23,6 +23,7 @@ import {
   type WaitingContinuation,
 } from './state.js';
 import { stopsFirst, watchRun } from './awaited-runs.js';
+import { readsEarlyTicks } from './early-ticks.js';
 import { isReplacing, nextChangeMs, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
 import { cronOf, validateTimetables, isAheadOfClock } from '../../store/schedule.js';
 import {
@@ -129,7 +130,10 @@ function planIfDue(context: PlannerContext, state: LeaderState, taskId: string, 
     recordCheck(planning, Math.max(planning.checkedMs, dueAtMs), nowMs, state.options);
   const dueMs = Math.max(dueAtMs, nowMs + Math.ceil(planning.pausedUntilMs - context.nowMs()));
   if (dueMs > nowMs) return setDue(state.due, taskId, dueMs);
+  if (readsEarlyTicks(context, state, planning, cursor, nowMs)) return;
   const outcome = planOne(context, state, planning, cursor);
+  // The next check may find more ticks due.
+  planning.earlyTicks = undefined;
   if (planning.inFlight) return;
   if (outcome !== 'watches-last') return setDue(state.due, taskId, nowMs + state.options.planEveryMs);
   // Until the run ends, only another tick can change the plan. Sleeping until then does not make the next check late.
@@ -193,6 +197,7 @@ function planOne(
     toReplace: openRun(last, planning),
     isLastStopping: planning.stoppingId === lastExecutionId && cronOf(cursor.value).overlap === 'cancel-running',
     existing: planning.existing,
+    earlyTicks: planning.earlyTicks,
     maxTicks,
     maxRuns: mostRuns(task),
     retentionMs: state.options.retentionMs,

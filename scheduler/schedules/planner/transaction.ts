@@ -1,6 +1,7 @@
 import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
 import type { Transaction } from '../../../protocols/recipes/client/client.js';
 import { doneKey, openKey, scheduleKey, tickKey } from '../../store/keys.js';
+import { hasStarted } from '../../model/run/attempt-effect.js';
 import { cancelled } from '../../model/run/run.js';
 import { cancelRun, isAbsent, isPresent, isUnchanged, put, readRun } from '../../store/operations.js';
 import { putInPlace, type StoredPlaced } from '../../store/places.js';
@@ -83,7 +84,7 @@ export function lastUnderId(entry: KeyValue | undefined): LastRun | undefined {
  */
 export function isEarly(placed: StoredPlaced | undefined, nowMs: number): boolean {
   const run = placed?.value.execution;
-  return run?.state === 'PENDING' && isInFuture(run.nominalMs, nowMs);
+  return run?.state === 'PENDING' && !hasStarted(run) && isInFuture(run.nominalMs, nowMs);
 }
 
 /**
@@ -91,7 +92,8 @@ export function isEarly(placed: StoredPlaced | undefined, nowMs: number): boolea
  * would block the schedule until then. If so, this adds the run's cancellation to the transaction.
  */
 export function withoutEarly(transaction: Transaction, last: LastRun | undefined, { startMs }: Cursor): Transaction {
-  if (last?.execution.state !== 'PENDING' || last.execution.nominalMs <= startMs) return transaction;
+  if (last?.execution.state !== 'PENDING' || last.execution.nominalMs <= startMs || hasStarted(last.execution))
+    return transaction;
   return withoutLast(transaction, last, startMs, 'it was scheduled by a clock that was ahead');
 }
 

@@ -161,7 +161,12 @@ function stepsReply(
     }, executionId);
     if (typeof read === 'string') return failure === undefined ? plainText(409, read) : failureReply(failure);
     const { execution: run } = shown;
-    const retry = await orFailure(() => findRetry(runFinder((request) => client.ask(request)), run));
+    const retry = await orFailure(() =>
+      findRetry(
+        runFinder((request) => client.ask(request)),
+        run,
+      ),
+    );
     if (retry !== null && 'ok' in retry) return failureReply(retry);
     const wait = waitOf(run);
     const total = read.steps.length;

@@ -92,7 +92,12 @@ function shownRun(
     const run = response.type === 'shown' ? response.execution : null;
     if (run === null) return plainText(404, `there is no run ${id}`);
     if (!isMeant(run)) return plainText(404, `${id} is not a workflow run; see /api/v1/tasks/${id}`);
-    const retry = await orFailure(() => findRetry(runFinder((request) => client.ask(request)), run));
+    const retry = await orFailure(() =>
+      findRetry(
+        runFinder((request) => client.ask(request)),
+        run,
+      ),
+    );
     if (retry !== null && 'ok' in retry) return failureReply(retry);
     return (isBrief ? briefReply : jsonReply)({
       ...run,

@@ -169,7 +169,9 @@ export const overviewResponse = z.strictObject({
     }),
   ),
   workers: z.array(z.strictObject({ worker: z.string(), slots: count, given: count.nullable() })),
-  knowsWorkers: z.boolean().describe('False if workers may be missing, because the node is starting or the store did not respond.'),
+  knowsWorkers: z
+    .boolean()
+    .describe('False if workers may be missing, because the node is starting or the store did not respond.'),
   waiting: count.nullable(),
   mayChange: z.boolean(),
 }) satisfies z.ZodType<NodeOverview>;

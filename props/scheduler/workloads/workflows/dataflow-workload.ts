@@ -37,21 +37,23 @@ export function drawDataflow(random: Random, cluster: Cluster): readonly WorkIte
       faultMs,
     ),
   );
-  const retries = pickSome(random, Object.entries(RETRY_CASES), 4).flatMap(([id, { steps, fixed, repeat, retried }]) => {
-    const executionId = submittedRunId(id, CASE_SUBMISSION);
-    const retry = {
-      type: 'retry-run',
-      executionId,
-      submissionId: 'retry-1',
-      ...(repeat && { repeat }),
-      ...(fixed && { task: workflowTask(id, fixed) }),
-    } as const;
-    const expected = retried === 'refused' ? (['not-retried', 'rejected'] as const) : undefined;
-    return [
-      submit(workflowTask(id, steps), faultMs / 2),
-      ...[faultMs / 2, faultMs, faultMs + 6_000].map((atMs) => ask(atMs - random.between(0, 3_000), retry, expected)),
-    ];
-  });
+  const retries = pickSome(random, Object.entries(RETRY_CASES), 4).flatMap(
+    ([id, { steps, fixed, repeat, retried }]) => {
+      const executionId = submittedRunId(id, CASE_SUBMISSION);
+      const retry = {
+        type: 'retry-run',
+        executionId,
+        submissionId: 'retry-1',
+        ...(repeat && { repeat }),
+        ...(fixed && { task: workflowTask(id, fixed) }),
+      } as const;
+      const expected = retried === 'refused' ? (['not-retried', 'rejected'] as const) : undefined;
+      return [
+        submit(workflowTask(id, steps), faultMs / 2),
+        ...[faultMs / 2, faultMs, faultMs + 6_000].map((atMs) => ask(atMs - random.between(0, 3_000), retry, expected)),
+      ];
+    },
+  );
   const lists = [0, 1, 2, 3].map(() =>
     ask(random.between(1_000, faultMs), {
       type: 'list',

@@ -33,7 +33,12 @@ function ifSource(value: boolean): Partial<Step> {
 }
 
 function chain(exitCode: number): readonly Step[] {
-  return [step('a', []), step('b', ['a'], work({}, exitCode)), step('c', ['b']), step('clean-up', ['b'], { when: 'always' })];
+  return [
+    step('a', []),
+    step('b', ['a'], work({}, exitCode)),
+    step('c', ['b']),
+    step('clean-up', ['b'], { when: 'always' }),
+  ];
 }
 
 function saga(undoExitCode: number): readonly Step[] {
@@ -78,7 +83,12 @@ export const RETRY_CASES: Readonly<Record<string, RetryCase>> = Object.freeze({
     ...repaired(chain, ranSteps('a', 'b', 'clean-up'), { state: 'SUCCEEDED', ran: ranSteps('b', 'c', 'clean-up') }),
     repeat: ['b', 'clean-up'],
   },
-  'repeated-clean-up': { steps: chain(BROKEN), state: 'FAILED', ran: ranSteps('a', 'b', 'clean-up'), retried: 'refused' },
+  'repeated-clean-up': {
+    steps: chain(BROKEN),
+    state: 'FAILED',
+    ran: ranSteps('a', 'b', 'clean-up'),
+    retried: 'refused',
+  },
   'retried-condition': repaired(
     (code) => [
       step('a', []),
@@ -126,14 +136,17 @@ export const RETRY_CASES: Readonly<Record<string, RetryCase>> = Object.freeze({
     ranSteps('source', 'plan+p', 'plan+q'),
     { state: 'SUCCEEDED', ran: ranSteps('plan+q') },
   ),
-  'retried-shards': { ...repaired(
-    (code) => [step('a', [], { ...work({}, code), shards: { count: code === 0 ? 3 : 2, atOnce: 1 } })],
-    ranSteps('a+1', 'a+2'),
-    {
-      state: 'SUCCEEDED',
-      ran: ranSteps('a+1', 'a+2', 'a+3'),
-    },
-  ), repeat: ['a'] },
+  'retried-shards': {
+    ...repaired(
+      (code) => [step('a', [], { ...work({}, code), shards: { count: code === 0 ? 3 : 2, atOnce: 1 } })],
+      ranSteps('a+1', 'a+2'),
+      {
+        state: 'SUCCEEDED',
+        ran: ranSteps('a+1', 'a+2', 'a+3'),
+      },
+    ),
+    repeat: ['a'],
+  },
   'retried-undone-saga': {
     steps: saga(0),
     state: 'FAILED',

@@ -121,10 +121,10 @@ async function byAge(): Promise<void> {
   await own.close();
 }
 
-/** The store drops its oldest runs and keys when they exceed their limits, but no run within its first minute. */
+/** The store drops its oldest runs when they exceed their limit, but no key, and no run within its first minute. */
 async function bySize(): Promise<void> {
-  const own = await new OwnScheduler(register, { history: { megabytes: 1, dedupeKeyCount: 1 } }).start();
-  // The keys sort against their age, so dropping them in key order would drop the wrong ones.
+  const own = await new OwnScheduler(register, { history: { megabytes: 1 } }).start();
+  // The keys sort against their age, so dropping the runs in key order would drop the wrong ones.
   const submit = (index: number) => own.tasks.token.submit('x'.repeat(200_000), { key: `k${9 - index}` });
   const runs = [];
   for (const index of upTo(5)) runs.push(await submit(index).finally(() => sleep(REACTION_MS)));
@@ -134,7 +134,7 @@ async function bySize(): Promise<void> {
   await own.start();
   await sleep(EXPIRED_MS);
   expect('the runs that fit into a megabyte', idsOf(await collect(own.scheduler.runs({}))), idsOf(runs.slice(3)));
-  expect('the remembered keys', [(await submit(2)).isDuplicate, (await submit(1)).isDuplicate], [true, false]);
+  expect('the remembered keys', [(await submit(2)).isDuplicate, (await submit(1)).isDuplicate], [true, true]);
   await own.close();
 }
 
