@@ -171,6 +171,13 @@ export class HandlerDeclarations {
   readonly #given = new Map<string, TaskOptions>();
   #sent = Promise.resolve();
 
+  get longestLeaseMs(): number {
+    return Math.max(
+      0,
+      ...[...this.#given.values()].map(({ leaseMs = 0 }) => (Number.isInteger(leaseMs) ? leaseMs : 0)),
+    );
+  }
+
   optionsOf(name: string): TaskOptions | undefined {
     return this.#given.get(name);
   }

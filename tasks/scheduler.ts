@@ -365,6 +365,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     this.#backend = await this.#factory.start({
       settings,
       functions: this.#functions,
+      longestLeaseMs: this.#declarations.longestLeaseMs,
       events: this.#events,
       logAs: (node) => {
         const write = settings.log ?? warningsOf(lineLog(node));

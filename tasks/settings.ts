@@ -53,7 +53,10 @@ export interface RemoteSettings extends ConnectionSettings {
   readonly ca?: string | Uint8Array | undefined;
   /** The start of the worker's id: up to 48 letters, digits and `. _ -`. Default: the host name and the process id. */
   readonly name?: string;
-  /** If the worker sends no heartbeat for this long, its attempts are retried. 1,000 to 300,000 ms. Default 15,000. */
+  /**
+   * If the worker sends no heartbeat for this long, its attempts are retried. 1,000 to 300,000 ms. Default 15,000, or
+   * the longest `leaseMs` of the handlers that were registered before `start`.
+   */
   readonly leaseMs?: number;
 }
 

@@ -21,6 +21,8 @@ export interface BackendOwner {
   readonly settings: SchedulerSettings;
   /** The handlers by name. The scheduler keeps adding to this map. */
   readonly functions: ReadonlyMap<string, TaskFunction>;
+  /** The longest `leaseMs` among the handlers' options, or 0. */
+  readonly longestLeaseMs: number;
   readonly events: AttemptEvents;
   /** Creates the log. `node` is the name in each line of the default log. */
   logAs(node: string): Log;

@@ -1,5 +1,6 @@
 import { ignoreFakeTimers, performance, setImmediate, waitUntil } from '../../runtime/node/real-time.js';
 import { functionType, isTerminal } from '../../scheduler/model/index.js';
+import { SESSION_LIMITS } from '../../scheduler/remote-client/index.js';
 import type { StoredResult } from '../../scheduler/remote-client/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import type { SchedulerReply } from '../../service/client/scheduler-client.js';
@@ -58,7 +59,10 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     const given = owner.settings as SchedulerSettings & RemoteSettings;
     requireKnownSettings(given, [...REMOTE_SETTINGS, ...COMMON_SETTINGS], 'a url');
     const cluster = clusterOf(given);
-    const settings = workerSettingsOf({ ...given, slots: slotsOf(given) });
+    // One lease covers all attempts of the session.
+    const { leaseMsDefault, leaseMsMax } = SESSION_LIMITS;
+    const { leaseMs = Math.min(Math.max(leaseMsDefault, owner.longestLeaseMs), leaseMsMax) } = given;
+    const settings = workerSettingsOf({ ...given, slots: slotsOf(given), leaseMs });
     const log = owner.logAs(settings.name);
     const ca = authorityOf(given);
     const transports = { calls: new NodeTransport(ca), worker: new NodeTransport(ca, { idleMs: WORKER_IDLE_MS }) };

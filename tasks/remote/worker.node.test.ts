@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, expect, expectTypeOf, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { z } from 'zod';
 import { ServedNode, tokenOf } from '../../service/http/served-node.fixture.js';
 import { TaskRejected } from '../errors.js';
@@ -8,6 +8,7 @@ import { testScheduler } from '../open-schedulers.fixture.js';
 import type { Scheduler } from '../scheduler.js';
 import { defineTask } from '../task-spec.js';
 import { proxyTo } from './proxy.fixture.js';
+import { WorkerSession } from './worker-session.js';
 
 const WAIT = { timeout: 30_000 };
 const node = new ServedNode();
@@ -173,4 +174,15 @@ test("a worker's token cannot make a failure send a request", async () => {
   const run = await (await started()).task('alarming').submit(null);
   await expect(run.result()).rejects.toThrow('may not submit runs');
   expect(handler).not.toHaveBeenCalled();
+});
+
+test("a session's lease is as long as its handlers need", async () => {
+  const send = vi.spyOn(WorkerSession.prototype, 'send');
+  onTestFinished(() => send.mockRestore());
+  const worker = connect();
+  worker.handle('blocking', () => 1, { leaseMs: 120_000 });
+  await worker.start();
+  expect(send.mock.calls.map(([, , request]) => request).find(({ type }) => type === 'open')).toMatchObject({
+    leaseMs: 120_000,
+  });
 });

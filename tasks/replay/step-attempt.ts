@@ -85,7 +85,7 @@ export class StepAttempt implements CodeOwner {
   #abort(reason: AbortReason): void {
     if (this.#isOver || this.#abortReason !== undefined) return;
     this.#abortReason = reason;
-    const message = `${reason.message}; it ignored the abort signal and was still running ${this.timing.abortGraceMs} ms later`;
+    const message = `${reason.message}; it ignored the abort signal and was still running ${this.timing.abortGraceMs} ms later, so it may still be running and is not retried`;
     const failure = { error: { ...reason, message }, mayHaveHappened: true, isStillRunning: true } as const;
     clearTimeout(this.#timer);
     // A retry would run at the same time as this call.

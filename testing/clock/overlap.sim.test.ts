@@ -86,3 +86,14 @@ test("a task's breaker opens although each submission has its own limit", async 
   await scheduler.advance('1m');
   expect(calls).toBe(2);
 });
+
+test('a step that never settles fails its durable run after an hour, without a retry', async () => {
+  const { scheduler } = await startedScheduler({ stuckAfterMs: 1 });
+  let calls = 0;
+  const hang = (): Promise<void> => new Promise(() => void calls++);
+  const run = await scheduler.durable('order', (_input: null, { step }) => step('hang', hang)).submit(null);
+  await scheduler.advance('59m');
+  expect(await run.state()).toBe('RUNNING');
+  await scheduler.advance('3m');
+  expect([calls, await run.state()]).toEqual([1, 'FAILED']);
+});

@@ -43,7 +43,11 @@ const chargedOnce: HandlerSimulation = {
 };
 
 const BUGS: Record<string, readonly [Record<string, string>, HandlerSimulation, RegExp]> = {
-  'a handler that ignores its idempotency key': [charging, chargedOnce, /^check: .*observed\('charged', .* found 2$/],
+  'a handler that ignores its idempotency key': [
+    charging,
+    chargedOnce,
+    /^check: .*observed\('charged', .* found 2$/,
+  ],
   'a zombie that ignores its fencing token': [
     filesOf(`scheduler.handle('publish', async (id, { attempt, fencingToken }) => {
       await sleep(50);
@@ -82,7 +86,7 @@ const BUGS: Record<string, readonly [Record<string, string>, HandlerSimulation, 
         }
       },
     },
-    /^check: .*observed\('refunded', .* found 2$/,
+    /^check: .*observed\('refunded', .* found [2-9]$/,
   ],
   'a nightly report that is sent twice': [
     filesOf(

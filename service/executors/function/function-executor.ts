@@ -111,10 +111,13 @@ export interface FunctionHost {
 
 /**
  * Runs functions in this process. A function that blocks the event loop blocks the whole node. A function that ignores
- * its abort signal keeps running, and only the fencing token protects against its side effects. An uncaught error from
+ * its abort signal keeps running, and this process does not call it again for that run until it has returned. An uncaught error from
  * one of the function's timers, listeners or unawaited promises fails the attempt.
  */
 export class FunctionExecutor implements Executor {
+  /** The cancelled calls that have not returned, by run id. The cluster cannot wait for one that has lost its lease. */
+  readonly #abandoned = new Map<string, Promise<void>>();
+
   constructor(
     private readonly functions: ReadonlyMap<string, TaskFunction>,
     private readonly sinkUrl: string,
@@ -132,12 +135,20 @@ export class FunctionExecutor implements Executor {
       const error = `no function ${JSON.stringify(name)} is registered on this node (it has: ${known})`;
       return rejectWork(error, done);
     }
-    const attempt = new FunctionAttempt(name, input, this.#encode, (result) =>
-      done(this.#warnIfNotKept(input, result)),
-    );
-    attempt.call(() => found(given, withSignal(this.#contextOf(input, beat, output), attempt)));
+    const ended = (result: AttemptResult): void => done(this.#warnIfNotKept(input, result));
+    const attempt = new FunctionAttempt(name, input, this.#encode, ended, this.#abandon);
+    const call = (): unknown => found(given, withSignal(this.#contextOf(input, beat, output), attempt));
+    const earlier = this.#abandoned.get(input.executionId);
+    attempt.call(earlier === undefined ? call : () => earlier.then(() => (attempt.signal.aborted ? null : call())));
     return attempt;
   }
+
+  readonly #abandon = (runId: string, returned: Promise<void>): void => {
+    const forgotten: Promise<void> = returned.then(() => {
+      if (this.#abandoned.get(runId) === forgotten) this.#abandoned.delete(runId);
+    });
+    this.#abandoned.set(runId, forgotten);
+  };
 
   readonly #encode = (returned: unknown): AttemptResult => {
     const form = this.host.resultForm?.();
@@ -212,6 +223,7 @@ class FunctionAttempt implements CodeOwner, RunningWork {
     private readonly input: WorkInput,
     private readonly encode: (returned: unknown) => AttemptResult,
     private readonly done: (result: AttemptResult) => void,
+    private readonly abandoned: (runId: string, returned: Promise<void>) => void,
   ) {}
 
   get name(): string {
@@ -261,6 +273,8 @@ class FunctionAttempt implements CodeOwner, RunningWork {
 
   cancel(): void {
     this.#isOver = true;
+    // The calls of a durable run are its steps, which its journal keeps track of.
+    if (this.input.durable === undefined) this.abandoned(this.input.executionId, this.settled());
     this.#abortSignal('the attempt was aborted');
   }
 
