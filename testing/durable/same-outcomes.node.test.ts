@@ -8,7 +8,7 @@ import { checkCrashes } from './check-crashes.js';
 import { checkDeploy } from './check-deploy.js';
 import type { DefineDurable, Effect, TestSignal, TrialOutcome } from './options.js';
 import { searchRaces } from './search-races.js';
-import { fail, ONCE } from './trial.fixture.js';
+import { fail } from './trial.fixture.js';
 
 /* Each program must end in the same way on every scheduler, and in every test tool. */
 
@@ -33,7 +33,7 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
   'late-await': {
     body: () => async (run) => {
       const early = [
-        run.step('a', () => fail('down'), ONCE).then(String),
+        run.step('a', () => fail('down'), { retry: { never: ['Error'] } }).then(String),
         run.step('b', () => 1).then(() => fail('wrong')),
       ];
       await run.sleep('c', { ms: 20 });
