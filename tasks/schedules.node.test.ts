@@ -158,6 +158,6 @@ test('a crontab line means the same as in cron', async () => {
 test('rejects a time zone abbreviation unless it is an IANA name', async () => {
   const inZone = (timeZone: string): Promise<unknown> =>
     declaredTasks((declaring) => declaring.task('a').schedule('a', { ...NEW_YEAR, timeZone }, null));
-  await expect(inZone('CST')).rejects.toThrow('timeZone: the time zone CST is interpreted as America/Chicago');
+  await expect(inZone('CST')).rejects.toThrow('timeZone: the time zone CST is ambiguous');
   await expect(inZone('CET')).resolves.toHaveLength(1);
 });

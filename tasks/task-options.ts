@@ -4,6 +4,7 @@ import {
   ALIASES,
   bothNamesError,
   cronSchedule,
+  validateZoneName,
   DEFAULT_RETRY,
   DEFAULT_SIMULATE,
   FIELDS,
@@ -26,7 +27,6 @@ import {
 } from '../scheduler/model/index.js';
 import { readCrontabLine, type CrontabLine } from '../runtime/cron/crontab.js';
 import { withoutUndefined } from '../service/client/without-undefined.js';
-import { timeZoneWarning } from '../service/definitions/time-zone-warning.js';
 import { TaskRejected } from './errors.js';
 import { FAILURE_OPTIONS, notificationFrom, type FailureOptions } from './reporting/failure-options.js';
 import { t } from '../runtime/schema/schema.js';
@@ -396,8 +396,8 @@ export function cronOf(options: ScheduleOptions): CronSchedule {
   requireKnown(options, SCHEDULE_OPTIONS);
   const line = lineOf(options);
   const schedule = cronSchedule(line.cron, fieldValues(FIELDS.cron, options), { ...line.rules, ...rulesOf(options) });
-  const warning = timeZoneWarning({ schedule });
-  if (warning !== undefined) throw new TaskRejected(`timeZone: ${warning}`);
+  const error = validateZoneName(schedule.timeZone);
+  if (error !== undefined) throw new TaskRejected(`timeZone: ${error}`);
   return schedule;
 }
 

@@ -94,6 +94,7 @@ export { DEFAULT_QUEUE, LABEL, LABEL_FORM, ROUTE_FIELDS, ROUTE_LIMITS } from './
 export { ownLimitsOf, withLimit, type StartLimit } from './start-limit.js';
 export {
   cronSchedule,
+  validateZoneName,
   DEFAULT_RETRY,
   DEFAULT_SIMULATE,
   heartbeatOf,

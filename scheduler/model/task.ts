@@ -48,6 +48,15 @@ export function idleReasonOf(schedule: Schedule): 'disabled' | 'manual' | undefi
   return schedule.expression === MANUAL ? 'manual' : undefined;
 }
 
+/** The three-letter names that are real zones in the IANA database. */
+const IANA_ABBREVIATIONS = /^(UTC|UCT|GMT|CET|EET|MET|WET|EST|MST|HST|PRC|ROC|ROK)$/i;
+
+/** Rejects the abbreviations that Node guesses at: it reads BST as Bangladesh. A stored schedule is not checked. */
+export function validateZoneName(timeZone: string): string | undefined {
+  if (!/^[a-z]{3}$/i.test(timeZone) || IANA_ABBREVIATIONS.test(timeZone)) return undefined;
+  return `the time zone ${timeZone} is ambiguous; use an IANA name, such as Europe/London or America/Chicago`;
+}
+
 /** Do not reorder the fields in this function: the order affects the stored bytes and the definition's hash. */
 export function cronSchedule(
   expression: string,

@@ -6,7 +6,14 @@ import { MANUAL, readCrontabLine, type CrontabLine } from '../../runtime/cron/cr
 import { fieldValues, fileNames } from '../model/field-spec.js';
 import { FIELDS } from '../model/fields.js';
 import { LIMITS } from '../model/limits.js';
-import { cronSchedule, REPEATED_TIMES, SKIPPED_TIMES, type CronSchedule, type Schedule } from '../model/task.js';
+import {
+  cronSchedule,
+  REPEATED_TIMES,
+  SKIPPED_TIMES,
+  validateZoneName,
+  type CronSchedule,
+  type Schedule,
+} from '../model/task.js';
 import { describe, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
 
 /** A schedule has exactly one of these fields. */
@@ -102,7 +109,7 @@ function readCrontab(reader: FieldReader, field: Field): CrontabLine | undefined
  * the expression is checked again in UTC.
  */
 function checkExpression(reader: FieldReader, fields: Fields, cron: string, zone: string, calendar: Calendar): boolean {
-  const inZone = cron === '' ? undefined : calendar.findFault(cron, zone);
+  const inZone = cron === '' ? undefined : (validateZoneName(zone) ?? calendar.findFault(cron, zone));
   if (inZone === undefined) return true;
   const inUtc = calendar.findFault(cron, 'UTC');
   if (inUtc !== undefined) reader.report(fields.get(SCHEDULE_KINDS.find((kind) => fields.has(kind))!)!, inUtc);

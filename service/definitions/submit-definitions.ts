@@ -6,7 +6,6 @@ import { resultOf } from '../client/replies.js';
 import type { Log } from '../log/log.js';
 import { allSchedules, orphans, submissionIdOf } from './declared-schedules.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
-import { timeZoneWarning } from './time-zone-warning.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { NodeConfig } from '../config/config.js';
@@ -92,8 +91,6 @@ async function submitUntilAccepted(
 ): Promise<void> {
   // Forget the previous submission: if this one gets no response, either definition may be the stored one.
   accepted.delete(task.id);
-  const warning = timeZoneWarning(task);
-  if (warning !== undefined) log('warn', 'time-zone-in-doubt', { task: task.id, reason: warning });
   let hasWarned = false;
   while (!client.isClosed) {
     const reply = await client.ask({ type: 'submit', submissionId: submissionIdOf(task), task });

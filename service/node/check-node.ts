@@ -8,7 +8,6 @@ import { readConfig, type NodeConfig } from '../config/config.js';
 import { isMember } from '../config/topology.js';
 import { controlPath } from '../control/control-path.js';
 import { readDefinitionsFile } from '../definitions/definitions-file.js';
-import { timeZoneWarning } from '../definitions/time-zone-warning.js';
 import { etcdOptionsOf } from '../etcd/etcd-part.js';
 import { GrpcExecutor } from '../executors/grpc/grpc-executor.js';
 import { warnOfIgnoredHttpSettings } from '../executors/http/http-settings.js';
@@ -62,11 +61,8 @@ export async function checkNode(configFile: string, log: Log): Promise<readonly 
 
 function checkTasks({ tasks }: NodeConfig, log: Log): void {
   if (tasks === undefined) return;
-  const warn = (task: string, reason: string | undefined): void => {
-    if (reason !== undefined) log('warn', 'task-in-doubt', { task, reason });
-  };
-  for (const task of readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true, warn }))
-    warn(task.id, timeZoneWarning(task));
+  const warn = (task: string, reason: string): void => log('warn', 'task-in-doubt', { task, reason });
+  readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true, warn });
 }
 
 /** The node creates a missing directory, so this checks the nearest ancestor that exists. */

@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { Document, isMap, isScalar, visit, type YAMLSeq } from 'yaml';
 import { readText } from '../../../runtime/node/read-text.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
+import { validateZoneName } from '../../../scheduler/model/index.js';
 import { escapeControlCharacters } from '../../../service/parsing/characters.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { processOutput } from '../../../terminal/output.js';
@@ -22,7 +23,7 @@ const SHELL_WORDS = /^(cd|if|for|while|case|set|export|exec|eval|source|command|
 export async function importCrontab(file: string, flags: ImportFlags): Promise<number> {
   const name = file === '-' ? 'stdin' : file;
   const timeZone = flags.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const zoneError = createCalendar().findFault('@daily', timeZone);
+  const zoneError = validateZoneName(timeZone) ?? createCalendar().findFault('@daily', timeZone);
   if (zoneError !== undefined) throw new UsageError(`--time-zone: ${zoneError}`);
   const crontab = readCrontab(await readInput(file, name));
   if (crontab.jobs.length + crontab.invalid.length === 0) throw new UsageError(`${name} has no jobs to import.`);

@@ -6,7 +6,6 @@ import type { NamespaceFlags } from '../../client/flags.js';
 import { asTasksOf } from '../../client/namespaced-tasks.js';
 import { statusOf, withNode } from '../../client/with-node.js';
 import { requesterOf } from './list-schedules.js';
-import { noteZoneWarnings } from './zone-warnings.js';
 
 const WORDS: Readonly<Record<DeclaredChange['change'], string>> = Object.freeze({
   add: 'is new',
@@ -27,7 +26,6 @@ export async function diffSchedules(file: string, flags: NamespaceFlags): Promis
     if (flags.json === true) output.print(JSON.stringify(changes, null, 2));
     else if (changes.length === 0) output.print('nothing changes');
     else for (const { taskId, change, fields } of changes) output.print([taskId, WORDS[change], ...fields].join(' '));
-    noteZoneWarnings(output, tasks);
     return EXIT.fine;
   });
 }

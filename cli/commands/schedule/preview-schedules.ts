@@ -25,7 +25,6 @@ import { readSchedules } from './list-schedules.js';
 import { previewOf, type Preview } from './preview.js';
 import { printMissing, printPreview } from './print-preview.js';
 import { TICKS_SHOWN } from '../../../testing/simulate/limits.js';
-import { noteZoneWarnings } from './zone-warnings.js';
 
 export interface PreviewFlags extends NodeFlags {
   readonly against?: string;
@@ -112,7 +111,6 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
     const reason = idleReasonOf(schedule);
     if (reason !== undefined) output.note(`${id} is ${reason}, so it runs only with "orrery schedule run ${id}"`);
   }
-  if (fileTasks !== undefined) noteZoneWarnings(output, tasks);
   return EXIT.fine;
 }
 

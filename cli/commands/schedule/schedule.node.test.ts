@@ -116,23 +116,30 @@ it('manages the schedules that a node declares in its definitions file', async (
   expect(future).toMatchObject({ code: 1, stderr: 'report: the time range must be in the past\n' });
 }, 240_000);
 
+it.each(['BST', 'ist'])('rejects the time zone %s in a file', async (zone) => {
+  const task = `{ id: report, schedule: { cron: '@daily', timeZone: ${zone} }, run: { shell: 'true' } }`;
+  writeFileSync(join(folder, 'zone.yaml'), `tasks: [${task}]`);
+  expect(await runHere(folder, 'task', 'submit', 'zone.yaml', '--config', 'n1.yaml')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`schedule.timeZone: the time zone ${zone} is ambiguous`),
+  });
+});
+
 it('warns about surprises in manually submitted schedules, and does not prune them', async () => {
   const submit = (...flags: readonly string[]): Promise<EndedCommand> =>
     runHere(folder, 'task', 'submit', 'by-hand.yaml', '--config', 'n1.yaml', ...flags);
   const tasks = [
     "{ id: report, schedule: { cron: '0 7 * * *', except: [SAT-SUN], overlap: allow }, run: { shell: 'true' } }",
-    "{ id: past, schedule: { at: '2020-01-01T10:00Z', timeZone: BST }, run: { shell: 'true' } }",
+    "{ id: past, schedule: { at: '2020-01-01T10:00Z' }, run: { shell: 'true' } }",
     "{ id: later, schedule: { delay: 5h }, run: { shell: 'true' } }",
   ];
   writeFileSync(join(folder, 'by-hand.yaml'), `tasks: [${tasks.join()}]`);
   expect((await schedule('diff', 'by-hand.yaml')).stdout).toContain('later runs once');
-  expect((await schedule('preview', 'by-hand.yaml')).stderr).toContain('BST is interpreted as Asia/Dhaka');
   await schedule('pause', 'report');
   expect((await submit('--once')).stderr.split('\n')).toEqual([
     expect.stringContaining('report stays paused'),
     expect.stringContaining("report: this schedule is declared in a node's definitions file"),
     'past has no future ticks',
-    'past: the time zone BST is interpreted as Asia/Dhaka; use the IANA name of the zone that you mean',
     '',
   ]);
   expect((await schedule('diff', 'by-hand.yaml')).stdout).toBe('nothing changes\n');

@@ -12,7 +12,6 @@ import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { printTable } from '../../../terminal/output.js';
 import { readSchedule } from '../schedule/list-schedules.js';
 import { IN_FILE, nextOf } from '../schedule/format-schedule.js';
-import { noteZoneWarnings } from '../schedule/zone-warnings.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { withAttributes } from '../../client/attributes.js';
 import type { SubmitFlags } from '../../client/flags.js';
@@ -41,7 +40,6 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<Exi
       for (const warning of await readWarnings(client, results)) output.note(warning);
     }
     for (const warning of fileWarnings) output.note(warning);
-    noteZoneWarnings(output, tasks);
     return results.every(({ type }) => type === 'accepted') ? EXIT.fine : REFUSED;
   });
 }
