@@ -1,5 +1,4 @@
 import { assert } from '../runtime/assert.js';
-import { isInstance } from '../runtime/schema/lost-contents.js';
 import { findDefinitionFault } from '../scheduler/definitions/index.js';
 import {
   runIdOfSubmission,
@@ -32,14 +31,12 @@ const ARRIVAL_POLL_MIN_MS = 10;
 const ARRIVAL_POLL_MAX_MS = 1_000;
 
 const NO_TRANSACTION = 'has no transaction; pass the transaction object, or the client that ran BEGIN';
-/** The schedulers and clients that have already warned of a missing transaction. */
-const warned = new WeakSet<Submitter>();
 
 /**
  * Writes one outbox row per definition in the application's transaction. It sends nothing to the cluster: a relay
  * submits the rows after the commit.
  *
- * A rollback must undo the rows, so an object without a transaction, such as a pool, is refused. Where the library does
+ * A rollback must undo the rows, so a client without a transaction, such as a pool, is refused. Where the library does
  * not say which it is, PostgreSQL does: two statements have the same transaction id only inside a transaction.
  */
 export async function submitInTransaction<Result>(
@@ -51,12 +48,8 @@ export async function submitInTransaction<Result>(
   if (driver.isTransaction === false) throw new TaskRejected(`transaction: is a pool, which ${NO_TRANSACTION}`);
   const rows = tasks.map((task) => rowOf(submitter.client(), task));
   const table = new OutboxTable(driver);
-  if (driver.isTransaction === true || driver.isConnection === true) await table.insert(rows);
-  else if (typeof transaction === 'object' && isInstance(transaction)) {
-    const id = await table.transactionId();
-    if ((await table.insert(rows, id)) !== id)
-      throw new TaskRejected(`transaction: this ${transaction.constructor.name} ${NO_TRANSACTION}`);
-  } else await insertAndWarn(submitter, table, rows);
+  const id = driver.isTransaction === true ? undefined : await table.transactionId();
+  if (!(await table.insert(rows, id))) throw new TaskRejected(`transaction: this connection ${NO_TRANSACTION}`);
   return rows.map(({ runId }) => relayedRun(submitter, runId));
 }
 
@@ -69,19 +62,6 @@ export async function submitOneInTransaction<Result>(
   const [run] = await submitInTransaction<Result>(submitter, transaction, [task]);
   assert(run !== undefined, 'each definition gets a run');
   return run;
-}
-
-/**
- * An application's own function or wrapper may autocommit on purpose, so it is not refused. The check comes last, because
- * a rollback during an earlier check would leave the insert outside the transaction.
- */
-async function insertAndWarn(submitter: Submitter, table: OutboxTable, rows: readonly NewRow[]): Promise<void> {
-  const insertedIn = await table.insert(rows);
-  if (insertedIn === undefined || warned.has(submitter)) return;
-  const nextStatementIn = await table.transactionId().catch(() => insertedIn);
-  if (nextStatementIn === insertedIn) return;
-  warned.add(submitter);
-  process.emitWarning(`a rollback will not undo this submission, because its query function ${NO_TRANSACTION}`);
 }
 
 function requireDriver(name: string, client: DatabaseClient): Driver {

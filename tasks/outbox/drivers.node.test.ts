@@ -4,7 +4,7 @@ import knex from 'knex';
 import { CamelCasePlugin, Kysely, ParseJSONResultsPlugin, PostgresDialect } from 'kysely';
 import pg from 'pg';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestScheduler } from '../../testing/clock/test-scheduler.js';
 import { hasServer, startPostgresql, type OwnServer } from '../guards/servers.fixture.js';
 import { OUTBOX_TABLES, type DatabaseClient } from '../index.js';
@@ -78,26 +78,24 @@ describe.skipIf(!hasServer('postgresql'))('the outbox', () => {
       query = async (text, values) => (await this.target.query(text, values)).rows;
     }
     const [scheduler, client] = [new TestScheduler(), await pool.connect()];
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => (warn.mockRestore(), client.release(), scheduler.close()));
+    onTestFinished(() => (client.release(), scheduler.close()));
     await scheduler.start();
     const submit = (transaction) => scheduler.task('a').submit(0, { transaction });
     await client.query('BEGIN');
     for (const inside of [new DataSource(client), new DataSource(client).query]) await submit(inside);
     await expect(submit(new DataSource(pool))).rejects.toThrow('has no transaction');
     await client.query('ROLLBACK');
-    expect(warn).not.toHaveBeenCalled();
 
     const { query } = new DataSource(pool);
-    for (const outside of [query, { query }]) await submit(outside);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('a rollback will not'));
+    for (const outside of [query, { query }, client])
+      await expect(submit(outside)).rejects.toThrow('has no transaction');
     // The caller rolls back without waiting, as `Promise.all` does after another error.
     const hasty = { query: (text, values) => client.query(text, values).finally(() => client.query('ROLLBACK')) };
     for (const racing of [hasty, new DataSource(hasty)]) {
       await client.query('BEGIN');
       await submit(racing).catch(() => undefined);
     }
-    expect((await pool.query('DELETE FROM orrery_outbox')).rowCount).toBe(2);
+    expect((await pool.query('DELETE FROM orrery_outbox')).rowCount).toBe(0);
   });
 
   test.each([

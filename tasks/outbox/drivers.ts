@@ -24,8 +24,6 @@ export interface Driver {
   run(text: string, values: string[]): unknown;
   /** Whether the object stands for an open transaction. Undefined if the library does not say. */
   readonly isTransaction?: boolean;
-  /** Whether every statement uses one connection, and so joins whatever transaction that connection has. */
-  readonly isConnection?: boolean;
 }
 
 /** Recognises a library by its methods, so that Orrery need not import it. Undefined for any other value. */
@@ -36,10 +34,8 @@ export function driverOf(client: unknown): Driver | undefined {
     (members[name] as (...args: unknown[]) => unknown)(...args);
   const isTransaction = members['isTransaction'] === true;
   // pg, TypeORM and pg-promise
-  if (has('query')) {
-    const kind = isPool(members) ? { isTransaction: false } : { isConnection: has('escapeLiteral') };
-    return { run: (text, values) => call('query', text, values), ...kind };
-  }
+  if (has('query'))
+    return { run: (text, values) => call('query', text, values), ...(isPool(members) && { isTransaction: false }) };
   // postgres.js. A transaction has `savepoint` and a pool has `listen`. A reserved connection, which may have run
   // BEGIN, has neither.
   if (has('unsafe')) {

@@ -259,7 +259,11 @@ describe.skipIf(!hasPostgresql)('an embedded scheduler', () => {
     for (const mistake of mistakes) await expect(mistake()).rejects.toThrow(TaskRejected);
     expect(transaction).not.toHaveBeenCalled();
 
-    const outcome = (await task.submit(1, { transaction })).result().catch((error: unknown) => error);
+    const client = await pool.connect();
+    onTestFinished(() => client.release());
+    await client.query('BEGIN');
+    const outcome = (await task.submit(1, { transaction: client })).result().catch((error: unknown) => error);
+    await client.query('ROLLBACK');
     await scheduler.advance(70_000);
     expect(await outcome).toBeInstanceOf(SchedulerUnavailable);
   });
@@ -273,7 +277,11 @@ describe.skipIf(!hasPostgresql)('an embedded scheduler', () => {
     );
     await scheduler.start();
     const query = (text: string, values: unknown[]) => pool.query(text, values);
-    const result = (await pay.submit(null, { transaction: query })).result();
+    const client = await pool.connect();
+    onTestFinished(() => client.release());
+    await client.query('BEGIN');
+    const result = (await pay.submit(null, { transaction: client })).result();
+    await client.query('COMMIT');
     scheduler.relay(query, { pollMs: 10 });
     expect(await result).toMatchObject({ rowCount: 1, rows: [{ id: 1, at: expect.any(Date) }] });
   });

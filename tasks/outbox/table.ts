@@ -82,12 +82,11 @@ export class OutboxTable {
   constructor(private readonly driver: Driver) {}
 
   /**
-   * Inserts the rows, and returns the id of the last statement's transaction. PostgreSQL notifies the relays when it
-   * commits. With `requiredId`, a statement in any other transaction inserts nothing.
+   * Inserts the rows. PostgreSQL notifies the relays when the transaction commits. With `requiredId`, a statement in any
+   * other transaction inserts nothing, and the result is false.
    */
-  async insert(rows: readonly NewRow[], requiredId?: string): Promise<string | undefined> {
+  async insert(rows: readonly NewRow[], requiredId?: string): Promise<boolean> {
     const condition = requiredId === undefined ? '' : ` WHERE ${TRANSACTION_ID} = '${BigInt(requiredId)}'`;
-    let transactionId = requiredId;
     let chunk: object[] = [];
     let length = 0;
     for (const [index, { id, runId, task }] of rows.entries()) {
@@ -95,17 +94,18 @@ export class OutboxTable {
       chunk.push({ id, run_id: runId, task: encoded });
       length += encoded.length;
       if (length < INSERT_LENGTH && index < rows.length - 1) continue;
-      transactionId = await this.#read(
+      const transactionId = await this.#read<string>(
         `WITH inserted AS (
           INSERT INTO orrery_outbox (id, run_id, task)
           SELECT * FROM json_to_recordset($1::text::json) AS given (id text, run_id text, task text)${condition}
         ) ${selectResult(TRANSACTION_ID)} FROM pg_notify('${CHANNEL}', '')`,
         JSON.stringify(chunk),
       );
+      if (requiredId !== undefined && transactionId !== requiredId) return false;
       chunk = [];
       length = 0;
     }
-    return transactionId;
+    return true;
   }
 
   /** Outside a transaction, every statement has another id. */

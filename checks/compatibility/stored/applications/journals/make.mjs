@@ -83,19 +83,24 @@ await outcome(scheduler.run(ids.stuck).result());
 
 const pool = kind === 'postgresql' && newPool();
 if (pool) {
-  const transaction = (text, values) => pool.query(text, values);
+  const transaction = await pool.connect();
   await pool.query(OUTBOX_TABLES);
   // A relay that has submitted a row and could not delete it.
   const relay = scheduler.relay(
     (text, values) => (/^DELETE/.test(text) ? Promise.reject(new Error('gone')) : pool.query(text, values)),
     { log() {} },
   );
+  await transaction.query('BEGIN');
   const relayed = await tasks.tell.submit({ runId: 'a row' }, { transaction });
+  await transaction.query('COMMIT');
   await relayed.result();
   await relay.close();
+  await transaction.query('BEGIN');
   await submit('row', tasks.echo, everyType(), { transaction });
   await submit('durableRow', tasks.brief, null, { transaction, key: 'row' });
   await submit('delayedRow', tasks.echo, null, { transaction, delayMs: DAY });
+  await transaction.query('COMMIT');
+  transaction.release();
 }
 
 const wanted = ['apply 1', 'snoozing', 'last', 'got', 'flaky', 'hanging', 'round', 'undoing: undo hotel'];

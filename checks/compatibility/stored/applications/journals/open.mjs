@@ -95,10 +95,14 @@ for (const how of ['undoing', 'booked', 'stuck']) {
 }
 
 if (pool) {
-  const transaction = (text, values) => pool.query(text, values);
   await pool.query(OUTBOX_TABLES);
   const relay = scheduler.relay(pool);
-  sameNow('a new row', 1, await outcome((await tasks.echo.submit(1, { transaction })).result()));
+  const transaction = await pool.connect();
+  await transaction.query('BEGIN');
+  const run = await tasks.echo.submit(1, { transaction });
+  await transaction.query('COMMIT');
+  transaction.release();
+  sameNow('a new row', 1, await outcome(run.result()));
   await until('an empty outbox', async () => (await pool.query('SELECT 1 FROM orrery_outbox')).rowCount === 0);
   await ends('row', everyType());
   await ends('durableRow', [new Date(1), 2n]);
