@@ -6,6 +6,7 @@ import { settledWithin } from '../service/client/settled-within.js';
 import { inCleanContext } from '../service/process/async-context.js';
 import type { TaskFunction } from '../service/executors/function/function-executor.js';
 import { isError, thrownText } from '../service/process/user-code.js';
+import { SchedulerUnavailable } from './errors.js';
 
 /** Identifies a finished attempt and its outcome. */
 export interface AttemptEnd {
@@ -31,7 +32,7 @@ export interface AttemptEvent extends AttemptEnd {
   readonly retryAt?: Date;
 }
 
-// All events share one type. Otherwise TypeScript could not infer the argument of a listener for several events.
+// All events of attempts share one type. Otherwise TypeScript could not infer the argument of a listener for several events.
 export interface SchedulerEvents {
   /** A run or a workflow step has succeeded. */
   completed: [event: AttemptEvent];
@@ -41,6 +42,11 @@ export interface SchedulerEvents {
   failed: [event: AttemptEvent];
   /** An attempt of a step of a durable function did not succeed. `attempt` counts the attempts of that step. */
   stepFailed: [event: AttemptEvent];
+  /**
+   * The scheduler cannot continue, for example after a disk error. It has closed itself and set `process.exitCode` to 1.
+   * Without a listener, the error is uncaught and ends the process.
+   */
+  error: [error: Error];
 }
 
 export type AttemptDetails = Omit<AttemptEvent, keyof AttemptEnd>;
@@ -159,11 +165,23 @@ export class AttemptEvents {
     return outcome === ('error' in kept.details ? 'failed' : 'succeeded') ? kept.details : undefined;
   }
 
+  /** The exit code is set even with a listener, because one that only logs would let a worker exit with 0. */
+  halted(reason: string): void {
+    process.exitCode ||= 1;
+    this.#notify(() =>
+      this.emitter.emit('error', new SchedulerUnavailable(`the scheduler has halted: ${reason}`, false)),
+    );
+  }
+
+  emit(event: Exclude<keyof SchedulerEvents, 'error'>, data: AttemptEvent): void {
+    this.#notify(() => this.emitter.emit(event, data));
+  }
+
   /** A listener's error becomes an uncaught exception, as with any emitter, but must not interrupt the node. */
-  emit(event: keyof SchedulerEvents, data: AttemptEvent): void {
+  #notify(emit: () => void): void {
     inCleanContext(() => {
       try {
-        this.emitter.emit(event, data);
+        emit();
       } catch (error) {
         nextTick(() => {
           throw error;

@@ -372,12 +372,20 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
         this.#log = (...line) => inCleanContext(() => write(...line));
         return this.#log;
       },
-      halted: () => void this.close({ graceMs: 0 }),
+      halted: (reason) => this.#halted(reason),
     });
     // Announce the handlers that were registered during startup.
     const announced = this.#announce();
     // A member of a cluster does not wait for its peers.
     if (!('config' in settings)) await announced;
+  }
+
+  /** A failed `start` reports its own error, and a scheduler that is closing has no more work to lose. */
+  #halted(reason: string): void {
+    if (this.#closing !== undefined) return;
+    const report = (): void => this.#events.halted(reason);
+    const closed = this.close({ graceMs: 0 });
+    this.#starting?.then(() => closed.then(report, report)).catch(() => undefined);
   }
 
   async #close(graceMs: number): Promise<void> {

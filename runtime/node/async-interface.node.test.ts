@@ -204,5 +204,6 @@ it('a node without callbacks prints errors and its halt, without control charact
     expect.stringMatching(/^orrery: n1: actor box failed: Error: no price for \\x1b\[2Jtea\n +at /),
     expect.stringMatching(/^orrery: n1: the node has halted.*\(no price for/),
   ]);
-  expect(node.signal.aborted).toBe(true);
+  expect([node.signal.aborted, process.exitCode]).toEqual([true, 1]);
+  process.exitCode = undefined;
 });

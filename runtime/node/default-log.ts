@@ -9,7 +9,8 @@ export function printEvent(node: NodeId, event: NodeEvent): void {
 }
 
 /** The default of `NodeOptions.halted`. */
-export function printHalt(node: NodeId, reason: string): void {
+export function reportHalt(node: NodeId, reason: string): void {
+  process.exitCode ||= 1;
   print(node, `the node has halted and must be restarted: ${reason}`);
 }
 

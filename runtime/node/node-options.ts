@@ -90,7 +90,8 @@ export interface NodeOptions {
   event?(event: NodeEvent): void;
   /**
    * Called when the node cannot continue, such as after a disk failure, a damaged log or an escalated actor failure.
-   * The node has stopped sending, and the process should exit. By default, the reason is printed to standard error.
+   * The node has stopped sending, and the process should exit. By default, the reason is printed to standard error,
+   * and `process.exitCode` is set to 1.
    */
   halted?(reason: string): void;
 }

@@ -12,7 +12,7 @@ import { createCalendar } from './calendar.js';
 import { ClockWatch } from './clock-watch.js';
 import { systemClock } from './clock.js';
 import { DeadLetterNotices } from './dead-letter-notices.js';
-import { printEvent, printHalt } from './default-log.js';
+import { printEvent, reportHalt } from './default-log.js';
 import { lockDirectory } from './directory/lock.js';
 import { checkOwner, recordOwner } from './directory/owner.js';
 import { explainFullDisk } from './directory/space.js';
@@ -430,7 +430,7 @@ class NodeHost implements RunningNode {
     this.#asks.failPending();
     if (this.options.halted !== undefined) this.options.halted(reason);
     // Until the node is open, `startNode` rejects with the reason.
-    else if (this.#isOpen) printHalt(this.node, reason);
+    else if (this.#isOpen) reportHalt(this.node, reason);
   }
 
   #throwIfHalted(): void {

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -15,9 +16,11 @@ it('the archive does not promise to recover when the whole data folder was delet
     return taken;
   });
   onTestFinished(() => spy.mockRestore());
+  onTestFinished(() => void (process.exitCode = undefined));
+  const halted = once(scheduler, 'error');
   await scheduler.start();
   const submit = () => Promise.allSettled([mail.submit(null)]).then(() => logged);
   await expect.poll(submit, { interval: 300 }).toContain('halted');
-  await scheduler.close();
+  await halted;
   expect(logged).not.toContain('archive-failed');
 });

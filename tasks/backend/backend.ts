@@ -27,5 +27,5 @@ export interface BackendOwner {
   /** Creates the log. `node` is the name in each line of the default log. */
   logAs(node: string): Log;
   /** Called when the backend cannot continue. */
-  halted(): void;
+  halted(reason: string): void;
 }

@@ -120,7 +120,7 @@ export class EmbeddedBackend implements Backend {
       observed: (record) => this.#observed(record),
       halted(reason) {
         log('error', 'halted', { reason });
-        owner.halted();
+        owner.halted(reason);
       },
     });
     this.#client = this.host.connect(this.#node.node);
