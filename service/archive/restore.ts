@@ -1,14 +1,51 @@
+import { existsSync } from 'node:fs';
 import type { Store } from '../../protocols/store/index.js';
+import { NodeSetupError } from '../../runtime/node/setup-error.js';
 import { isTerminal } from '../../scheduler/model/index.js';
 import { decodePlaced, runIn, isPlace, KEYS } from '../../scheduler/store/index.js';
 import { readBackupFile } from '../backup/backup-file.js';
 import type { BackupRecord } from '../backup/take-backup.js';
 import { STORE_ID_KEY } from '../client/node-archive.js';
 import type { NodeConfig } from '../config/config.js';
-import { Connection } from './database/connection.js';
+import { membersOf } from '../config/topology.js';
+import { Connection, type Location } from './database/connection.js';
 import type { Coverage } from './database/coverage.js';
 import type { Call } from './database/operations.js';
+import { connectPostgresql, loadPostgresql } from './database/postgresql.js';
+import { readRewinds } from './database/runs.js';
+import type { Database } from './database/sql.js';
+import { loadSqlite, SqliteDatabase } from './database/sqlite.js';
 import { hasOwner, locationOf } from './location.js';
+
+/**
+ * Throws NodeSetupError if a running node uses the archive, because a restore would remove that cluster's outcomes.
+ * Returns false if the archive is complete: other members have restored this backup, and have already started.
+ */
+export async function needsArchiveRestore(config: NodeConfig, takenMs: number): Promise<boolean> {
+  if (config.archive?.enabled === false || !hasOwner(config)) return true;
+  const location = locationOf(config);
+  let db: Database | undefined;
+  try {
+    db = await openExisting(location);
+    if (db === undefined || !(await db.isInUse())) return true;
+    const mayBeLate = location.url !== undefined && membersOf(config).length > 1;
+    if (mayBeLate && (await readRewinds(db)).at(-1)?.fromMs === takenMs) return false;
+  } catch {
+    // An unavailable archive does not prevent a restore. `restoreArchive` reports it.
+    return true;
+  } finally {
+    await db?.close();
+  }
+  const setting = location.url === undefined ? 'archive.directory' : 'archive.url';
+  throw new NodeSetupError(
+    `${setting}: a running node uses the archive, and a restore would remove outcomes of its runs; stop the old cluster, or give the new one its own archive. The session of a machine that has died ends after about a minute`,
+  );
+}
+
+async function openExisting({ file, url }: Location): Promise<Database | undefined> {
+  if (url !== undefined) return connectPostgresql(loadPostgresql(), url, true);
+  return existsSync(file) ? new SqliteDatabase(loadSqlite(), file) : undefined;
+}
 
 /**
  * Adds the runs in a backup to the archive of a node that is not running. The archive may be the old cluster's. `store`
@@ -19,7 +56,7 @@ export async function restoreArchive(file: string, config: NodeConfig, store: St
   const storeId = hasOwner(config) ? (store.entries.get(STORE_ID_KEY)?.value as string | undefined) : undefined;
   let connection: Connection | undefined;
   const call = ((name, ...args) =>
-    (connection ??= new Connection(locationOf(config))).run(name, args, storeId)) as Call;
+    (connection ??= new Connection({ ...locationOf(config), isRestore: true })).run(name, args, storeId)) as Call;
   let coverage: Coverage | undefined;
   let takenMs = 0;
   try {

@@ -7,6 +7,7 @@ import type { Store } from '../../protocols/store/index.js';
 import { makeDirectory, syncDirectory } from '../../runtime/node/durable-files.js';
 import { NodeSetupError, openDirectoryDisk } from '../../runtime/node/index.js';
 import { writeAheadLog, type NodeStorage, type StorageWrite } from '../../runtime/storage/index.js';
+import { needsArchiveRestore } from '../archive/restore.js';
 import type { NodeConfig } from '../config/config.js';
 import { membersOf } from '../config/topology.js';
 import { recordCoordinator } from '../membership/recorded-coordinator.js';
@@ -23,11 +24,13 @@ export type Restored = {
   readonly takenMs: number;
   readonly members: readonly string[];
   readonly paused: readonly string[];
+  /** False if the archive is shared, and already has this backup. */
+  readonly needsArchive: boolean;
 };
 
 /**
  * Creates the data directory for a member of a new cluster from a backup. Throws NodeSetupError, and changes nothing,
- * if the backup is unusable or the directory is not empty.
+ * if the backup is unusable, the directory is not empty, or a running cluster uses the archive.
  */
 export async function restoreBackup(file: string, config: NodeConfig, options: RestoreOptions = {}): Promise<Restored> {
   const { node, dataDirectory, coordinator } = config;
@@ -49,6 +52,7 @@ export async function restoreBackup(file: string, config: NodeConfig, options: R
     );
   }
   const { digest, takenMs, store, paused } = readBackup(file, options);
+  const needsArchive = await needsArchiveRestore(config, takenMs);
   // Members with different origins refuse each other. Pausing changes the store, so it must change the origin too.
   const origin = paused.length === 0 ? digest.slice(0, 16) : digest.slice(16, 32);
   const writes = foundingWrites(replicatedStore(), store, {
@@ -65,7 +69,7 @@ export async function restoreBackup(file: string, config: NodeConfig, options: R
   moveSync(draft, join(dataDirectory, 'log'));
   syncDirectory(dataDirectory);
   recordCoordinator(config);
-  return { store, takenMs, members, paused };
+  return { store, takenMs, members, paused, needsArchive };
 }
 
 /**

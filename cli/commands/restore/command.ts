@@ -13,7 +13,7 @@ Attempts that were running at backup time are retried, as if their worker had cr
 If a restore is interrupted, delete the data directory and run it again.
 Stop the old cluster first, or both clusters will run the same tasks.
 
-Exit codes: 0 the data directory was created, 2 the backup is damaged or the directory already contains data.`;
+Exit codes: 0 the data directory was created, 2 the backup is damaged, the directory already contains data, or the archive is in use.`;
 
 export function register(program: Command): void {
   program
@@ -34,14 +34,15 @@ export function register(program: Command): void {
         const { readConfig } = await import('../../../service/config/config.js');
         const { restoreBackup } = await import('../../../service/backup/restore-backup.js');
         const node = readConfig(config);
-        const { store, takenMs, members, paused } = await restoreBackup(file, node, { pauseSchedules });
+        const { store, takenMs, members, paused, needsArchive } = await restoreBackup(file, node, { pauseSchedules });
         const { restoreTokens } = await import('../../../service/http/access/cluster-tokens.js');
         restoreTokens(node.dataDirectory, store.entries.values());
         const output = processOutput();
         const { restoreArchive } = await import('../../../service/archive/restore.js');
-        await restoreArchive(file, node, store).catch(({ message }: Error) =>
-          output.note(`the archive of finished runs was not restored: ${message}`),
-        );
+        if (needsArchive)
+          await restoreArchive(file, node, store).catch(({ message }: Error) =>
+            output.note(`the archive of finished runs was not restored: ${message}`),
+          );
         output.print(`restored the backup from ${new Date(takenMs).toISOString()} to ${node.dataDirectory}`);
         const { missingHistoryIn } = await import('../../../service/backup/take-backup.js');
         const { noteMissingHistory } = await import('../../client/missing-history.js');

@@ -5,7 +5,13 @@ import type { Database } from './sql.js';
 import { loadSqlite, SqliteDatabase } from './sqlite.js';
 
 /** Where an archive is: in PostgreSQL if `url` is set, and otherwise in the SQLite `file`. */
-export type Location = { readonly cluster: string; readonly file: string; readonly url?: string | undefined };
+export type Location = {
+  readonly cluster: string;
+  readonly file: string;
+  readonly url?: string | undefined;
+  /** A restore's connection does not count as a use of the archive. */
+  readonly isRestore?: boolean;
+};
 
 /** Runs operations one at a time. It connects when needed, and starts with a new connection after any error. */
 export class Connection {
@@ -17,14 +23,14 @@ export class Connection {
   #last: Promise<unknown> = Promise.resolve();
 
   /** Throws if the database's driver cannot be loaded. */
-  constructor({ cluster, file, url }: Location) {
+  constructor({ cluster, file, url, isRestore }: Location) {
     this.#cluster = cluster;
     if (url === undefined) {
       const library = loadSqlite();
       this.#connect = async () => new SqliteDatabase(library, file);
     } else {
       const library = loadPostgresql();
-      this.#connect = () => connectPostgresql(library, url);
+      this.#connect = () => connectPostgresql(library, url, isRestore);
     }
   }
 

@@ -10,6 +10,7 @@ import type { SearchQuery } from '../../client/node-archive.js';
 import { searchRuns } from '../../client/run-search.js';
 import { hasServer, startPostgresql, type OwnServer } from '../../../tasks/guards/servers.fixture.js';
 import { temporaryFolder } from '../../../tasks/open-schedulers.fixture.js';
+import { needsArchiveRestore } from '../restore.js';
 import { archived, finishedRun, openArchive, storeListing, type RunSketch } from '../runs.fixture.js';
 import type { Location } from './connection.js';
 import type { Call } from './operations.js';
@@ -351,4 +352,24 @@ describe.runIf(hasPostgresql)('in a restricted PostgreSQL database', () => {
     );
     expect(await call('listLogs', 'a=1')).toMatchObject([{ token: 1 }, { token: 3 }]);
   });
+});
+
+it.runIf(hasPostgresql)('a restore sees the members of its own schema, and no other restore', async () => {
+  const [own, other] = [await inPostgresql(), await inPostgresql()];
+  const config = {
+    cluster: 'c',
+    node: 'n1',
+    members: ['n1', 'n2'],
+    coordinator: 'raft',
+    dataDirectory: '',
+    archive: { url: own.url },
+  } as never;
+  const restore = opened({ ...own, isRestore: true });
+  await restore('noteRewind', { fromMs: 5, toMs: 6 });
+  await opened(other)('coverage');
+  expect(await needsArchiveRestore(config, 1)).toBe(true);
+  await opened(own)('coverage');
+  await expect(needsArchiveRestore(config, 1)).rejects.toThrow('archive.url: a running node uses the archive');
+  // A member that restores late joins those that have started from the same backup.
+  expect(await needsArchiveRestore(config, 5)).toBe(false);
 });

@@ -10,6 +10,14 @@ const WRITE_LOCK = 0x6f_72_72_65_72_79;
 const NUMBER_TYPES = new Set([20, 1700]);
 /** The SQLSTATE codes of invalid data, a violated constraint, an exceeded limit and a trigger's exception. */
 const ROW_ERRORS = /^(22|23|54|P0001)/;
+/** The `application_name` of a member's session. The suffix tells apart the archives in the schemas of one database. */
+const MEMBER_NAME = 'orrery archive';
+const MEMBER_NAME_IN_SCHEMA = `'${MEMBER_NAME} ' || left(md5(coalesce(current_schema(), '')), 8)`;
+/** Without the keep-alives, the session of a member whose machine has died would block a restore for two hours. */
+const MARK_AS_MEMBER = `SELECT set_config('application_name', ${MEMBER_NAME_IN_SCHEMA}, false),
+  set_config('tcp_keepalives_idle', '15', false), set_config('tcp_keepalives_interval', '5', false)`;
+const MEMBER_SESSIONS = `SELECT pid FROM pg_stat_activity
+  WHERE datname = current_database() AND application_name IN ('${MEMBER_NAME}', ${MEMBER_NAME_IN_SCHEMA})`;
 
 export type PostgresqlLibrary = Pick<typeof Pg, 'Client' | 'types'>;
 
@@ -17,10 +25,14 @@ export function loadPostgresql(): PostgresqlLibrary {
   return loadPeer<PostgresqlLibrary>('pg', 'archive.url', ['Client', 'types']);
 }
 
-export async function connectPostgresql({ Client, types }: PostgresqlLibrary, url: string): Promise<Database> {
+export async function connectPostgresql(
+  { Client, types }: PostgresqlLibrary,
+  url: string,
+  isRestore = false,
+): Promise<Database> {
   const client = new Client({
     connectionString: url,
-    application_name: 'orrery archive',
+    application_name: isRestore ? 'orrery restore' : MEMBER_NAME,
     connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
     query_timeout: STATEMENT_TIMEOUT_MS,
     keepAlive: true,
@@ -29,7 +41,9 @@ export async function connectPostgresql({ Client, types }: PostgresqlLibrary, ur
   // If an idle connection breaks, the next statement reports it.
   client.on('error', () => undefined);
   await client.connect().catch(explain);
-  const escape = await escapingFor(client).catch((error: Error) => client.end().then(() => explain(error)));
+  const abandon = (error: Error): Promise<never> => client.end().then(() => explain(error));
+  if (!isRestore) await client.query(MARK_AS_MEMBER).catch(abandon);
+  const escape = await escapingFor(client).catch(abandon);
   const db: Database = {
     dialect: 'postgresql',
     async query<Row>(sql: string, parameters: readonly SqlValue[] = []) {
@@ -45,6 +59,7 @@ export async function connectPostgresql({ Client, types }: PostgresqlLibrary, ur
         work,
       ),
     requireSpace: () => undefined,
+    isInUse: async () => (await db.query(MEMBER_SESSIONS)).length > 0,
     close: () => client.end(),
   };
   return db;

@@ -86,7 +86,7 @@ export function noteRewind(db: Database, period: TimeRange): Promise<void> {
   });
 }
 
-async function readRewinds(db: Database): Promise<readonly TimeRange[]> {
+export async function readRewinds(db: Database): Promise<readonly TimeRange[]> {
   return (await readMeta<readonly TimeRange[]>(db, 'rewinds')) ?? [];
 }
 

@@ -10,6 +10,8 @@ export interface Database {
   transaction<T>(work: () => Promise<T>): Promise<T>;
   /** Throws if the disk is too full for more data. */
   requireSpace(): void;
+  /** Whether a running node has this archive open. Close the connection afterwards. */
+  isInUse(): Promise<boolean>;
   close(): Promise<void>;
 }
 

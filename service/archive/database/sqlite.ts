@@ -1,5 +1,6 @@
 import { closeSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { isMainThread } from 'node:worker_threads';
 import type * as Sqlite from '@photostructure/sqlite';
 import { diskSpaceOf } from '../../../runtime/node/directory/space.js';
 import { requireInstalled } from '../../packaging/package-files.js';
@@ -20,6 +21,7 @@ const SETTINGS = `
   PRAGMA wal_autocheckpoint = 8000;
   PRAGMA journal_size_limit = 64000000;`;
 
+const SQLITE_BUSY = 5;
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const DAMAGED = new Set([11, 26]);
 /** A full disk or a lock usually fails one of these statements. With `run()`, the error has a code and needs no check. */
@@ -90,8 +92,25 @@ export class SqliteDatabase implements Database {
     );
   }
 
+  async isInUse(): Promise<boolean> {
+    return this.#leaveWalMode() === SQLITE_BUSY;
+  }
+
   async close(): Promise<void> {
-    if (this.#connection.isOpen) this.#connection.close();
+    if (!this.#connection.isOpen) return;
+    // The driver cannot finalize statements, so a closed connection keeps its lock until its thread exits.
+    if (isMainThread) this.#leaveWalMode();
+    this.#connection.close();
+  }
+
+  /** In WAL mode, even an idle connection holds a lock, so this fails while there is another. Returns the error's code. */
+  #leaveWalMode(): number {
+    try {
+      this.#connection.exec('PRAGMA busy_timeout = 0; PRAGMA journal_mode = DELETE');
+      return 0;
+    } catch (error) {
+      return ((error as SqliteError).errcode ?? 0) & 0xff;
+    }
   }
 
   #isInPlace(): boolean {
