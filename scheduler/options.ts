@@ -14,6 +14,11 @@ export type SchedulerOptions = {
    */
   readonly isSole?: boolean;
   /**
+   * A sole node trusts the timestamps of the records that it wrote before this many of its latest starts. Otherwise a
+   * process that is always short-lived would never delete a record. Default 20.
+   */
+  readonly protectedStarts?: number;
+  /**
    * A timed-out or cancelled attempt gets this long to stop. Meanwhile it keeps its worker slot and counts against
    * limits. The value must be the same on all nodes. By default the scheduler does not wait.
    */

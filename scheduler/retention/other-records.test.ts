@@ -31,7 +31,7 @@ test.each([{ debounceMs: 1_000 }, { dedupeForMs: 1_000 }])(
   },
 );
 
-// A sole node that has restarted, and a planner of an earlier release, rely on the stored time alone.
+// A sole node that has restarted many times, and a planner of an earlier release, rely on the stored time alone.
 test.each([{ debounceMs: 1_000 }, { dedupeForMs: 1_000 }])('with %o, a receipt is stored for two minutes', (fields) => {
   const node = new WholeNode();
   for (const submissionId of ['1', '2'])
@@ -52,7 +52,7 @@ test.each([false, true])('receipts from a slow clock last two minutes, unlike de
   expect(keysIn(node)).toEqual([]);
 });
 
-test.each([false, true])('only a sole node deletes expired receipts in its first scan (isSole: %s)', (isSole) => {
+test.each([false, true])('the first scan keeps receipts that look expired (isSole: %s)', (isSole) => {
   const node = new SingleNode(raftCoordinator, {
     name: RETENTION_ACTOR,
     definition: retention,
@@ -61,5 +61,5 @@ test.each([false, true])('only a sole node deletes expired receipts in its first
   node.write([put(expiringKey('a=2'), EXPIRED)]);
   node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('nothing'), nowMs: 0 } as Message);
   node.skipMs(1_000);
-  expect(keysIn(node)).toEqual(isSole ? [] : ['a=2']);
+  expect(keysIn(node)).toEqual(['a=2']);
 });

@@ -18,10 +18,10 @@ import { retention } from './retention.js';
 const NOW_MS = 10_000_000;
 const MINUTE_MS = 60_000;
 /**
- * A node without peers trusts the timestamps of the records that it finds, so these tests can write old ones. Without a
+ * This node trusts the timestamps of the records that it finds, so these tests can write old ones. Without a
  * dispatcher, retention finds the finished runs by scanning them.
  */
-const WITHOUT_PEERS = { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true, assigns: false };
+const WITHOUT_PEERS = { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true, protectedStarts: 0, assigns: false };
 
 class Archive extends SingleNode {
   constructor(coordinator: Coordinator, retentionMs: number, retentionCount: number, retentionBytes = 1e9) {

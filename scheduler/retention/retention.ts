@@ -1,11 +1,11 @@
-import { actor, type Actor } from '../../runtime/actor/actor.js';
+import { actor, type Actor, type Durable } from '../../runtime/actor/actor.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { newStoreClient } from '../../protocols/recipes/client/client.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
 import { noMarkers } from './key-space.js';
 import { newReminder, remindPlanner, startReminder, storeChanged } from './reminder.js';
-import { newRevisionAges, noteRevision } from './revision-ages.js';
+import { newRevisionAges, noteRevision, saveStart } from './revision-ages.js';
 import {
   RECORDS,
   retentionMessages,
@@ -32,25 +32,17 @@ const store = storeHandlers<RetentionState, RetentionContext>(onStore);
  * until there is nothing left to delete.
  */
 export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions & Plain> = actor(retentionMessages, {
-  init: (options: SchedulerOptions & Plain): RetentionState => ({
-    options,
-    store: newStoreClient(options.store),
-    rounds: new Map(),
-    roomFromMs: 0,
-    epochMs: null,
-    trim: newTrim(),
-    lastScan: null,
-    markers: noMarkers(),
-    reminder: newReminder(),
-    ages: newRevisionAges(),
-    pruned: { revision: 0, endedMs: 0 },
-  }),
+  init: (options: SchedulerOptions & Plain) => newState(options),
+  recover: (durable, options) => newState(options, durable),
   on: {
     ...store,
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
-    'store-revision': (context, state, { revision }) => noteRevision(state, revision, context.nowMs()),
+    'store-revision'(context, state, { revision }) {
+      noteRevision(state, revision, context.nowMs());
+      saveStart(context, state);
+    },
     'follow-index': (context, state, { guard }) => followIndex(context, state, guard),
     'trim-now': startPass,
     'remove-old'(context, state, { guard, nowMs, remindsPlanner }) {
@@ -92,4 +84,20 @@ function onStore(context: RetentionContext, state: RetentionState, event: StoreE
   const { lastScan } = state;
   scanSettled(context, state, { ...event.settled, continuation });
   if (state.lastScan !== lastScan) markersCounted(context, state);
+}
+
+function newState(options: SchedulerOptions, durable?: Durable): RetentionState {
+  return {
+    options,
+    store: newStoreClient(options.store),
+    rounds: new Map(),
+    roomFromMs: 0,
+    epochMs: null,
+    trim: newTrim(),
+    lastScan: null,
+    markers: noMarkers(),
+    reminder: newReminder(),
+    ages: newRevisionAges(durable),
+    pruned: { revision: 0, endedMs: 0 },
+  };
 }

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { Durable } from '../../runtime/actor/actor.js';
+import { HandDrivenNode } from '../../runtime/actor/hand-driven-node.fixture.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
@@ -14,6 +16,7 @@ import { receiptOf } from './remembered-key.js';
 import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
 import { newRevisionAges, noteRevision, noteWrite, writtenMsOf } from './revision-ages.js';
+import type { RetentionState } from './state.js';
 
 const DAY_MS = 86_400_000;
 const idsIn = (node: SingleNode): string[] => node.read(KEYS.doneRuns).map(({ key }) => lastPartOf(key));
@@ -130,10 +133,12 @@ describe.each([
     expect(counts()).toEqual([0, 0]);
   });
 
-  test('a node without peers trusts the timestamps of the runs that it finds at startup', () => {
+  test('a node without peers protects the runs that it finds at startup', () => {
     const { node, end, pruneForMs } = start({ isSole: true });
     end('a=1', DAY_MS);
-    pruneForMs(5_000);
+    pruneForMs(60_000);
+    expect(idsIn(node)).toEqual(['a=1']);
+    pruneForMs(70_000);
     expect(idsIn(node)).toEqual([]);
   });
 
@@ -178,4 +183,22 @@ test('a watch dates a write exactly, but its old revision does not hide an outag
   noteWrite(state, 8, 100_000);
   noteRevision(state, 9, 100_000);
   expect([6, 9].map((revision) => writtenMsOf(state.ages, revision))).toEqual([500, 70_000]);
+});
+
+test('a sole node whose processes are short-lived trusts the timestamps of its earliest ones', () => {
+  const params = { ...DEFAULT_SCHEDULER_OPTIONS, isSole: true, protectedStarts: 2 };
+  let found = new Map<string, Durable>();
+  const trustedRevisions = [10, 20, 30, 40].map((revision) => {
+    const driven = new HandDrivenNode([{ name: RETENTION_ACTOR, definition: retention, params }], {
+      found,
+      incarnations: 1,
+    });
+    for (const later of [0, 1])
+      driven.tell(`n1/${RETENTION_ACTOR}`, { type: 'store-revision', revision: revision + later } as Message);
+    const { ages } = driven.node.stateOf(RETENTION_ACTOR) as RetentionState;
+    const cells = new Map([['starts', ages.startRevisions]]);
+    found = new Map([[RETENTION_ACTOR, { cells, log: { firstIndex: 1, entries: [] }, snapshot: undefined }]]);
+    return ages.oldRevision;
+  });
+  expect(trustedRevisions).toEqual([0, 0, 10, 20]);
 });

@@ -26,7 +26,7 @@ vi.mock('../../runtime/node/clock.js', async (importOriginal) => {
   return { systemClock: () => ({ ...clock, monotonicUs: () => clock.monotonicUs() + skipped.monotonicUs }) };
 });
 
-/** The store keeps finished runs for one day. Only a restarted node without peers believes the new time immediately. */
+/** The store keeps finished runs for one day. */
 function skipTwoDays(): void {
   const now = Date.now;
   vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * DAY_MS);
@@ -133,7 +133,7 @@ it('a backup restores the archive, and an archive that was deleted reports its g
   await before.stop();
   skipTwoDays();
   const node = await startMember(folder, 'n1');
-  await expect.poll(() => node.prune('noop=old'), WAIT).toBe(true);
+  await skipUntil(() => node.prune('noop=old'));
   await node.ask({ verb: 'backup', file: join(folder, 'a.backup') });
 
   fs.rmSync(join(folder, 'n1', 'archive'), { recursive: true });
@@ -217,6 +217,10 @@ it('after a restore into the same archive, a run that was cancelled after the ba
   await runHere(folder, 'backup', 'b', '--config', 'n1.json');
   await run.cancel();
   expect(await listed(first, { state: 'CANCELLED' })).toEqual([run.id]);
+  await configure(folder, ['m1'], { archive: { directory: 'archive' } });
+  const drill = await runHere(folder, 'restore', 'b', '--config', 'm1.json');
+  expect([drill.code, drill.stderr]).toEqual([2, expect.stringContaining('a running node uses the archive')]);
+  expect(fs.existsSync(join(folder, 'm1'))).toBe(false);
   await first.close();
   fs.rmSync(join(folder, 'n1'), { recursive: true });
   await runHere(folder, 'restore', 'b', '--config', 'n1.json');
@@ -243,7 +247,7 @@ it("an archived run has its result and a durable run's steps, and can be retried
   await first.scheduler.close();
   skipTwoDays();
   const member = await startMember(folder, 'n1');
-  await expect.poll(() => member.prune(run.id), WAIT).toBe(true);
+  await skipUntil(() => member.prune(run.id));
   await member.stop();
   const { scheduler } = await start();
   expect(await scheduler.run(run.id).result()).toBe(8n);
