@@ -47,7 +47,7 @@ async function assign(name: string, id: string) {
   const tasks = [{ id, schedule: 'now', run: { function: handler } }];
   await node.fetch(tokenOf('operator'), 'tasks?submission=s', JSON.stringify({ tasks }));
   const [{ work }] = (await polled).commands;
-  return { handle: { session, epoch, member }, fencingToken: work.fencingToken };
+  return { handle: { session, epoch, member }, fencingToken: work.fencingToken, number: work.attempt };
 }
 
 function write(name: string, executionId: string, firstLine: number, ...texts: string[]): Promise<Response> {
@@ -137,7 +137,7 @@ test('bad input is refused', async () => {
 test.each(['stays', 'closes'])(
   'a restarted member accepts the late lines of an attempt whose snooze it has stored, if the session %s',
   async (fate) => {
-    const { handle, fencingToken } = await assign('worker', fate);
+    const { handle, fencingToken, number } = await assign('worker', fate);
     const attempt = { executionId: `${fate}=s`, fencingToken };
     await node.stop();
     await node.start({ tokens: node.file('named-tokens.json') });
@@ -151,7 +151,7 @@ test.each(['stays', 'closes'])(
     const { member } = resumed;
     expect(await send({ type: 'report', epoch, member, results })).toMatchObject({ type: 'reported' });
     if (fate === 'closes') expect(await send({ type: 'close', epoch, member })).toMatchObject({ type: 'closed' });
-    const chunks = [{ ...attempt, attempt: 1, firstLine: 0, lines: [{ atMs: 1, stream: 'info', text: 'late' }] }];
+    const chunks = [{ ...attempt, attempt: number, firstLine: 0, lines: [{ atMs: 1, stream: 'info', text: 'late' }] }];
     expect((await post('other', '/api/v1/worker/logs', { chunks })).status).toBe(403);
     expect((await post('worker', '/api/v1/worker/logs', { chunks })).status).toBe(200);
   },

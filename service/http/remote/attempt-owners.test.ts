@@ -19,3 +19,15 @@ it('remembers the owner of a long attempt from the time of its snooze', async ()
   const wasGivenTo = (owner: string) => owners.wasGiven(client as never, attemptOf('long'), owner);
   expect([await wasGivenTo('mailer'), await wasGivenTo('other')]).toEqual([true, false]);
 });
+
+it.each([1, 2])("refuses lines of attempt %i under the fencing token of another worker's start", async (attempt) => {
+  // A session id without a hash belongs to any token.
+  const worker = '@w-0123456789';
+  const execution = { attempt, claim: { worker }, history: [], snooze: { attempt: 1 } };
+  const running = { ask: async () => ({ ok: true, result: { type: 'shown', execution } }) } as never;
+  const owners = new AttemptOwners();
+  owners.remember(attemptOf('a'), 'earlier');
+  const wasGiven = (fencingToken: number) =>
+    owners.wasGiven(running, { executionId: 'a', attempt, fencingToken }, 'later');
+  expect([await wasGiven(7), await wasGiven(8)]).toEqual([false, true]);
+});

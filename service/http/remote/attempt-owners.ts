@@ -7,7 +7,10 @@ import type { LogChunk } from '../../run-logs/lines.js';
 type AttemptId = Pick<LogChunk, 'executionId' | 'attempt' | 'fencingToken'>;
 /** The name of a token, or a worker's session. */
 type Holder = string | { readonly session: string };
+type Given = { readonly attempt: number; readonly holder: Holder };
 
+/** The holder of a fencing token that a request has paired with the wrong attempt. No token has this name. */
+const NOBODY = '';
 /** Between one and two times this many attempts are remembered. Each takes at most 1 kB. */
 const REMEMBERED = 10_000;
 const OWNER_REQUEST = 'attempt-owner';
@@ -15,8 +18,8 @@ const PEER_TIMEOUT_MS = 2_000;
 
 /** Knows which token was given an attempt. Only that token may add to the attempt's log. */
 export class AttemptOwners {
-  #recent = new Map<string, Holder>();
-  #earlier = new Map<string, Holder>();
+  #recent = new Map<string, Given>();
+  #earlier = new Map<string, Given>();
   #peers: Peers | undefined;
 
   shareWith(peers: Peers): void {
@@ -26,8 +29,8 @@ export class AttemptOwners {
 
   /** Call when an attempt is sent to a worker, so that `wasGiven` need not read the run. */
   remember(id: AttemptId, holder: Holder): void {
-    if (this.#recent.size >= REMEMBERED) [this.#earlier, this.#recent] = [this.#recent, new Map<string, Holder>()];
-    this.#recent.set(keyOf(id), holder);
+    if (this.#recent.size >= REMEMBERED) [this.#earlier, this.#recent] = [this.#recent, new Map<string, Given>()];
+    this.#recent.set(`${id.fencingToken} ${id.executionId}`, { attempt: id.attempt, holder });
   }
 
   /** Call when a snooze is stored, which leaves no record of its worker. The member that sent the attempt may be gone. */
@@ -42,25 +45,31 @@ export class AttemptOwners {
     const run = reply.result.type === 'shown' ? reply.result.execution : null;
     const recorded =
       run?.history.find(({ attempt }) => attempt === id.attempt) ?? (run?.attempt === id.attempt ? run.claim : null);
+    if (run === null) return false;
     const isRecorded = recorded !== null && isSessionOf(recorded.worker, owner);
-    if (!isRecorded && (run === null || !(await this.#isKnownToMember(id, owner)))) return false;
+    // The record has no fencing token, so it cannot tell this start from another start of the run.
+    const holders = isRecorded && run.attempt === 1 && run.snooze === undefined ? [] : await this.#holdersOf(id);
+    if (holders.length === 0 ? !isRecorded : !holders.some((holder) => belongsTo(holder, owner))) return false;
     this.remember(id, owner);
     return true;
   }
 
   #holderOf(key: string): Holder | undefined {
-    return this.#recent.get(key) ?? this.#earlier.get(key);
+    const [fencingToken, attempt, ...runId] = key.split(' ');
+    const start = `${fencingToken} ${runId.join(' ')}`;
+    const given = this.#recent.get(start) ?? this.#earlier.get(start);
+    return given && (given.attempt === Number(attempt) ? given.holder : NOBODY);
   }
 
   /** A snooze or a wait leaves no record. Only the members that sent the attempt or stored its end know its worker. */
-  async #isKnownToMember(id: AttemptId, owner: string): Promise<boolean> {
+  async #holdersOf(id: AttemptId): Promise<readonly Holder[]> {
     const peers = this.#peers;
     const asked = peers
       ?.connected()
       .map((peer) => settledWithin(peers.ask(peer, OWNER_REQUEST, keyOf(id)), PEER_TIMEOUT_MS));
     const answers = (await Promise.all(asked ?? [])) as (Holder | null | undefined)[];
     // This member may have stored the snooze in the meantime.
-    return [...answers, this.#holderOf(keyOf(id))].some((holder) => belongsTo(holder, owner));
+    return [...answers, this.#holderOf(keyOf(id))].filter((holder) => holder !== null && holder !== undefined);
   }
 }
 
