@@ -11,3 +11,9 @@ export function clusterVersionOf(value: Plain): number {
   const { version } = (value ?? {}) as { readonly version?: unknown };
   return typeof version === 'number' ? version : 1;
 }
+
+/**
+ * A transaction that starts by putting `{ revision }` under this key gets that revision, if it is higher than the next
+ * one. Only Orrery's own store does this, from cluster version 15.
+ */
+export const FIRST_REVISION_KEY = 'cluster/first-revision';

@@ -16,7 +16,7 @@ export {
   type CoordinatorRequest,
   type WatchEvent,
 } from './messages.js';
-export { CLUSTER_VERSION_KEY, clusterVersionOf } from './cluster-version.js';
+export { CLUSTER_VERSION_KEY, clusterVersionOf, FIRST_REVISION_KEY } from './cluster-version.js';
 export {
   compareType,
   coordinatorErrorType,

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
-import type { KeyValue, Operation } from '../coordinator/index.js';
+import { FIRST_REVISION_KEY, type KeyValue, type Operation } from '../coordinator/index.js';
+import { changeIndexFrom } from './history/history.js';
 import { applyCommand, emptyStore, readStore, stateHash, type Store, type StoreCommand } from './index.js';
 import { addWatch, emptyHub } from './watch-hub.js';
 
@@ -22,6 +23,18 @@ describe('store', () => {
     expect(stateHash(one)).not.toBe(stateHash(other));
     applyCommand(other, put('', 'k', 2));
     expect(stateHash(one)).not.toBe(stateHash(other));
+  });
+
+  it('skips to its first revision, but never back, and finds the changes on both sides of the gap', () => {
+    const store = emptyStore();
+    for (const revision of [0, 2 ** 40, 5]) {
+      applyCommand(store, put('', FIRST_REVISION_KEY, { revision }));
+      applyCommand(store, put('', 'k', 1));
+    }
+    const revisions = [1, 2, ...[0, 1, 2, 3].map((n) => 2 ** 40 + n)];
+    expect(store.history.map(({ revision }) => revision)).toEqual(revisions);
+    const asked = [...revisions, 0, 3, 1_000, 2 ** 41];
+    expect(asked.map((revision) => changeIndexFrom(store, revision))).toEqual([0, 1, 2, 3, 4, 5, 0, 2, 2, 6]);
   });
 
   it('rejects a whole transaction that puts a key with an unknown lease', () => {

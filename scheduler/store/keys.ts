@@ -91,6 +91,8 @@ export const KEYS = Object.freeze({
   clocks: 'scheduler/clocks/',
   /** Cluster-wide keys that do not belong to the scheduler. */
   cluster: 'cluster/',
+  /** In a restored store: when the backup was taken. */
+  restored: 'cluster/restored',
   clusterVersion: CLUSTER_VERSION_KEY,
   /** The newest version that each member supports. */
   understoodVersions: 'cluster/understands/',

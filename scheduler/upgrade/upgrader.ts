@@ -2,7 +2,7 @@ import { actor, type Actor, type Question } from '../../runtime/actor/actor.js';
 import { addressOf, nodeOf, type Address, type NodeId } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
-import { clusterVersionOf, coordinatorAnswers } from '../../protocols/coordinator/index.js';
+import { clusterVersionOf, coordinatorAnswers, type Operation } from '../../protocols/coordinator/index.js';
 import {
   newStoreClient,
   readStore,
@@ -18,6 +18,7 @@ import { isUnchanged, put } from '../store/operations.js';
 import { entriesIn } from '../store/pages.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
+import { firstRevisionWrites, newRestoreIn } from './first-revision.js';
 import { readinessRequests, UPGRADER_ACTOR, type StoreReady } from './after-upgrade.js';
 import {
   isMigrated,
@@ -56,6 +57,8 @@ export type ClusterNodes = {
   readonly members: readonly NodeId[];
   /** The nodes that hold the store but do not run the scheduler. */
   readonly stores: readonly NodeId[];
+  /** Whether a new or restored store takes its revisions from the clock. See `first-revision.ts`. Default false. */
+  readonly startsAtClock?: boolean;
 };
 
 export type UpgraderParams = ClusterNodes & {
@@ -207,6 +210,9 @@ function review(context: UpgraderContext, state: UpgraderState): void {
   if (!isFilled(state.store, MIRROR)) return;
   const version = versionAt(state, KEYS.clusterVersion);
   if (version === undefined && state.unversioned !== 'old') return probe(context, state);
+  const restored = newRestoreIn(entriesOf(state.store, MIRROR));
+  const skip = restored ? firstRevisionWrites(context, state.params, version ?? 0, restored) : [];
+  if (skip.length > 0) return announce(context, state, skip);
   if (version !== undefined && version >= OLDEST_VERSION) adopt(context, state, version);
   if (versionAt(state, understoodVersionKey(context.node)) !== state.params.newest) announce(context, state);
   else if (nextVersion(state) <= state.params.newest && state.round === null) startRound(context, state);
@@ -259,11 +265,11 @@ function adopt(context: UpgraderContext, state: UpgraderState, version: number):
   observe(context, { type: 'version-reached', version });
 }
 
-function announce(context: UpgraderContext, state: UpgraderState): void {
+function announce(context: UpgraderContext, state: UpgraderState, before: readonly Operation[] = []): void {
   if (state.isAnnouncing) return;
   state.isAnnouncing = true;
   const write = put(understoodVersionKey(context.node), { version: state.params.newest });
-  transact(context, state.store, { compare: [], then: [write], else: [] }, { kind: 'announce' });
+  transact(context, state.store, { compare: [], then: [...before, write], else: [] }, { kind: 'announce' });
 }
 
 /** The lowest version that the store can be raised to. */
@@ -314,7 +320,9 @@ function writeVersion(
     return;
   }
   const compare = [isUnchanged(KEYS.clusterVersion, before?.modRevision ?? 0)];
-  transact(context, state.store, { compare, then: [put(KEYS.clusterVersion, { version })], else: [] }, { kind });
+  const first = kind === 'found' ? firstRevisionWrites(context, state.params, version) : [];
+  const then = [...first, put(KEYS.clusterVersion, { version })];
+  transact(context, state.store, { compare, then, else: [] }, { kind });
 }
 
 function versionAt({ store }: UpgraderState, key: string): number | undefined {

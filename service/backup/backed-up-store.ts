@@ -22,9 +22,6 @@ export type RestoreOptions = { readonly pauseSchedules?: boolean | undefined };
 /** Fencing tokens are store revisions. A restore skips this many revisions, so new tokens are higher than old ones. */
 const REVISIONS_SKIPPED = 1_000_000_000;
 
-/** In a restored store, this key records when the backup was taken. */
-const RESTORED_KEY = `${KEYS.cluster}restored`;
-
 /** Keys that belong to the old cluster's nodes and are not restored. Keys with a lease are dropped too. */
 const NOT_RESTORED_PREFIXES = Object.freeze([ELECTION_PREFIX, KEYS.clocks, KEYS.understoodVersions, KEYS.shortLeases]);
 
@@ -84,14 +81,14 @@ function checkVersion(file: string, entry: KeyValue | undefined): void {
 /** Builds the store deterministically, so that all members that restore the same file get identical stores. */
 function storeWith(present: readonly KeyValue[], revision: number, takenMs: number): Store {
   const restored: KeyValue = {
-    key: RESTORED_KEY,
+    key: KEYS.restored,
     value: { takenMs },
     createRevision: revision,
     modRevision: revision,
     version: 1,
     leaseId: '',
   };
-  const entries = [...present.filter(({ key }) => key !== RESTORED_KEY), restored];
+  const entries = [...present.filter(({ key }) => key !== KEYS.restored), restored];
   return storeOfImage({
     limits: defaultStoreLimits,
     revision,

@@ -102,7 +102,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...(apiServerParts?.(config, condition, log, tls, archive?.peers) ?? []),
     ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, {
       hasArchive: archive !== undefined,
-      nodes: clusterNodesOf(config, membership),
+      nodes: { ...clusterNodesOf(config, membership), startsAtClock: config.coordinator !== 'gossip' },
     })),
     upgrade,
     healing,

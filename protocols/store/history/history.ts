@@ -73,6 +73,10 @@ export function firstKeptRevision(store: ChangeHistory): number {
 
 /** The history index of the first change at or after `revision`, or the history's length if there is none. */
 export function changeIndexFrom(store: ChangeHistory, revision: number): number {
-  // Revisions are consecutive, so the index can be computed.
-  return Math.min(Math.max(0, revision - firstKeptRevision(store)), store.history.length);
+  const { history } = store;
+  // Revisions are consecutive, except for the skip to `FIRST_REVISION_KEY`. So counting back from the newest change is
+  // exact after the skip, and too low before it.
+  let index = Math.min(Math.max(0, history.length - 1 - (store.revision - revision)), history.length);
+  while (index < history.length && (history[index] as Change).revision < revision) index += 1;
+  return index;
 }

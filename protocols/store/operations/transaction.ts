@@ -1,5 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import type { KeyValue, NestedTransaction, Operation, OperationResult, WatchEvent } from '../../coordinator/index.js';
+import { FIRST_REVISION_KEY } from '../../coordinator/index.js';
 import { DELETED_ONE, failed, PUT_RESULT, type Outcome, type Transaction } from '../command.js';
 import { compareHolds } from './compare.js';
 import { entriesWithin, entryOf } from '../data/entries.js';
@@ -27,10 +28,18 @@ export function applyTransaction(store: Store, command: Transaction): Outcome {
   const branch = chooseBranch(store, command);
   const failure = findBranchFailure(store, branch);
   if (failure !== undefined) return failure;
+  skipRevisions(store, branch.operations[0]);
   const events: WatchEvent[] = [];
   const results = executeBranch(store, branch, store.revision + 1, events);
   commitEvents(store, events);
   return { kind: 'txn-done', succeeded: branch.succeeded, revision: store.revision, results };
+}
+
+/** See `FIRST_REVISION_KEY`. The key may be in a namespace. */
+function skipRevisions(store: Store, first: Operation | undefined): void {
+  if (first?.kind !== 'put' || !first.key.endsWith(FIRST_REVISION_KEY)) return;
+  const { revision } = (first.value ?? {}) as { readonly revision?: number };
+  if (revision !== undefined && Number.isSafeInteger(revision)) store.revision = Math.max(store.revision, revision - 1);
 }
 
 /** Evaluates all comparisons, including nested ones, against the state before the transaction. */

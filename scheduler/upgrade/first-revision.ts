@@ -1,0 +1,42 @@
+import { FIRST_REVISION_KEY, type KeyValue, type Operation } from '../../protocols/coordinator/index.js';
+import type { Context } from '../../runtime/actor/context.js';
+import { KEYS } from '../store/keys.js';
+import { put } from '../store/operations.js';
+
+/*
+ * Fencing tokens come from revisions, and guarded resources outlive a cluster. So a new or restored store skips to a
+ * revision that follows from the time, which is above every revision of the cluster that it replaces.
+ */
+
+const SINCE_VERSION = 15;
+/** The start of 2026. */
+const EPOCH_MS = 1_767_225_600_000;
+/** More than a store commits on average. */
+const REVISIONS_PER_MS = 10;
+/** Tokens are 128 times as large, and must stay safe integers even if the clock is far ahead. */
+const FIRST_REVISION_MAX = 2 ** 45;
+
+/**
+ * The write that makes the store skip, if it should. It must come first in its transaction.
+ * @param restored The entry `KEYS.restored`. A restore has already skipped ahead, perhaps beyond the time.
+ */
+export function firstRevisionWrites(
+  context: Pick<Context, 'wallMs'>,
+  { startsAtClock = false }: { readonly startsAtClock?: boolean },
+  version: number,
+  restored?: KeyValue,
+): readonly Operation[] {
+  if (!startsAtClock || version < SINCE_VERSION) return [];
+  const revisionsSince = (sinceMs: number): number => Math.floor(context.wallMs() - sinceMs) * REVISIONS_PER_MS;
+  const afterRestore =
+    restored && restored.modRevision + revisionsSince((restored.value as { takenMs: number }).takenMs);
+  const revision = Math.min(Math.max(revisionsSince(EPOCH_MS), afterRestore ?? 0), FIRST_REVISION_MAX);
+  return [put(FIRST_REVISION_KEY, { revision })];
+}
+
+/** The entry of a restore after which the store has not skipped. A restore cannot read the clock: all members must get equal stores. */
+export function newRestoreIn(clusterKeys: ReadonlyMap<string, KeyValue>): KeyValue | undefined {
+  const restored = clusterKeys.get(KEYS.restored);
+  const skippedAt = clusterKeys.get(FIRST_REVISION_KEY)?.modRevision ?? 0;
+  return restored !== undefined && restored.modRevision > skippedAt ? restored : undefined;
+}
