@@ -90,10 +90,20 @@ describe.skipIf(!hasServer('postgresql'))('in PostgreSQL', () => {
     const [first, rival] = [await connect(), await connect()];
     await first('BEGIN', []);
     expect(await new SqlGuard('postgresql', first).isFirst({ idempotencyKey: end })).toBe(true);
+    await rival('BEGIN', []);
     const verdict = new SqlGuard('postgresql', rival).isFirst({ idempotencyKey: end });
     await expect.poll(() => first('SELECT 1 FROM pg_locks WHERE NOT granted', []), WAIT).toHaveLength(1);
     await first(end, []);
     expect(await verdict).toBe(end === 'ROLLBACK');
+    await rival('COMMIT', []);
+  });
+
+  it('a guard outside a transaction throws, and records nothing', async () => {
+    const query = await connect();
+    const guard = new SqlGuard('postgresql', query);
+    await expect(guard.isFirst({ idempotencyKey: 'outside' })).rejects.toThrow('is not in a transaction');
+    await expect(guard.isNewest('outside', { fencingToken: 1 })).rejects.toThrow('is not in a transaction');
+    expect(await query("SELECT FROM orrery_effects WHERE idempotency_key = 'outside'", [])).toEqual([]);
   });
 
   it('the example in the manual survives lost sessions and failed statements, and credits once', async () => {

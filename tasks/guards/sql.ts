@@ -8,10 +8,14 @@ export const SQL_GUARD_TABLES: string = `
 CREATE TABLE IF NOT EXISTS orrery_effects (idempotency_key text NOT NULL PRIMARY KEY, applied_ms bigint NOT NULL);
 CREATE TABLE IF NOT EXISTS orrery_fences (resource text NOT NULL PRIMARY KEY, fencing_token bigint NOT NULL);`;
 
+/** PostgreSQL's `no_active_sql_transaction`. */
+const NO_TRANSACTION = '25P01';
+
 /**
  * Guards side effects in PostgreSQL or SQLite (3.35 or later). `query` must run **in the same transaction as the
  * effect**, so that both commit or neither does, and a concurrent attempt waits for the outcome. Methods reject with
- * any error from `query`, and with a TypeError if the attempt has no valid key or token.
+ * any error from `query`, and with a TypeError if the attempt has no valid key or token, or if PostgreSQL has no open
+ * transaction.
  *
  * @example
  * ```ts
@@ -30,6 +34,7 @@ export class SqlGuard {
   /** True for exactly one attempt of a run: the first whose transaction commits. If false, skip the effect. */
   async isFirst(attempt: Pick<GuardedAttempt, 'idempotencyKey'>): Promise<boolean> {
     return this.#writes(
+      'orrery_effects',
       'INSERT INTO orrery_effects VALUES ($1, $2) ON CONFLICT DO NOTHING',
       keyOf(attempt),
       Date.now(),
@@ -43,14 +48,30 @@ export class SqlGuard {
   async isNewest(resource: string, attempt: Pick<GuardedAttempt, 'fencingToken'>): Promise<boolean> {
     const raising = `INSERT INTO orrery_fences VALUES ($1, $2) ON CONFLICT (resource)
       DO UPDATE SET fencing_token = excluded.fencing_token WHERE orrery_fences.fencing_token <= excluded.fencing_token`;
-    return this.#writes(raising, resource, tokenOf(attempt));
+    return this.#writes('orrery_fences', raising, resource, tokenOf(attempt));
   }
 
-  async #writes(statement: string, ...values: (string | number)[]): Promise<boolean> {
+  async #writes(table: string, statement: string, ...values: (string | number)[]): Promise<boolean> {
+    if (this.dialect === 'postgresql') await this.#requireTransaction(table);
     const text = this.dialect === 'sqlite' ? statement.replace(/\$\d/g, '?') : statement;
     const rows: unknown = await this.query(`${text} RETURNING 1`, values);
     // Treating a non-array as "no rows" would silently skip every side effect.
     if (!Array.isArray(rows)) throw new TypeError('query: must return an array of rows, such as `result.rows`');
     return rows.length > 0;
+  }
+
+  /**
+   * Outside a transaction, the guard's row would commit without the effect, and a retry would skip the effect.
+   * PostgreSQL allows LOCK only in a transaction, and the INSERT takes this lock anyway.
+   */
+  async #requireTransaction(table: string): Promise<void> {
+    try {
+      await this.query(`LOCK TABLE ${table} IN ROW EXCLUSIVE MODE`, []);
+    } catch (error) {
+      if ((error as { readonly code?: unknown } | null)?.code !== NO_TRANSACTION) throw error;
+      throw new TypeError(
+        'query: is not in a transaction; use the client that ran BEGIN and writes the effect, not a pool',
+      );
+    }
   }
 }

@@ -1,9 +1,10 @@
 // Outbox relays that stall or fail between their steps, and `SqlGuard`.
 import { setTimeout as sleep } from 'node:timers/promises';
+import type * as Pg from 'pg';
 import { SqlGuard } from '../../../../../tasks/guards/index.js';
 import { OUTBOX_TABLES } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
-import { pool } from '../../host/database.js';
+import { inTransaction, pool } from '../../host/database.js';
 import { expect, expectMs, fail, Gate, recordingTask, resultsOf, upTo } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 
@@ -12,17 +13,26 @@ type Query = (text: string, values?: unknown[]) => Promise<unknown[]>;
 /** A store that keeps runs for an hour (`replacements/history-limits.ts`) has forgotten a run after this long. */
 const FORGOTTEN_MS = 125_000;
 
+/** Runs statements on the outbox `name`. */
+function queryOn(name: string, client: Pg.Pool | Pg.PoolClient = pool()): Query {
+  return async (text, values) => (await client.query(text.replaceAll('orrery_outbox', name), values)).rows;
+}
+
+function committed<T>(name: string, work: (transaction: Query) => Promise<T>): Promise<T> {
+  return inTransaction((client) => work(queryOn(name, client)));
+}
+
 /** Creates an outbox that the application's relays do not serve. */
 async function createOutbox(name: string): Promise<Query> {
-  const query: Query = async (text, values) =>
-    (await pool().query(text.replaceAll('orrery_outbox', name), values)).rows;
+  const query = queryOn(name);
   await query(OUTBOX_TABLES);
   return query;
 }
 
 /** `SqlGuard` refuses an older fencing token, and all but the first write of an idempotency key. */
 async function guards(): Promise<void> {
-  const guard = new SqlGuard('postgresql', async (text, values) => (await pool().query(text, values)).rows);
+  const guarded = (ask: (guard: SqlGuard) => Promise<boolean>): Promise<boolean> =>
+    committed('', (query) => ask(new SqlGuard('postgresql', query)));
   for (const [resource, fencingToken, isNewest] of [
     ['a', 9, true],
     ['a', 9, true],
@@ -32,10 +42,10 @@ async function guards(): Promise<void> {
   ] as const)
     expect(
       `whether ${fencingToken} is the newest token of ${resource}`,
-      await guard.isNewest(resource, { fencingToken }),
+      await guarded((guard) => guard.isNewest(resource, { fencingToken })),
       isNewest,
     );
-  const firsts = await Promise.all(upTo(2).map(() => guard.isFirst({ idempotencyKey: 'twice' })));
+  const firsts = await Promise.all(upTo(2).map(() => guarded((guard) => guard.isFirst({ idempotencyKey: 'twice' }))));
   expect('the first writes of one key', firsts.filter(Boolean).length, 1);
 }
 
@@ -55,7 +65,7 @@ export async function outbox(): Promise<void> {
   const rarely = { pollMs: 60_000 };
 
   // The slow relay claims the first row, and then hangs. A healthy relay must take it over, and serve the other rows.
-  const stalled = await task.submit('stalled', { transaction: stalling });
+  const stalled = await committed('stalling', (transaction) => task.submit('stalled', { transaction }));
   const slow = scheduler.relay(async (text, values) => {
     const rows = await stalling(text, values);
     if (JSON.stringify(rows).includes(stalled.id)) {
@@ -66,16 +76,16 @@ export async function outbox(): Promise<void> {
   }, rarely);
   await claimed.opened;
   const submittedMs = performance.now();
-  const runs = [
-    await task.submit('delayed', { transaction: stalling, delayMs: 4_000 }),
-    ...(await task.submitMany(upTo(5), { transaction: stalling })),
-  ];
+  const runs = await committed('stalling', async (transaction) => [
+    await task.submit('delayed', { transaction, delayMs: 4_000 }),
+    ...(await task.submitMany(upTo(5), { transaction })),
+  ]);
   await sleep(2_000);
   const healthy = scheduler.relay(stalling, { pollMs: 3_000 });
 
   // The broken relay submits its row, but cannot delete it.
   let canDelete = false;
-  runs.push(await task.submit('undeleted', { transaction: failing }));
+  runs.push(await committed('failing', (transaction) => task.submit('undeleted', { transaction })));
   const broken = scheduler.relay(
     (text, values) => (text.startsWith('DELETE') && !canDelete ? fail() : failing(text, values)),
     rarely,
