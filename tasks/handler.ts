@@ -2,6 +2,7 @@ import type { Plain } from '../runtime/schema/data.js';
 import { DECLARED_MAX } from '../scheduler/requests/index.js';
 import {
   handlerOptionsType,
+  hasOptionsOf,
   missingOptions,
   namespaceOf,
   OF_OTHER_WORK,
@@ -124,7 +125,9 @@ export function applyingOptions(
   return (input, context) => {
     const run = context[WORK];
     if (run?.options === undefined) return work(input, context);
-    const missing = missingIn(run, (declared ??= validOptionsOf(name, options)));
+    declared ??= validOptionsOf(name, options);
+    if (hasOptionsOf(run.options, declared)) return work(input, context);
+    const missing = missingIn(run, declared);
     const amendable = optionsOf(missing, [...OF_SUBMISSION, 'outerLimit']);
     if (Object.keys(amendable).length > 0) throw amending({ options: amendable });
     const unreported = Object.keys(missing).filter((option) => !reported.has(option));

@@ -9,7 +9,7 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import { handlerOptionsType, missingOptions, OF_OTHER_WORK, optionsOf } from '../model/handler-options.js';
+import { handlerOptionsType, hasOptionsOf, missingOptions, OF_OTHER_WORK, optionsOf } from '../model/handler-options.js';
 import { LIMITS } from '../model/limits.js';
 import { namespaceOf } from '../model/namespaces/names.js';
 import type { TaskDefinition } from '../model/task.js';
@@ -56,7 +56,7 @@ export function withDeclaredOptions({ store, clusterVersion }: ApiState, task: T
   const namespace = namespaceOf(id);
   const entry = declared.get(handlerKey(namespace, executor.name)) ?? declared.get(handlerKey('', executor.name));
   const handler = entry && decode(handlerOptionsType, entry)?.value;
-  if (handler === undefined) return task;
+  if (handler === undefined || hasOptionsOf(task, handler)) return task;
   const missing = missingOptions({ ...task, hasKey: dedupeKey !== '' }, handler, namespace);
   return { ...task, ...optionsOf(missing, clusterVersion > OLDEST_VERSION ? [] : ['outerLimit']) };
 }

@@ -51,6 +51,13 @@ function isDefault(name: OptionName, value: NonNullable<HandlerOptions[OptionNam
   return usual !== undefined && plainEqual(value, usual);
 }
 
+/** A quick test for the usual case: the run was submitted with exactly its handler's values. */
+export function hasOptionsOf(run: HandlerOptions, handler: HandlerOptions): boolean {
+  for (const name in handler)
+    if (!plainEqual(run[name as OptionName] ?? null, handler[name as OptionName] ?? null)) return false;
+  return true;
+}
+
 type Run = HandlerOptions & Pick<TaskDefinition, 'id'> & { readonly hasKey: boolean };
 
 /** The fields that a run must get so that it has its handler's options. A second call finds none. */

@@ -149,6 +149,7 @@ export { allSteps, hasUndo, stepsIn } from './workflow/sub-workflows.js';
 export { definitionsBelow, mapBranches } from './workflow/tree.js';
 export {
   handlerOptionsType,
+  hasOptionsOf,
   missingOptions,
   OF_OTHER_WORK,
   OF_SUBMISSION,

@@ -229,8 +229,6 @@ export class Launcher {
     if ('result' in end) return this.writer.add(this.#ended(operation, { startedMs, attempts, ...end.result }));
     const { failure } = end;
     const ended = this.#ended(operation, { startedMs, attempts, ...failure });
-    // A retry would overlap an attempt that is still running.
-    if (failure.isStillRunning) return this.writer.add(ended);
     const delayMs = untilRetryMs(retry, attempts, end.advice, jitterOf(`${key} ${attempts}`));
     if (delayMs === undefined || (this.isStopping && operation.kind !== 'undo')) return this.writer.add(ended);
     const untilMs = ended.atMs + delayMs;
