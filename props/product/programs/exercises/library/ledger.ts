@@ -4,7 +4,7 @@
 //   -a    the compensation of `a`
 //   -a?   the same, but it got no result, because the outcome of `a` is unknown
 // For example, `a b -a` means that `a` ran, `b` ran and failed, and `a` was compensated.
-import { PermanentFailure, type Run } from '../../../../../tasks/index.js';
+import { PermanentFailure, type RetryRunOptions, type Run } from '../../../../../tasks/index.js';
 import { valueOf } from '../../../application/values.js';
 import { expect, outcomeOf } from '../expect.js';
 
@@ -34,6 +34,8 @@ export interface Round {
   readonly end?: 'FAILED' | 'refused';
   /** Retries without `fromFailedStep`. */
   readonly isPlainRetry?: true;
+  /** Further options of the retry. */
+  readonly options?: RetryRunOptions;
 }
 
 /** Stands for a service that steps call. */
@@ -79,11 +81,11 @@ export class Ledger {
   /** Submits a run for the first round, retries it for each later one, and checks each round's calls and end. */
   async play(submit: () => Promise<Run<unknown>>, rounds: readonly Round[]): Promise<void> {
     let run: Run<unknown> | undefined;
-    for (const { broken = [], calls, end = broken.length > 0 ? 'FAILED' : 'SUCCEEDED', isPlainRetry } of rounds) {
+    for (const { broken = [], calls, end = broken.length > 0 ? 'FAILED' : 'SUCCEEDED', ...how } of rounds) {
       this.round++;
       const subject = `${this.name}: the end of round ${this.round}`;
       this.broken = broken;
-      const starting = run?.retry({ fromFailedStep: !isPlainRetry }) ?? submit();
+      const starting = run?.retry({ fromFailedStep: !how.isPlainRetry, ...how.options }) ?? submit();
       if (end === 'refused') expect(subject, await outcomeOf(starting.then(endOf)), 'TaskRejected');
       else {
         run = await starting;

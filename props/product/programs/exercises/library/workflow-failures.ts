@@ -39,7 +39,8 @@ function resumedSaga(scheduler: Scheduler): Promise<void> {
       { broken: ['d', '-b'], calls: 'a between b c d -c -b' },
       { isPlainRetry: true, broken: ['-a'], calls: '-b -a' },
       { isPlainRetry: true, calls: '-a', end: 'FAILED' },
-      { isPlainRetry: true, calls: 'a2 between2 b2 c2 d2' },
+      { calls: '', end: 'refused' },
+      { options: { repeat: ['between'] }, calls: 'a2 between2 b2 c2 d2' },
       { isPlainRetry: true, calls: '', end: 'refused' },
     ],
   );
