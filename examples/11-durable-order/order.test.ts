@@ -29,7 +29,7 @@ test('a large order is shipped if it is approved within three days, and is other
   expect(shop.refund).not.toHaveBeenCalled();
 
   expect(await ignored.result()).toBe('refunded');
-  expect(shop.refund).toHaveBeenCalledExactlyOnceWith({ ...LARGE, id: 'o2' }, 'refund-o2');
+  expect(shop.refund).toHaveBeenCalledExactlyOnceWith({ ...LARGE, id: 'o2' }, `refund-${shop.charge.mock.lastCall[1]}`);
 });
 
 test('a declined card is neither retried nor refunded', async () => {

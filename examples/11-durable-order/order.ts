@@ -29,11 +29,17 @@ export function defineOrder(scheduler: Scheduler, shop: Shop) {
 
   return scheduler.durable('order', async (order: Order, run) => {
     // A cancellation can interrupt the refund step, and the compensation then refunds too. So both use one key.
-    const refund = (): unknown => shop.refund(order, `refund-${order.id}`);
+    // It comes from the charge's key, because a retry charges again, and that charge needs a refund of its own.
+    const refund = (key: string): unknown => shop.refund(order, `refund-${key}`);
+    const charge = async ({ idempotencyKey }: { idempotencyKey: string }): Promise<string> => {
+      await shop.charge(order, idempotencyKey);
+      return idempotencyKey;
+    };
+    let chargeKey: string;
     try {
-      await run.step('charge', ({ idempotencyKey }) => shop.charge(order, idempotencyKey), {
+      chargeKey = await run.step('charge', charge, {
         retry: { never: ['DECLINED'] },
-        undo: refund,
+        undo: (key, { idempotencyKey }) => refund(key ?? idempotencyKey),
       });
     } catch (error) {
       if (error instanceof StepFailed && error['code'] === 'DECLINED') return 'declined';
@@ -43,7 +49,7 @@ export function defineOrder(scheduler: Scheduler, shop: Shop) {
     if (order.cents > REVIEW_ABOVE_CENTS) {
       const review = await run.waitFor<Review>('review', { timeoutMs: REVIEW_MS });
       if (review?.approved !== true) {
-        await run.step('refund', refund);
+        await run.step('refund', () => refund(chargeKey));
         return 'refunded';
       }
     }

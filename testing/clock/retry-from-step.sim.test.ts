@@ -55,6 +55,70 @@ test('a refund in a catch block refuses the retry, and creates no run', async ()
   expect(calls).toEqual([]);
 });
 
+test('an operator overrides a refusal by naming the steps to repeat, also those of a child', async () => {
+  const { scheduler, calls, down, step } = await open();
+  const inner = scheduler.durable('inner', async (_input: null, run) => {
+    await step(run, 'quote');
+    await step(run, 'charge');
+    await step(run, 'ship').catch((error: unknown) => step(run, 'refund').then(() => Promise.reject(error)));
+  });
+  down.add('ship');
+  const first = await scheduler.durable('outer', (_input: null, run) => run.call('c', inner, null)).submit(null);
+  await first.result().catch(() => down.clear());
+  await expect(first.retry()).rejects.toThrow(': "c > refund" came after');
+  await expect(first.retry({ repeat: ['refund'] })).rejects.toThrow('repeat names "refund", but');
+  await expect(first.retry({ repeat: ['c > quote', 'c > refund'] })).rejects.toThrow(': "c > charge" came after');
+  await (await first.retry({ repeat: ['c > charge', 'c > refund'] })).result();
+  expect(calls.slice(4)).toEqual(['charge 2', 'ship 2']);
+});
+
+test('a request does not mix its journal with that of an earlier request that repeats other steps', async () => {
+  const { scheduler, down, step } = await open();
+  const order = scheduler.durable('order', (_input: null, run) => step(run, 'a').then(() => step(run, 'b')), {
+    dedupeWhileOpen: true,
+  });
+  down.add('b');
+  const first = await order.submit(null, { key: 'k' });
+  await first.result().catch(() => down.clear());
+  const other = await order.submit(null, { key: 'k', delayMs: DAY_MS });
+  await expect(first.retry({ repeat: ['a'] })).rejects.toThrow('its key now belongs to');
+  await other.cancel();
+  await expect(first.retry()).rejects.toThrow('has prepared a retry that repeats "a"');
+  expect(await (await first.retry({ repeat: ['a'] })).result()).toBe('b 2');
+});
+
+test.each([
+  [false, ['reserve 2']],
+  [true, []],
+])('a cancelled run continues, and repeats only what was compensated (force: %s)', async (force, expected) => {
+  const { scheduler, calls, step, undoable } = await open();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await step(run, 'charge');
+    await undoable(run, 'reserve');
+    await run.sleep('pack', { ms: DAY_MS });
+  });
+  const first = await order.submit(null);
+  await scheduler.advance('1h');
+  await first.cancel({ force });
+  await first.result().catch(() => (calls.length = 0));
+  await (await first.retry()).result();
+  expect(calls).toEqual(expected);
+});
+
+test('a run that was ended during its first compensation is refused', async () => {
+  const { scheduler } = await open();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', () => 1, { undo: (_result, { signal }) => delay(30_000, signal) });
+    await run.waitFor('never');
+  });
+  const first = await order.submit(null);
+  await scheduler.advance('1s');
+  await first.cancel();
+  await scheduler.advance('1s');
+  await first.cancel({ force: true });
+  await expect(first.retry()).rejects.toThrow('its effects are unknown');
+});
+
 test.each([
   ['threw an ordinary error', () => fail('socket hang up')],
   ['timed out', () => delay(60_000)],
@@ -222,19 +286,16 @@ test('a failed compensation must be finished first, and other runs are refused w
   );
   down.add('ship').add('undo reserve');
   const first = await order.submit(null, { key: 'k' });
-  await expect(retry(first)).rejects.toThrow('its compensation is unfinished');
+  await expect(retry(first)).rejects.toThrow('only resumes the compensation');
   const compensated = await first.retry();
   const other = await order.submit(null, { key: 'k', delayMs: DAY_MS });
   await expect(retry(compensated)).rejects.toThrow(`its key now belongs to ${other.id}`);
   await other.cancel();
-  await expect(compensated.retry({ ...FROM_STEP, input: 1 })).rejects.toThrow('cannot change');
+  await expect(compensated.retry({ ...FROM_STEP, input: 1 })).rejects.toThrow('starts from the top');
   const last = await retry(compensated);
   await last.result();
   expect(calls).toEqual(['reserve 2', 'ship 2']);
-  await expect(last.retry(FROM_STEP)).rejects.toThrow('it is SUCCEEDED');
-  await expect(retry(await scheduler.handle('plain', () => fail('no'), ONCE).submit(null))).rejects.toThrow(
-    'has steps',
-  );
+  await expect(last.retry(FROM_STEP)).rejects.toThrow('it has succeeded');
 });
 
 test('a loop that collects errors is refused with the names of its later calls', async () => {

@@ -299,7 +299,8 @@ function largeValuesAndRetries(scheduler) {
       await until('two events', () => failures.length >= 2 && failures.filter(([step]) => step !== 'child')),
     );
     isMended = true;
-    const retried = await failed.retry({ fromFailedStep: true });
+    say('steps after a compensated one', await outcome(failed.retry({ fromFailedStep: true })));
+    const retried = await failed.retry({ fromFailedStep: true, repeat: ['caught', 'child'] });
     await trip.signal('k', 'review', 'good');
     say(
       'from the failed step',

@@ -42,7 +42,10 @@ for (const [who, failedId] of [
   ['twice', saved.ids.twice],
   ['open', 'order~open'],
 ]) {
-  const retried = await scheduler.run(failedId).retry({ fromFailedStep: true });
+  // The coupon and the delivery came after the seat, which was compensated. So a new retry must name them.
+  const retry = (options) => scheduler.run(failedId).retry({ fromFailedStep: true, ...options });
+  if (who !== 'open') sameNow('a retry that is not safe', 'TaskRejected', await retry().catch(({ name }) => name));
+  const retried = await retry(who !== 'open' && { repeat: ['coupon', 'deliver'] });
   if (who === 'open') sameNow('a retry that is asked for again', saved.ids.open, retried.id);
   await tasks.order.signal(who, 'review', 'good');
   await ends(who, [digest(LARGE[3]), 'expired', 'shipped', 'good'], retried);
@@ -66,10 +69,13 @@ sameNow('ids, random values and parsed inputs', { ...early.drawn, ...saved.drawn
 const before = [...early.calls, ...saved.calls];
 const named = (test) => [...new Set(calls.filter(test).map(({ name }) => name))].sort();
 const hasOldKey = ({ key }) => before.some((call) => call.key === key);
-sameNow('steps that are called with their old key', ['archived: ship', 'hanging', 'twice: ship'], named(hasOldKey));
+sameNow('steps that are called with their old key', ['hanging'], named(hasOldKey));
 sameNow(
   'steps that are called with a new key',
-  ['archived: seat', 'cart 2: pen', 'twice: seat'],
+  ['archived', 'twice']
+    .flatMap((who) => ['coupon', 'pack', 'seat', 'ship'].map((step) => `${who}: ${step}`))
+    .concat('cart 2: pen')
+    .sort(),
   named((call) => !hasOldKey(call)),
 );
 sameNow(

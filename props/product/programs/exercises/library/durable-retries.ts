@@ -43,12 +43,7 @@ export const stepRetries = durableCases({
       await step('a').catch(() => step('fallback'));
       await step('b');
     },
-    rounds: [
-      { broken: ['a', 'b'], calls: 'a fallback b' },
-      { broken: ['b'], calls: 'b' },
-      { calls: 'b' },
-      { isPlainRetry: true, calls: 'a2 b2' },
-    ],
+    rounds: [{ broken: ['a', 'b'], calls: 'a fallback b' }, { broken: ['b'], calls: 'b' }, { calls: 'b' }],
   },
   wrappedFailure: {
     main: ({ step, book }) =>
