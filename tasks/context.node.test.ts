@@ -50,7 +50,7 @@ test('nothing that the scheduler calls runs in the async context of a caller or 
 });
 
 test('the context is clean even if the library is first loaded during a request', () => {
-  const module = JSON.stringify(`${import.meta.dirname}/../../dist/service/process/async-context.js`);
+  const module = JSON.stringify(`${import.meta.dirname}/../dist/service/process/async-context.js`);
   const program = `
     const tenant = new (require('node:async_hooks').AsyncLocalStorage)();
     tenant.run('first', () => console.log(require(${module}).inCleanContext(() => tenant.getStore()), tenant.getStore()));`;

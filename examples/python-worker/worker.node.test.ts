@@ -32,7 +32,7 @@ beforeAll(async () => {
   nodes.start(...MEMBERS);
   for (const member of MEMBERS) {
     await vi.waitFor(
-      async () => expect(await nodes.ask(member, { verb: 'status' })).toMatchObject({ version: 14 }),
+      async () => expect(await nodes.ask(member, { verb: 'status' })).toMatchObject({ version: 15 }),
       90_000,
     );
   }

@@ -109,7 +109,7 @@ it('a member that was down copies the runs that the store has deleted, and their
   await configure(folder, ['n1', 'n2', 'n3']);
   const start = (...names: string[]) => Promise.all(names.map((name) => startMember(folder, name)));
   const [n1, n2, n3] = await start('n1', 'n2', 'n3');
-  await expect.poll(() => n1!.ask({ verb: 'status' }), WAIT).toMatchObject({ version: 14 });
+  await expect.poll(() => n1!.ask({ verb: 'status' }), WAIT).toMatchObject({ version: 15 });
   await n3!.stop();
   await n1!.finish('missed');
   await Promise.all([n1!.stop(), n2!.stop()]);

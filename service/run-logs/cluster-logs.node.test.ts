@@ -25,7 +25,7 @@ test(
     // A cluster reaches its newest version only while all members are up.
     nodes.start('n1', 'n2', 'n3');
     for (const node of ['n1', 'n2', 'n3'])
-      await expect.poll(() => nodes.ask(node, { verb: 'status' }), WAIT).toMatchObject({ version: 14 });
+      await expect.poll(() => nodes.ask(node, { verb: 'status' }), WAIT).toMatchObject({ version: 15 });
     await nodes.end('n3');
     const submit = ['task', 'submit', 'hung.yaml', '--submission-id', 's', '--config', 'n2.json'];
     await expect.poll(async () => (await nodes.orrery(...submit)).code, WAIT).toBe(0);

@@ -34,7 +34,7 @@ const READ_GAP_MS = 100;
 const RETRY_MS = 500;
 /** A watch can miss a change without notice. So a request causes a read if the last one is this old. */
 const STALE_MS = 30_000;
-/** How long a command waits for an election, or for a new cluster to reach its version. */
+/** How long a command waits for an election. */
 const COMMAND_MS = 8_000;
 
 const copySchema = z.object({ version: z.literal(1), tokens: z.array(listedToken), revoked: z.array(z.string()) });

@@ -18,7 +18,6 @@ it.each<[Where, Where, number, number]>([
   ['work', 'due', 0, 0],
   ['work', 'due', 4, 4],
   ['work', 'done', 0, 0],
-  ['claimable', 'due', 0, 0],
   ['due', 'work', 20, 0],
   ['due', 'done', 20, 0],
 ])(
