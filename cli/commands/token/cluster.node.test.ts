@@ -23,9 +23,14 @@ it('a token that is created or revoked on one member takes effect on all, and ou
   const statusOn = async (node: typeof n1, token: string) => (await node.fetch(token, 'caller')).status;
   const statuses = (token: string) => Promise.all(cluster.nodes.map((node) => statusOn(node, token)));
 
+  const answers: number[] = [];
   const ann = (await local('create ann --role reader')).stdout.trim();
   const bob = (await remote('create bob --role operator --namespace acme --days 1')).stdout.trim();
-  expect(await statuses(bob)).toEqual([200, 200, 200]);
+  // During an election a member asks the client to come back. It must never refuse the new token.
+  await expect
+    .poll(async () => (answers.push(...(await statuses(bob))), answers.slice(-3)), POLL)
+    .toEqual([200, 200, 200]);
+  expect(answers).not.toContain(401);
   expect(await (await n3.fetch(bob, 'caller')).json()).toMatchObject({
     name: 'bob',
     role: 'operator',
