@@ -1,3 +1,5 @@
+import { RUNNER_ACTOR, WORKER_ACTOR } from '../../scheduler/model/index.js';
+
 /** The fields of a node's configuration that give the node its place in the cluster. */
 interface Topology {
   readonly node: string;
@@ -19,6 +21,11 @@ export function etcdPrefixOf({ etcd, cluster }: Topology): string {
 /** Whether this node has a worker that receives runs from the scheduler's dispatcher. */
 export function hasRunner(config: Topology): boolean {
   return isMember(config) && config.coordinator !== 'gossip';
+}
+
+/** The actor that runs a member's attempts. */
+export function workerActorOf({ coordinator }: { readonly coordinator: string }): string {
+  return coordinator === 'gossip' ? WORKER_ACTOR : RUNNER_ACTOR;
 }
 
 /** Whether the node runs the scheduler. */

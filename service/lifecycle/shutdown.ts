@@ -1,5 +1,5 @@
 import type { RunningNode } from '../../runtime/node/index.js';
-import { RUNNER_ACTOR, type RunnerAnswer, WORKER_ACTOR } from '../../scheduler/model/index.js';
+import type { RunnerAnswer } from '../../scheduler/model/index.js';
 import { performance, sleep as wait } from '../../runtime/node/real-time.js';
 import { askActor } from '../client/node-queries.js';
 import type { Farewell } from '../../protocols/coordinator/index.js';
@@ -12,20 +12,18 @@ const UNRESPONSIVE_MS = 500;
 type Left = Omit<RunnerAnswer<'attempts-left'>, 'type'>;
 
 /** Stops accepting work, and waits up to `graceMs` for running attempts. Resolves early if `halted` aborts. */
-export async function drainRunner(node: RunningNode, graceMs: number, halted?: AbortSignal): Promise<void> {
+export async function drainRunner(node: RunningNode, worker: string, graceMs: number, halted?: AbortSignal): Promise<void> {
   const sinceMs = performance.now();
   while (halted?.aborted !== true && performance.now() - sinceMs < graceMs) {
-    const left = await stopAcceptingWork(node);
+    const left = await stopAcceptingWork(node, worker);
     if (left?.count === 0 && (left.isClosed || performance.now() - sinceMs > UNRESPONSIVE_MS)) return;
     await wait(POLL_MS);
   }
 }
 
 /** Stops accepting work, and returns the number of remaining attempts. Undefined if the worker does not respond. */
-export async function stopAcceptingWork(node: RunningNode): Promise<Left | undefined> {
-  const response = await askActor(node, node.stateOf(RUNNER_ACTOR, () => true) ? RUNNER_ACTOR : WORKER_ACTOR, {
-    type: 'drain',
-  });
+export async function stopAcceptingWork(node: RunningNode, worker: string): Promise<Left | undefined> {
+  const response = await askActor(node, worker, { type: 'drain' });
   if (response?.type !== 'attempts-left') return response && { count: 0, isClosed: true };
   return response as RunnerAnswer<'attempts-left'>;
 }

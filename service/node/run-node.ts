@@ -1,7 +1,7 @@
 import { setTimeout } from '../../runtime/node/real-time.js';
 import { drainRunner } from '../lifecycle/shutdown.js';
 import { readConfig, type NodeConfig } from '../config/config.js';
-import { isMember } from '../config/topology.js';
+import { isMember, workerActorOf } from '../config/topology.js';
 import { holdHangUps } from '../process/sighup.js';
 import { reduceFullCollections } from '../process/heap-growth.js';
 import { lineLog, type Log } from '../log/log.js';
@@ -67,7 +67,7 @@ export async function runNode(configFile: string): Promise<number> {
     config = reload(running, configFile, log) ?? config;
   });
   await ended;
-  await drainRunner(running.node, drainMs(), halt.signal);
+  await drainRunner(running.node, workerActorOf(config), drainMs(), halt.signal);
   if (halt.signal.aborted) code = 1;
   await running.stop();
   log('info', 'stopped');

@@ -1,9 +1,9 @@
 import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import { setImmediate } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { functionType, RUNNER_ACTOR, scriptType, WORKER_ACTOR, type Offer } from '../../scheduler/model/index.js';
+import { functionType, scriptType, type Offer } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../config/config.js';
-import { hasRunner, isMember } from '../config/topology.js';
+import { isMember, workerActorOf } from '../config/topology.js';
 
 /** If a worker has more functions than this, it advertises no list. It may then be assigned any task. */
 const FUNCTIONS_MAX = 2_000;
@@ -59,6 +59,6 @@ export class WorkerOffer {
       ...functions.map(functionType),
     ];
     const offer: Offer = { labels, queues, ...(functions.length > FUNCTIONS_MAX ? {} : { types }) };
-    this.#client?.ask(hasRunner(this.config) ? RUNNER_ACTOR : WORKER_ACTOR, { type: 'offer-work', offer });
+    this.#client?.ask(workerActorOf(this.config), { type: 'offer-work', offer });
   }
 }

@@ -8,6 +8,7 @@ import { inItsVersion } from '../../scheduler/rollouts/index.js';
 import { rowOf, type Verb } from '../../service/client/request-table.js';
 import type { RequestFailure, SchedulerReply } from '../../service/client/scheduler-client.js';
 import type { NodeConfig } from '../../service/config/config.js';
+import { workerActorOf } from '../../service/config/topology.js';
 import { readHeldBack } from '../../service/control/held-back.js';
 import { resultsOf, type RunResults } from '../../service/control/run-results.js';
 import type { ConfigChanges } from '../../service/lifecycle/reload.js';
@@ -100,7 +101,7 @@ export class EmbeddedBackend implements Backend {
 
   async close(graceMs: number): Promise<void> {
     try {
-      await drainRunner(this.#node.node, graceMs);
+      await drainRunner(this.#node.node, workerActorOf(this), graceMs);
       const untilMs = performance.now() + Math.min(graceMs, PENDING_REQUESTS_MS);
       // The watch reports the last results before the store responds to this read.
       if (this.#results.isAwaited) void this.ask({ type: 'workers' });
