@@ -157,6 +157,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await page.locator('.step[title=first]').click();
     await text(card('Step first')).toContain(`"note": "${SHOWN}"`);
     await press('Retry failed steps');
+    await confirm();
     await text(page.getByRole('status')).toMatch(/^Retried flow=s/);
     expect((await currentRun()).executionId).not.toBe('flow=s');
   });

@@ -2,6 +2,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { StepList } from '../../service/http/api/durable-routes.js';
 import type { ScheduleRow, TaskList } from '../../service/http/api/response-schemas.js';
+import type { DurableContext } from '../../tasks/index.js';
 import { freePort } from '../../test-support/free-port.js';
 import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
 import { DashboardNode } from './dashboard-node.fixture.js';
@@ -10,6 +11,7 @@ import { helpersFor } from './page-helpers.fixture.js';
 const ERROR = 'the payment provider declined the card ending in 4242: insufficient funds';
 const IDS = ['customer-northwind-invoice-0001-reminder', 'customer-northwind-invoice-0002-reminder'];
 const large = (label: string): string => `${'word '.repeat(20_000)}end of ${label}`;
+const ONCE = { retry: { maxAttempts: 1 } };
 const ECHO = { run: { function: 'echo', input: 1 } };
 const LATER = { schedule: { delay: '3h' }, ...ECHO };
 const NEW_YEAR = { schedule: { cron: '0 3 1 1 *' }, ...ECHO };
@@ -18,6 +20,8 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
   const node = new DashboardNode();
   let browser: Browser;
   let page: Page;
+  /** The effects of the durable function `order`, by its input. */
+  const effects: Record<string, string[]> = {};
 
   beforeAll(async () => {
     [browser] = await Promise.all([launchChromium(), node.start({ echo: (input) => input })]);
@@ -25,7 +29,18 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     await page.clock.install();
     await node.startWorker((worker) => {
       worker.handle('charge', () => Promise.reject(new Error(ERROR)));
-      worker.durable('refund', () => Promise.reject(new Error('no')), { retry: { maxAttempts: 1 } });
+      const deliver = (id: string) => {
+        if (effects[id]!.push('ship') === 2) throw new Error('the carrier is down');
+      };
+      const ship = worker.handle('ship', deliver, ONCE);
+      const order = async (id: string, run: DurableContext) => {
+        await run.step('charge', () => (effects[id] ??= []).push('charge'));
+        await run.call('ship', ship, id).catch(async (error: unknown) => {
+          if (id === 'refused') await run.step('apologise', () => effects[id]!.push('apologise'));
+          throw error;
+        });
+      };
+      worker.durable('order', order, ONCE);
       worker.durable('inbox', (_input: unknown, run) => run.waitFor('never'));
       worker.durable('convert', async (_input: string, run) => {
         for (const name of ['first', 'second']) await run.step(name, () => large(name));
@@ -47,7 +62,7 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     await node.stop();
   });
 
-  const { open, text, card, button, press, confirm, listed } = helpersFor(() => page);
+  const { open, text, card, note, heading, button, follow, press, confirm, listed } = helpersFor(() => page);
   const dialog = () => page.getByRole('dialog');
   const toast = () => page.getByRole('status');
   const runsOf = async (query: string) => (await node.api<TaskList>(`tasks?limit=200&${query}`)).tasks;
@@ -104,13 +119,73 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     await expect.poll(() => page.locator('details[open]').innerText()).toContain('end of second');
   });
 
-  it('disables a retry that would be refused', async () => {
-    await node.submit('s', { id: 'refund', run: { function: 'refund' }, retry: { maxAttempts: 1 } });
-    await page.route(/retry-preview/, (route) => route.fulfill({ json: { refusal: 'no', steps: [], omitted: 0 } }));
-    await page.goto('/#/runs/refund=s');
-    await page.getByRole('button', { name: 'Retry from failed step' }).click();
-    await page.getByText('This retry would be refused').waitFor();
+  async function failOrder(id: string): Promise<void> {
+    await node.submit(id, { id: 'order', run: { function: 'order', input: id }, attributes: { id }, ...ONCE });
+    await idsOf('task=order&state=failed').toContain(`order=${id}`);
+  }
+
+  it('skips a ticked run that was already retried, and links to its retry', async () => {
+    await failOrder('retried');
+    await open('runs/order=retried');
+    await press('Retry from failed step');
+    await confirm();
+    await text(heading()).toContain('Succeeded');
+    await open('runs?task=order&state=failed');
+    await page.getByLabel('Select order=retried').check();
+    await press('Retry 1 run');
+    await confirm();
+    await text(toast()).toBe('Retried 0 runs. Skipped 1 run that had already been retried.');
+    await open('runs/order=retried');
+    await follow(/^order=/, note('Already retried'));
+    await text(heading()).toContain('Succeeded');
+    expect(effects['retried']).toEqual(['charge', 'ship', 'ship']);
+  });
+
+  it('retries a ticked child only with its ticked parent', async () => {
+    await failOrder('family');
+    const [child] = await runsOf('task=ship&state=failed');
+    await open('runs?state=failed');
+    for (const id of [child!.executionId, 'order=family']) await page.getByLabel(`Select ${id}`).check();
+    await press('Retry 2 runs');
+    await confirm();
+    await text(toast()).toBe('Retried 1 run. Skipped 1 run that is retried only with its parent.');
+    await idsOf('task=order&attributes=id=family&state=succeeded').toHaveLength(1);
+    expect(effects['family']).toEqual(['charge', 'ship', 'ship']);
+  });
+
+  it('does not repeat a run that has succeeded under the id of a ticked run', async () => {
+    await node.submit('s', { id: 'reused', dedupeKey: 'k', ...ECHO });
+    await idsOf('task=reused&state=succeeded').toHaveLength(1);
+    // The archive lists an older run with the same id, whose key has expired.
+    const tasks = (await runsOf('task=reused')).map((run) => ({ ...run, state: 'FAILED' }));
+    await page.route(/v1\/tasks\?/, (route) => route.fulfill({ json: { tasks, next: null } }));
+    await open('runs?task=reused');
+    await page.getByLabel('Select all').check();
+    await press('Retry 1 run');
+    await confirm();
+    await text(toast()).toMatch(/^Retried 0 runs\. .*it has succeeded/);
+  });
+
+  it('asks before it repeats finished steps', async () => {
+    await failOrder('fresh');
+    await open('runs/order=fresh');
+    await press('Retry from the start');
+    await text(dialog()).toContain('Steps that have finished run again');
+    expect(await runsOf('task=order&attributes=id=fresh')).toHaveLength(1);
+    await confirm();
+    await expect.poll(() => effects['fresh']).toEqual(['charge', 'ship', 'charge', 'ship']);
+  });
+
+  it('shows why a retry is refused, until the operator names the steps to repeat', async () => {
+    await failOrder('refused');
+    await open('runs/order=refused');
+    await press('Retry from failed step');
+    await text(note('This retry would be refused')).toContain('"apologise"');
     expect(await page.locator('dialog [type=submit]').isDisabled()).toBe(true);
+    await page.getByLabel('Steps to repeat').fill('apologise');
+    await text(dialog()).toMatch(/charge\s+kept/);
+    await confirm();
+    await expect.poll(() => effects['refused']).toEqual(['charge', 'ship', 'apologise', 'ship']);
   });
 
   it('cancels exactly the runs that a time range lists', async () => {
@@ -234,6 +309,10 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     const starting = new DashboardNode();
     onTestFinished(() => starting.stop());
     await starting.start({}, { n2: { host: '127.0.0.1', port: await freePort() } });
+    // A node reports an outage only after 5 s, which a busy machine can need to load the page.
+    await page.route(/status$/, async (route) =>
+      route.fulfill({ json: { ...(await (await route.fetch()).json()), serves: true } }),
+    );
     await page.goto(`${starting.origin}/#/cluster`);
     expect(await card('Workers').innerText()).toContain('The workers are unknown');
   });

@@ -70,11 +70,11 @@ export function bulkRoutes(client: () => SchedulerClient): readonly DescribedRou
     postRoute('bulk/retry', {
       name: 'retryTasks',
       summary: `Retry up to ${MAX_RUNS} finished runs, each at most once, and report the outcome for each`,
-      query: retryQuery.pick({ submission: true, fresh: true }),
+      query: retryQuery.pick({ submission: true, fresh: true, fromFailedStep: true }),
       json: bulkBody,
       response: bulkResponse,
-      handle: (asked, { fresh }, { executionIds }) =>
-        bulkReply(asked, executionIds, () => retryMany((request) => client().ask(request), executionIds, { fresh })),
+      handle: (asked, options, { executionIds }) =>
+        bulkReply(asked, executionIds, () => retryMany((request) => client().ask(request), executionIds, options)),
     }),
     postRoute('bulk/cancel-matching', {
       name: 'cancelMatchingTasks',

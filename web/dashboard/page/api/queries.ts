@@ -40,8 +40,10 @@ export function isOpen(state: RunState): boolean {
   return state === 'PENDING' || state === 'RUNNING';
 }
 
-export function useRun(runId: string, enabled = true): ApiQuery<RunRecord> {
-  return useApi<RunRecord>(
+export type ShownRun = RunRecord & { readonly retriedBy?: string };
+
+export function useRun(runId: string, enabled = true): ApiQuery<ShownRun> {
+  return useApi<ShownRun>(
     path`tasks/${runId}`,
     {},
     // A finished run can still be retried, or replaced by a newer run with the same key.

@@ -2,10 +2,10 @@ import { Ban, RotateCcw } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { BulkResponse, MatchingResponse } from '../../../../service/http/dashboard/bulk-routes.js';
-import { post, postOnce, send } from '../api/client.js';
+import { post, send } from '../api/client.js';
 import { findRange } from '../api/ranges.js';
 import { formatCount, formatFullTime, labelOf, plural } from '../format.js';
-import type { Location, Query } from '../location.js';
+import { runHref, type Location, type Query } from '../location.js';
 import { Action, useRefusal, type Outcome } from './action.js';
 import { Facts, Notice } from './layout.js';
 import { CANCEL_WARNING } from './run-actions.js';
@@ -18,7 +18,7 @@ const VERBS = {
   retry: {
     past: 'Retried',
     icon: RotateCcw,
-    warning: 'Each run is retried immediately as a new run, even if it had a delay.',
+    warning: 'Each run continues as a new run, immediately. Finished steps are kept, and a run is retried only once.',
     skipped: 'Retried runs are left out. Steps and children are retried only with their parent.',
   },
   cancel: {
@@ -39,28 +39,40 @@ async function changeRuns(
   progress: (results: Results) => void,
 ): Promise<Outcome> {
   const results: Results = [];
-  let stop = 'were left, because the dialog was closed.';
+  let failure: Error | undefined;
   try {
     for (let start = 0; start < runIds.length && !closed.aborted; start += BATCH_RUNS) {
       const json = { executionIds: runIds.slice(start, start + BATCH_RUNS) };
-      const batch = await (verb === 'retry'
-        ? postOnce<BulkResponse>('bulk/retry', {}, json)
-        : post<BulkResponse>('bulk/cancel', {}, json));
+      // An id can belong to a newer run that has succeeded, and its retry would start from the top.
+      const batch = await post<BulkResponse>(`bulk/${verb}`, verb === 'retry' ? { fromFailedStep: 'true' } : {}, json);
       results.push(...batch.results);
       progress(results);
     }
   } catch (error) {
-    stop = `may be left: ${(error as Error).message}`;
+    failure = error as Error;
   }
-  const failures = results.filter(({ error }) => error !== null);
-  const [first] = failures;
-  const left = runIds.length - results.length;
+  return outcomeOf(verb, results, runIds.length - results.length, failure);
+}
+
+function outcomeOf(verb: Verb, results: Results, left: number, failure: Error | undefined): Outcome {
+  const refused = results.filter(({ error }) => error !== null);
+  const [first] = refused;
+  const countOf = (reason: Results[number]['skipped']): number =>
+    results.filter(({ error, skipped }) => error === null && skipped === reason).length;
+  const [retried, children] = [countOf('already-retried'), countOf('with-parent')];
   const sentences = [
-    `${VERBS[verb].past} ${plural(results.length - failures.length, 'run')}.`,
-    left > 0 && `${formatCount(left)} ${left === 1 ? stop.replace('were', 'was') : stop}`,
-    first && `It failed for ${plural(failures.length, 'run')}. ${first.executionId}: ${first.error}`,
-  ].filter(Boolean);
-  return { message: sentences.join(' '), isError: sentences.length > 1 };
+    `${VERBS[verb].past} ${plural(countOf(undefined), 'run')}.`,
+    retried > 0 && `Skipped ${plural(retried, 'run')} that had already been retried.`,
+    children > 0 &&
+      `Skipped ${plural(children, 'run')} that ${children === 1 ? 'is retried only with its' : 'are retried only with their'} parent.`,
+    left > 0 &&
+      (failure === undefined
+        ? `${formatCount(left)} ${left === 1 ? 'was' : 'were'} left, because the dialog was closed.`
+        : `${formatCount(left)} may be left. ${failure.message}`),
+    first && `It failed for ${plural(refused.length, 'run')}. ${first.executionId}: ${first.error}`,
+  ];
+  const message = sentences.filter(Boolean).join(' ');
+  return { message, isError: left + refused.length > 0, ...(first && { href: runHref(first.executionId) }) };
 }
 
 type ChangeProps = {

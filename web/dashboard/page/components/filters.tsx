@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { RANGES, type Range } from '../api/ranges.js';
 import { hrefWith, replaceQuery, useLocation } from '../location.js';
 
-const TYPING_PAUSE_MS = 250;
+export const TYPING_PAUSE_MS = 250;
 
 /** A changed filter returns to the first page. */
 export const FIRST_PAGE = { before: undefined, offset: undefined };

@@ -6,10 +6,13 @@ import { path, post, postOnce } from '../api/client.js';
 import { escapeControls } from '../format.js';
 import { runHref } from '../location.js';
 import { Action, type Outcome } from './action.js';
+import { Notice } from './layout.js';
 
 export type Accepted = { readonly executionId: string; readonly isDuplicate: boolean };
 
 export const CANCEL_WARNING = 'Running work is aborted, but may already have had its effect.';
+export const REPEAT_WARNING =
+  'Steps that have finished run again with new idempotency keys. A payment would be made twice.';
 
 /** Parses the JSON in a form field. Throws an error that names the field. */
 export function jsonIn(form: FormData, field: string): unknown {
@@ -36,10 +39,14 @@ type RunProps = {
   readonly id: string;
   readonly task: TaskDefinition;
   readonly label: string;
+  /** Whether the user asks to repeat the run `id`, and does not only borrow its definition. */
+  readonly repeats?: boolean;
 };
 
 /** Starts a new run with the same definition, and opens it. A function's input can be edited first. */
-export function RunAction({ id, task: { id: name, executor }, label }: RunProps): VNode {
+export function RunAction({ id, task, label, repeats }: RunProps): VNode {
+  const { id: name, executor, durable } = task;
+  const hasSteps = durable === true || executor.kind === 'workflow';
   const original = executor.kind === 'function' ? JSON.stringify(executor.input, null, 2) : undefined;
   const perform = async (form: FormData): Promise<Outcome> => {
     const input = original === undefined ? undefined : jsonIn(form, 'input');
@@ -52,6 +59,11 @@ export function RunAction({ id, task: { id: name, executor }, label }: RunProps)
   return (
     <Action label={label} icon={Play} dialog={`Run ${name}`} perform={perform}>
       <p>This starts a new run now{original === undefined ? ', with the same definition' : ''}.</p>
+      {repeats && (
+        <Notice tone="warning" title="Effects repeat">
+          <p>{hasSteps ? REPEAT_WARNING : 'The new run has its own idempotency key.'}</p>
+        </Notice>
+      )}
       {original !== undefined && (
         <label class="field">
           Input (JSON)

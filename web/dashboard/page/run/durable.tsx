@@ -7,7 +7,7 @@ import { path, postOnce, useApi, useRefetchAfterChange, type ApiQuery } from '..
 import { getBrief } from '../api/large-values.js';
 import { isOpen } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
-import { Card, Collapsed, Json, Loaded, Notice } from '../components/layout.js';
+import { Card, Collapsed, Json, Loaded } from '../components/layout.js';
 import { jsonIn } from '../components/run-actions.js';
 import { Pager, Table } from '../components/table.js';
 import { Relative } from '../components/time.js';
@@ -23,7 +23,7 @@ type Step = StepList['steps'][number];
 type Props = { readonly run: RunRecord };
 
 /** A page of a durable run's steps and its buffered signals. */
-export function useDurableSteps({ executionId, state, task }: RunRecord): ApiQuery<StepList> {
+function useDurableSteps({ executionId, state, task }: RunRecord): ApiQuery<StepList> {
   const query = { after: useLocation().query['after'], limit: PAGE_STEPS };
   // The node reads the run's whole journal for each request.
   const everyMs = (list: StepList | undefined): number | false =>
@@ -37,18 +37,6 @@ export function useDurableSteps({ executionId, state, task }: RunRecord): ApiQue
 
 function isLarge({ total, omitted = [] }: StepList): boolean {
   return total > PAGE_STEPS || omitted.reduce((sum, { length }) => sum + length, 0) > LARGE_JOURNAL_LENGTH;
-}
-
-export function RetriedNotice({ run }: Props): VNode | null {
-  const retriedAs = useDurableSteps(run).data?.retriedAs;
-  if (retriedAs === undefined) return null;
-  return (
-    <Notice tone="info" title="Already retried">
-      <p>
-        It was retried from its failed step as <a href={runHref(retriedAs)}>{retriedAs}</a>.
-      </p>
-    </Notice>
-  );
 }
 
 export function DurableSteps({ run }: Props): VNode {

@@ -11,7 +11,7 @@ const HELD_BACK_EVERY_MS = 15_000;
 const COMPENSATIONS = {
   UNDOING: 'Its completed steps are being compensated.',
   UNDONE: 'Its completed steps were compensated, except those without an undo.',
-  UNDO_FAILED: 'A compensation failed, so some effects remain. Retry the run to resume the compensation.',
+  UNDO_FAILED: 'A compensation failed, so some effects remain. Fix the cause, and resume the compensation.',
 };
 
 type Props = { readonly run: RunRecord };

@@ -1,24 +1,24 @@
-import { Ban, RotateCcw } from 'lucide-preact';
+import { Ban } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
 import type { RunRecord } from '../../../../scheduler/model/index.js';
-import { currentData, path, post, postOnce } from '../api/client.js';
-import { isOpen, useRun } from '../api/queries.js';
+import { currentData, path, post } from '../api/client.js';
+import { isOpen, useRun, type ShownRun } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
 import { Card, Code, Empty, Facts, Json, Loaded, Page } from '../components/layout.js';
-import { CANCEL_WARNING, RunAction, type Accepted } from '../components/run-actions.js';
+import { CANCEL_WARNING, RunAction } from '../components/run-actions.js';
 import { Badge } from '../components/state.js';
 import { Absolute, Elapsed } from '../components/time.js';
 import { formatDuration, withoutColours } from '../format.js';
 import { href, runHref, taskHref, useLocation } from '../location.js';
-import { DurableSteps, RetriedNotice, SignalAction, useDurableSteps } from './durable.js';
-import { RetrySteps } from './retry-preview.js';
+import { DurableSteps, SignalAction } from './durable.js';
 import { Logs } from './logs.js';
+import { RetriedNotice, RetryActions } from './retry.js';
 import { WhyFailed, WhyWaiting } from './run-status.js';
 import { stepTreeOf, trailTo } from './step-tree.js';
 import { attemptSpans, stepSpans, Timeline } from './timeline.js';
 import { WorkflowCard } from './workflow-card.js';
 
-type Props = { readonly run: RunRecord };
+type Props = { readonly run: ShownRun };
 
 export function RunView({ id }: { readonly id: string }): VNode {
   const query = useRun(id);
@@ -50,8 +50,8 @@ function Details({ run }: Props): VNode {
   return (
     <>
       <WhyWaiting run={run} />
+      <RetriedNotice run={run} />
       <WhyFailed run={run} />
-      {run.task.durable && <RetriedNotice run={run} />}
       <section class="card" aria-label="Summary">
         <Facts facts={factsOf(run, isWorkflow)} />
       </section>
@@ -152,41 +152,16 @@ function Result({ run: { task, state, result, progress } }: Props): VNode {
 
 function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
   const { executionId, task, state } = run;
-  const isRetried = useDurableSteps(run).data?.retriedAs !== undefined;
-  const canRetry = !isStep && !isRetried && (state === 'FAILED' || state === 'CANCELLED');
-  const canResume = canRetry && task.durable && state === 'FAILED' && !run.parent && run.undo?.state !== 'UNDO_FAILED';
   const cancel = async (form: FormData): Promise<Outcome> => {
     const query = form.has('force') ? { force: 'true' } : {};
     const { isRequested } = await post<{ isRequested?: boolean }>(path`tasks/${executionId}/cancel`, query);
     return { message: isRequested ? `Asked ${executionId} to stop and compensate.` : `Cancelled ${executionId}.` };
   };
-  const retry = async (query: Record<string, string>): Promise<Outcome> => {
-    location.assign(runHref((await postOnce<Accepted>(path`tasks/${executionId}/retry`, query)).executionId));
-    return { message: `Retried ${executionId} as this run.` };
-  };
   return (
     <>
-      {canResume && (
-        <Action
-          label="Retry from failed step"
-          icon={RotateCcw}
-          dialog={`Retry ${executionId} from its failed step?`}
-          perform={() => retry({ fromFailedStep: 'true' })}
-        >
-          <RetrySteps executionId={executionId} />
-        </Action>
-      )}
-      {canRetry && (
-        <Action
-          label={
-            task.executor.kind === 'workflow' ? 'Retry failed steps' : canResume ? 'Retry from the start' : 'Retry'
-          }
-          icon={RotateCcw}
-          perform={() => retry({})}
-        />
-      )}
+      {!isStep && <RetryActions run={run} />}
       {task.durable && isOpen(state) && <SignalAction run={run} />}
-      {!isStep && <RunAction label="Run again" id={executionId} task={task} />}
+      {!isStep && <RunAction label="Run again" id={executionId} task={task} repeats />}
       {isOpen(state) && (
         <Action label="Cancel run" icon={Ban} isDangerous dialog={`Cancel ${executionId}?`} perform={cancel}>
           <p>{CANCEL_WARNING}</p>

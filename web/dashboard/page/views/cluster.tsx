@@ -122,7 +122,10 @@ function Workers({ status: { workers, remoteWorkers, knowsWorkers } }: Props): V
   };
   const cut = count > listed.length && `The first ${listed.length} of ${plural(count, 'remote worker')} are shown`;
   return (
-    <Card title="Workers" aside={<span class="muted">{knowsWorkers || rows.length === 0 ? cut : 'Some workers may be missing'}</span>}>
+    <Card
+      title="Workers"
+      aside={<span class="muted">{knowsWorkers || rows.length === 0 ? cut : 'Some workers may be missing'}</span>}
+    >
       <Table
         rows={rows}
         keyOf={({ worker }) => worker}

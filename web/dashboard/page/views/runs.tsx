@@ -141,6 +141,8 @@ function useSelection(
     return <input type="checkbox" aria-label={label} checked={isChecked} onChange={toggle} />;
   };
   const current = [...selected].map(([id, row]) => rows.find(({ executionId }) => executionId === id) ?? row);
+  // Parents go first, so that the node knows their retry when it gets their children in a later batch.
+  current.sort((one, other) => one.createdMs - other.createdMs);
   const idsWhere = (test: (row: TaskRow) => boolean): readonly string[] =>
     current.filter(test).map(({ executionId }) => executionId);
   return {
