@@ -9,7 +9,13 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import { handlerOptionsType, hasOptionsOf, missingOptions, OF_OTHER_WORK, optionsOf } from '../model/handler-options.js';
+import {
+  handlerOptionsType,
+  hasOptionsOf,
+  missingOptions,
+  OF_OTHER_WORK,
+  optionsOf,
+} from '../model/handler-options.js';
 import { LIMITS } from '../model/limits.js';
 import { namespaceOf } from '../model/namespaces/names.js';
 import type { TaskDefinition } from '../model/task.js';
