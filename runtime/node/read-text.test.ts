@@ -19,6 +19,8 @@ it.each([
   ['a lone surrogate in UTF-16', utf16('a\ud800b')],
 ])("refuses %s with the caller's error", (_name, bytes) => {
   expect(() => read(bytes)).toThrow(
-    new RangeError('a.txt: not valid text; save it as UTF-8, or as UTF-16 with a byte order mark'),
+    new RangeError(
+      'a.txt: not valid text: some bytes are neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8, or convert it: iconv -f LATIN1 -t UTF-8',
+    ),
   );
 });

@@ -32,7 +32,7 @@ export class StoredVersion {
     if (this.#stored <= newest) return;
     throw new NodeSetupError(
       `the cluster of ${directory} has been upgraded to version ${this.#stored}, and this node understands ${newest} at most; ` +
-        `run the same release as the other nodes, without stayAtVersion`,
+        `run the newer release, and remove stayAtVersion if it is set`,
     );
   }
 
