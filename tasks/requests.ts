@@ -35,6 +35,7 @@ export function submissionIds(prefix: string): () => string {
 
 /** Like `submissionIds`, with a random prefix that distinguishes the ids from those of every other client. */
 export function randomSubmissionIds(): () => string {
+  // Twelve URL-safe characters, of which the first must be a letter or digit.
   const base64 = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(9))));
   return submissionIds(base64.replaceAll('+', '-').replaceAll('/', '_').replace(/^[-_]/, '0'));
 }

@@ -57,6 +57,7 @@ export class StepWindow {
     if (!this.#inFlight.delete(step)) return;
     this.cancelTimer();
     if (!this.#isHolding) return;
+    // A result is small if a whole window of such results would fit in a journal.
     const isSmall = this.#size * jsonLength(outcome) < DURABLE_LIMITS.journalLength;
     this.#growth = isSmall && this.#limits === WITH_ROOM ? this.#growth + 1 : Math.max(0, this.#growth - 1);
   }

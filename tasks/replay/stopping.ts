@@ -4,6 +4,7 @@ import type { Operation } from './operation.js';
 import { failureReason, limitReason, staleFailureReason } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
 
+/** `isMistake` marks a fault in the function's code, such as a step that it never awaited. The worker also logs it. */
 export type Stop = Pick<Stopped, 'cause' | 'reason'> & { readonly isMistake?: true };
 
 /** The error message of the steps that a stop aborts. */
@@ -26,8 +27,9 @@ interface RunStatus {
  * Decides whether a run must write a `stopped` record now, after which its function is never resumed.
  *
  * A run stops if it has to end before its function does, as after a cancellation. If the function has ended, the run
- * needs the record only if there is work to abort or compensate, or something that a retry must know. For example, a
- * function that returns the winner of a race stops with `finished`, so that the loser is aborted.
+ * needs the record only if there is work to abort or compensate, or if a step has failed: a retry reads from it which
+ * failures the function had dealt with. For example, a function that returns the winner of a race stops with
+ * `finished`, so that the loser is aborted.
  */
 export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status: RunStatus): Stop | undefined {
   const { end, exceededLimit } = durable;
@@ -40,9 +42,11 @@ export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status
   if (end === undefined)
     return exceededLimit === undefined ? undefined : { cause: 'failed', reason: limitReason(exceededLimit) };
   if (end.type !== 'threw') return status.open.size > 0 ? { cause: 'finished', reason: '' } : undefined;
+  // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
     return { cause: 'failed', reason: staleFailureReason(end.error, recordedFailure) };
   const hasWorkLeft = status.open.size > 0 || status.owesCompensations;
-  const concernsRetry = retried !== undefined || durable.handledTurns !== undefined;
+  const hasFailedStep = durable.handledTurns !== undefined;
+  const concernsRetry = retried !== undefined || hasFailedStep;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
 }

@@ -122,6 +122,7 @@ export class Waits {
    * signal, so the order depends on when they happened, and not on when they are noticed. A signal wins a tie.
    */
   takeReady(nowMs: number, takesSignals: boolean): ReadyWait | undefined {
+    // With `takesSignals` false, a signal whose turn has come stays buffered, and nothing may overtake it.
     const first = this.#firstAwaitedMessage();
     const timerId = takeDue(this.#due, Math.min(nowMs, (first?.message.atMs ?? Infinity) - 1));
     this.holdsSignal = timerId === undefined && first?.message.body.kind === 'signal' && !takesSignals;
