@@ -1,4 +1,5 @@
 import { plainEqual } from '../../protocols/store/index.js';
+import type { Plain } from '../../runtime/schema/data.js';
 import {
   isTerminal,
   stepRunId,
@@ -12,6 +13,7 @@ import { isRememberedKey } from '../../scheduler/retention/index.js';
 import {
   correctedTask,
   isNamed,
+  isObject,
   refusalOf,
   repeatedSteps,
   resumedCompensationId,
@@ -96,9 +98,28 @@ async function repeatAfresh(
   let found = await findOrCreate(freshSubmissionId(run));
   if (!('ok' in found) && isRememberedKey(found))
     return refused(request, `it was already retried as ${found.executionId}, which has left the history`);
-  if (!('ok' in found) && !hasSameWork(found.task, task))
-    found = await findOrCreate(freshSubmissionId(run, JSON.stringify(withExpandedInput(task).executor)));
+  if ('ok' in found) return found;
+  if (hasSameWork(found.task, task)) return duplicate(found);
+  const [before, now] = [withExpandedInput(found.task).executor, withExpandedInput(task).executor];
+  if (before.kind === 'function' && now.kind === 'function' && haveSameValues(before.input, now.input))
+    return refused(
+      request,
+      `it was already retried as ${found.executionId}, possibly with this input; retry that run instead`,
+    );
+  found = await findOrCreate(freshSubmissionId(run, JSON.stringify(now)));
   return 'ok' in found ? found : duplicate(found);
+}
+
+/** Whether the fields that both inputs have are equal. A worker's schema may have added or removed the others. */
+function haveSameValues(left: Plain, right: Plain): boolean {
+  if (Array.isArray(left) && Array.isArray(right))
+    return (
+      left.length === right.length && left.every((item, index) => haveSameValues(item as Plain, right[index] as Plain))
+    );
+  if (!isObject(left) || !isObject(right)) return plainEqual(left, right);
+  return Object.entries(left).every(
+    ([name, value]) => !Object.hasOwn(right, name) || haveSameValues(value ?? null, right[name] ?? null),
+  );
 }
 
 /** A durable function that is a workflow's step would start with an empty journal, and repeat its own steps. */

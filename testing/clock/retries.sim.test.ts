@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { PermanentFailure, type Run } from '../../tasks/index.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 
@@ -69,6 +70,17 @@ describe('the retry of a plain run', () => {
     expect([other, ...later].map((run) => run?.id)).toEqual(Array(4).fill(one.id));
     expect([one, other, later[0]].map((run) => run?.isDuplicate)).toEqual([false, true, true]);
     expect(await callsOf(one)).toEqual([]);
+  });
+
+  it('has one effect if the schema has changed the new input since the first request', async () => {
+    const { scheduler, call, callsOf } = await open();
+    const schema = z.object({ cents: z.number(), currency: z.string().default('EUR') });
+    const task = scheduler.handle('charge', (_input, context) => call('charge', context), { schema });
+    const first = await task.submit({ cents: 5 });
+    await callsOf(first);
+    expect(await callsOf(first.retry({ input: { cents: 6 } }))).toEqual(['charge 2']);
+    await expect(first.retry({ input: { cents: 6 } })).rejects.toThrow('already retried');
+    expect(await callsOf(first.retry({ input: { cents: 7 } }))).toEqual(['charge 3']);
   });
 
   it('runs each of several new inputs once', async () => {
