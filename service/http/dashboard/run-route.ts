@@ -55,11 +55,13 @@ function withoutKey(task: TaskDefinition): TaskDefinition {
   const {
     dedupeForMs: _forMs,
     dedupeWhileOpen: _whileOpen,
-    debounceMs: _ms,
+    debounceMs,
     debounceMaxWaitMs: _maxMs,
+    orderKey,
     ...rest
   } = task;
-  return { ...rest, dedupeKey: '' };
+  // A debounced run's order key comes from its dedupe key. The new run would wait for the end of the debounce period.
+  return { ...rest, dedupeKey: '', ...(debounceMs === undefined && orderKey !== undefined && { orderKey }) };
 }
 
 /** Returns the task with another input, or the reason why it cannot take that input. */
