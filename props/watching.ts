@@ -73,6 +73,14 @@ export function watching<const Type extends Watched['type'], Result>(
   };
 }
 
+/** Like `watching`, for a property that only collects observations, and checks them at the end of the run. */
+export function collecting<const Type extends Watched['type']>(
+  types: readonly Type[],
+  collect: (observation: Declared<Watched, Type>, record: ObservedRecord) => void,
+): Monitor {
+  return watching(types, (observation, record) => void collect(observation, record));
+}
+
 /** A `sometimes` property that any observation of this type reaches. */
 export function reachedBy(type: string): () => Lookout {
   return () => ({ watches: [type], observe: () => true });

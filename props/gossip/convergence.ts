@@ -147,9 +147,7 @@ export function accurateAfter(atMs: number): () => Monitor {
       end(end) {
         if (excuses('faulty node still up', !isMembershipCheckable(end))) return undefined;
         const wrong = declared.find(({ by, member }) => end.core.includes(by) && end.core.includes(member));
-        return wrong === undefined
-          ? undefined
-          : `${wrong.by} declared ${wrong.member} dead at ${wrong.atMs} ms, but it is alive`;
+        return wrong && `${wrong.by} declared ${wrong.member} dead at ${wrong.atMs} ms, but it is alive`;
       },
     }));
   };

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { leaseObservation } from '../lease/observed-store.js';
 
@@ -67,8 +68,7 @@ export class ObservedPrimary {
         break;
       case 'leases-checkpointed':
         for (const { leaseId, remainingMs } of observation.leases) {
-          const notes = this.notes.get(leaseId) ?? [];
-          this.notes.set(leaseId, notes);
+          const notes = getOrInsert(this.notes, leaseId, () => []);
           const { logIndex = 0 } = observation;
           if (logIndex > (notes.at(-1)?.logIndex ?? 0)) notes.push({ logIndex, remainingMs });
         }

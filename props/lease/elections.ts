@@ -1,7 +1,8 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import { ObservedLeases } from './leases.js';
-import { tokenOfProclaim } from './workloads/lock-worker.js';
+import { tokenOfRequest } from './workloads/lock-worker.js';
 import { leaseObservation, checkingStore, checkingAgainst } from './observed-store.js';
 
 interface Holder {
@@ -89,8 +90,7 @@ class ObservedKeys {
     this.known = observation.revision;
     for (const { kind, key, createRevision, modRevision } of observation.events) {
       if (!key.startsWith('election/')) continue;
-      const lifetimes = this.lifetimes.get(key) ?? [];
-      this.lifetimes.set(key, lifetimes);
+      const lifetimes = getOrInsert(this.lifetimes, key, () => []);
       const last = lifetimes.at(-1);
       if (kind === 'delete' && last !== undefined) last.deleted = modRevision;
       else if (kind === 'put' && last?.created !== createRevision)
@@ -136,7 +136,7 @@ export function observersSeeLeaders(): Monitor {
  */
 export function proclaimsUnderOwnKey(): Monitor {
   return checkingStore(['revision-made'], ({ cause, revision, events }) => {
-    const token = tokenOfProclaim(cause);
+    const token = tokenOfRequest('proclaim', cause);
     const created = events.find(({ createRevision }) => createRevision !== token);
     if (token === undefined || created === undefined) return undefined;
     return `"${cause}" put ${created.key} at revision ${revision}, but the key's create revision ${created.createRevision} is not the leader's token`;

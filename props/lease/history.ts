@@ -1,5 +1,5 @@
 import type { Monitor } from '../../sim/properties/property.js';
-import { tokenOfGuarded } from './workloads/lock-worker.js';
+import { tokenOfRequest } from './workloads/lock-worker.js';
 import { leaseObservation, ObservedStore, STORE_TYPES, checkingStore } from './observed-store.js';
 
 /**
@@ -111,7 +111,7 @@ export function olderTokensRefused(): Monitor {
       const observation = leaseObservation(record);
       if (observation?.type === 'revision-made' && observation.revision > known) {
         known = observation.revision;
-        const token = tokenOfGuarded(observation.cause) ?? highestInStore;
+        const token = tokenOfRequest('guarded', observation.cause) ?? highestInStore;
         if (token < highestInStore)
           return `a write with token ${token} took effect after a write with token ${highestInStore}`;
         highestInStore = token;

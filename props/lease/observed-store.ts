@@ -135,16 +135,12 @@ export class ObservedStore {
   }
 }
 
+export function sameEvents(left: readonly ObservedEvent[], right: readonly ObservedEvent[]): boolean {
+  const isSame = (event: ObservedEvent, index: number): boolean =>
+    (Object.keys(event) as (keyof ObservedEvent)[]).every((name) => event[name] === right[index]?.[name]);
+  return left.length === right.length && left.every(isSame);
+}
+
 export function isObservedOfInterest(interest: WatchInterest, { key, kind }: ObservedEvent): boolean {
   return isWithin(interest, key) && interest.without?.includes(kind) !== true;
-}
-
-export function sameEvents(left: readonly ObservedEvent[], right: readonly ObservedEvent[]): boolean {
-  return left.length === right.length && left.every((event, index) => isSame(event, right[index]));
-}
-
-function isSame(left: ObservedEvent, right: ObservedEvent | undefined): boolean {
-  if (right === undefined) return false;
-  const names = Object.keys(left) as (keyof ObservedEvent)[];
-  return names.every((name) => left[name] === right[name]);
 }

@@ -168,10 +168,10 @@ export function rangesWatched(): Monitor {
       switch (given.type) {
         case 'range-asked':
           watches.delete(name);
-          if (given.fromRevision > 0) startWatch(watches, name, given);
+          if (given.fromRevision > 0) watches.set(name, { interest: given, next: given.fromRevision, bookmark: 0 });
           return undefined;
         case 'range-started':
-          if (!watches.has(name)) startWatch(watches, name, given);
+          if (!watches.has(name)) watches.set(name, { interest: given, next: given.fromRevision, bookmark: 0 });
           return undefined;
         case 'range-given':
           return findMisgiven(store, watches.get(name), given);
@@ -180,14 +180,6 @@ export function rangesWatched(): Monitor {
       }
     },
   };
-}
-
-function startWatch(
-  watches: Map<string, GivenWatch>,
-  name: string,
-  asked: WatchInterest & { readonly fromRevision: number },
-): void {
-  watches.set(name, { interest: asked, next: asked.fromRevision, bookmark: 0 });
 }
 
 function findMisgiven(

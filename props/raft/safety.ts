@@ -114,34 +114,18 @@ export function leaderCompleteness(_setup: Setup, shared: Shared): Monitor {
 }
 
 /** The first hash reported for each index, and the node that reported it. */
-class FirstHashes {
-  private readonly hashes: (number | undefined)[] = [];
-  private readonly nodes: string[] = [];
-
-  /** Returns the node that first reported a different hash for this index, or undefined. */
-  nodeThatDiffers(index: number, hash: number, node: string): string | undefined {
-    const first = this.hashes[index];
-    if (first !== undefined) return first === hash ? undefined : this.nodes[index];
-    while (this.hashes.length < index) {
-      this.hashes.push(undefined);
-      this.nodes.push('');
-    }
-    this.hashes[index] = hash;
-    this.nodes[index] = node;
-    return undefined;
-  }
-}
+type FirstHashes = Map<number, { readonly hash: number; readonly node: string }>;
 
 /**
  * State Machine Safety (§5.4.3): if a member has applied an entry at an index, no other member ever applies a different
  * one there. This also checks that members commit identical logs and reach identical states.
  */
 export function stateMachineSafety(): Monitor {
-  const committed = new FirstHashes();
-  const applied = new FirstHashes();
+  const committed: FirstHashes = new Map();
+  const applied: FirstHashes = new Map();
   const check = (known: FirstHashes, what: string, index: number, hash: number, node: string): string | undefined => {
-    const other = known.nodeThatDiffers(index, hash, node);
-    return other === undefined ? undefined : `${node} and ${other} ${what} up to index ${index}`;
+    const first = getOrInsert(known, index, () => ({ hash, node }));
+    return first.hash === hash ? undefined : `${node} and ${first.node} ${what} up to index ${index}`;
   };
   return watching(['raft-committed', 'raft-snapshot-installed', 'raft-applied'], (observation, record) => {
     const { node } = record;

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { plainEqual } from '../../protocols/store/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
@@ -81,8 +82,7 @@ export function steadyTasksOf(histories: readonly IncarnationHistory[]): readonl
     if ('taskId' in request) changed.add(request.taskId);
     const task = request.type === 'submit' || request.type === 'retry-run' ? request.task : undefined;
     if (task === undefined) continue;
-    const first = tasks.get(task.id) ?? task;
-    tasks.set(task.id, first);
+    const first = getOrInsert(tasks, task.id, () => task);
     // Check whether this submission redefines the task. A different dedupe key does not count, and neither does a
     // different executor (which holds the input), except in a workflow.
     const { executor } = first.executor.kind === 'workflow' ? task : first;

@@ -113,6 +113,7 @@ function plannerTimes(): Gauge {
   return {
     observe(record) {
       const nowMs = atMs(record);
+      const hasEnded = factOf(record, 'planner-inactive', 'node-crashed', 'node-halted') !== undefined;
       // A paused node does not count as an active planner. It counts again when it resumes, because it still considers
       // itself the leader.
       if (factOf(record, 'node-paused') !== undefined && active.delete(record.node)) paused.add(record.node);
@@ -121,7 +122,7 @@ function plannerTimes(): Gauge {
         if (goneMs !== undefined) leaderSwitchMs.push(nowMs - goneMs);
         goneMs = undefined;
         active.add(record.node);
-      } else if (isEndOfPlanner(record) && (paused.delete(record.node) || active.delete(record.node))) {
+      } else if (hasEnded && (paused.delete(record.node) || active.delete(record.node))) {
         if (active.size === 0) goneMs = nowMs;
       } else return;
       changed(nowMs);
@@ -131,8 +132,4 @@ function plannerTimes(): Gauge {
       return { leaderSwitchMs, splitBrainMs: [splitBrainMs] };
     },
   };
-}
-
-function isEndOfPlanner(record: ObservedRecord): boolean {
-  return factOf(record, 'planner-inactive', 'node-crashed', 'node-halted') !== undefined;
 }

@@ -60,8 +60,7 @@ function deposedCommitNothing(role: string, commitIn: (record: ObservedRecord) =
 function plannersCommitIn(record: ObservedRecord): Commit | undefined {
   const tick = factOf(record, 'tick-recorded');
   if (tick !== undefined) return { token: tick.plannerToken, revision: tick.revision };
-  const fact = factOf(record, 'plan-committed', 'execution-reaped');
-  return fact === undefined ? undefined : { token: fact.token, revision: fact.revision };
+  return factOf(record, 'plan-committed', 'execution-reaped');
 }
 
 function findOutOfOrder(role: string, earlier: Commit | undefined, later: Commit | undefined): string | undefined {

@@ -1,7 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Setup } from '../../sim/setup.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
-import { isTerminal, type ExecutionChanged, type ScheduleChanged } from '../../scheduler/index.js';
+import { isTerminal, type ExecutionChanged, type ScheduleChanged, type TaskDefinition } from '../../scheduler/index.js';
 import { factOf } from './facts.js';
 import { tasksOf } from './workloads/workload.js';
 import { withExemptions, type Excuses } from '../exemptions.js';
@@ -51,10 +51,7 @@ export function acceptedTasksThatSpreadEnd(): Monitor {
 function acceptedTasksEndAs(required: RequiredRuns): Monitor {
   const lost = acceptedTasksLost(required);
   return withExemptions((excuses) => ({
-    observe(record) {
-      lost.observe(record);
-      return undefined;
-    },
+    observe: (record) => void lost.observe(record),
     end: (end) => lost.end(end, excuses)[0],
   }));
 }
@@ -101,10 +98,7 @@ export function runsThatSpreadEnd(): Monitor {
 function runsEndAs(required: RequiredRuns): Monitor {
   const runs = new LastFacts(required);
   return withExemptions((excuses) => ({
-    observe(record) {
-      runs.observe(record);
-      return undefined;
-    },
+    observe: (record) => void runs.observe(record),
     end(end) {
       for (const fact of runs.all()) {
         if (excuses(EXEMPTION, runs.isExcused(fact.executionId, end))) continue;
@@ -138,8 +132,7 @@ class LastFacts {
   }
 
   reached(runId: string, node: string): void {
-    const nodes = this.nodes.get(runId) ?? new Set();
-    this.nodes.set(runId, nodes.add(node));
+    getOrInsert(this.nodes, runId, () => new Set()).add(node);
   }
 
   isExcused(runId: string, { core, simulatedMs }: EndOfRun): boolean {
@@ -278,17 +271,15 @@ export function schedulesKeepUp(setup: Setup): Monitor {
  */
 function schedulesWithoutCatchUp(setup: Setup): readonly string[] {
   const tasks = tasksOf(setup);
-  return [...frequentSchedules(setup)].filter((taskId) => {
+  return frequentSchedules(setup).filter((taskId) => {
     const schedule = tasks.get(taskId)?.schedule;
     return schedule?.kind === 'cron' && schedule.misfire !== 'run-all' && schedule.overlap !== 'queue-one';
   });
 }
 
 /** Returns the schedules whose expression ticks at least every five seconds. Other schedules may be idle for longer. */
-function frequentSchedules(setup: Setup): ReadonlySet<string> {
-  const found = new Set<string>();
-  for (const { id, schedule } of tasksOf(setup).values()) {
-    if (schedule.kind === 'cron' && /^(\*|\*\/[1-5]) \* \* \* \* \*$/.test(schedule.expression)) found.add(id);
-  }
-  return found;
+function frequentSchedules(setup: Setup): readonly string[] {
+  const isFrequent = ({ schedule }: TaskDefinition): boolean =>
+    schedule.kind === 'cron' && /^(\*|\*\/[1-5]) \* \* \* \* \*$/.test(schedule.expression);
+  return [...tasksOf(setup).values()].filter(isFrequent).map(({ id }) => id);
 }

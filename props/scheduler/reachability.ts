@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { QUIET_SHARE } from '../../scheduler/dispatcher/index.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../scheduler/options.js';
 import type { Lookout } from '../../sim/properties/property.js';
@@ -38,8 +39,7 @@ export const workerDiedHoldingTask = (): Lookout => {
   const held = new Map<string, Set<string>>();
   const types = ['attempt-started', 'attempt-reported', 'attempt-preempted', 'report-refused', 'node-crashed'] as const;
   return watching(types, (fact, { node }) => {
-    const runs = held.get(node) ?? new Set<string>();
-    held.set(node, runs);
+    const runs = getOrInsert(held, node, () => new Set<string>());
     if (fact.type === 'node-crashed') return runs.size > 0;
     if (fact.type === 'attempt-started') runs.add(fact.executionId);
     else runs.delete(fact.executionId);

@@ -1,7 +1,7 @@
 import type { Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
 import { isTerminal, mayFollow, type ExecutionChanged, type TaskDefinition } from '../../scheduler/index.js';
-import { watching } from '../watching.js';
+import { collecting, watching } from '../watching.js';
 import { getOrInsert } from '../../runtime/collections/lists.js';
 import { tasksOf } from './workloads/workload.js';
 
@@ -95,7 +95,7 @@ export function runEndsOnce(): Monitor {
 
 /** An attempt is claimed only once, and a later attempt has a higher fencing token. */
 export function claimsExclusive(): Monitor {
-  const claims = new Map<string, { readonly attempt: number; readonly token: number; readonly node: string }>();
+  const claims = new Map<string, ClaimSeen>();
   return watching(['attempt-claimed'], (fact, record) => {
     const { executionId, attempt, token } = countingSnoozes(fact);
     const claim = { attempt, token, node: fact.worker ?? record.node };
@@ -171,13 +171,12 @@ export function overlapsSkipped(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const spans = new Map<string, Map<string, { from: number; to: number }>>();
   return {
-    ...watching(['execution-changed'], (fact) => {
+    ...collecting(['execution-changed'], (fact) => {
       if (fact.nominalMs === 0 || !isAlone(tasks.get(fact.taskId))) return undefined;
       const ofTask = getOrInsert(spans, fact.taskId, () => new Map());
       const span = getOrInsert(ofTask, fact.executionId, () => ({ from: Infinity, to: Infinity }));
       span.from = Math.min(span.from, fact.revision);
       if (isTerminal(fact.state)) span.to = fact.revision;
-      return undefined;
     }),
     end() {
       for (const ofTask of spans.values()) {

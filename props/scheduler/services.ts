@@ -1,10 +1,9 @@
 import type { Monitor, Properties } from '../../sim/properties/property.js';
-import { watching, firstViolation } from '../watching.js';
+import { collecting, firstViolation, watching } from '../watching.js';
 import { leastTrueMs } from './limits/rates.js';
 import { POOL, SERVICE, UNHEALTHY_URL, STEADY } from './workloads/instances.js';
 import type { SchedulerRequest } from '../../scheduler/index.js';
 import { ofEachOperation, possibleValues } from './clients/operation-log.js';
-import {} from './run-log.js';
 
 function isOfService(request: SchedulerRequest): boolean {
   return request.type === 'instances' && request.service === SERVICE;
@@ -86,10 +85,9 @@ const choicesFollowRegistrations = ofEachOperation((operation, { operations }) =
 function registrySettles(): Monitor {
   let last = 'nothing was listed';
   return {
-    ...watching(['operator-answered'], ({ request, answer }) => {
+    ...collecting(['operator-answered'], ({ request, answer }) => {
       if (answer.type === 'instances' && isOfService(request))
         last = answer.instances.map(({ instance, health }) => `${instance} is ${health}`).join(', ');
-      return undefined;
     }),
     end: () => (last === `${STEADY} is healthy` ? undefined : `final registry state: ${last || 'no instances'}`),
   };

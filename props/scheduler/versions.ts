@@ -1,7 +1,7 @@
 import { taskIdOf } from '../../scheduler/model/index.js';
 import type { Lookout, Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
-import { watching } from '../watching.js';
+import { collecting, watching } from '../watching.js';
 import { tasksOf } from './workloads/workload.js';
 import { withExemptions } from '../exemptions.js';
 
@@ -49,7 +49,7 @@ export function badVersionsAreRolledBack(setup: Setup): Monitor {
   const counted = new Set<string>();
   const violations = new Map<string, string>();
   return withExemptions((excuses) => ({
-    ...watching(['version-counted'], (fact) => {
+    ...collecting(['version-counted'], (fact) => {
       const { rollout: name, version, attempts, failures, isRolledBack } = fact;
       const { stable, rollBack: rule } = tasks.get(name)?.rollout ?? {};
       if (version === stable && failures > 0) stableFailed.add(name);
@@ -60,7 +60,6 @@ export function badVersionsAreRolledBack(setup: Setup): Monitor {
         name,
         `${nameOf(fact)} has ${failures} of ${rule.failures} failures, and is ${isRolledBack ? '' : 'not '}rolled back`,
       );
-      return undefined;
     }),
     end: () =>
       [...counted].flatMap((name) =>

@@ -157,7 +157,7 @@ function write(context: WorkerContext, state: WorkerState): void {
   const { token, guard, writes } = held;
   const request: CoordinatorRequest = {
     type: 'txn',
-    requestId: guardedRequestId(token, context.uniqueId()),
+    requestId: `guarded ${token} ${context.uniqueId()}`,
     compare: [guard],
     then: [{ kind: 'put', key: GUARDED_KEY, value: { token, writes }, leaseId: '' }],
     else: [],
@@ -181,18 +181,8 @@ function proclaim(context: WorkerContext, token: number, writes: number): void {
   context.ask(addressOf(context.node, COORDINATOR_ACTOR), request, { timeoutMs: ASK_MS, tag: token });
 }
 
-function guardedRequestId(token: number, unique: string): string {
-  return `guarded ${token} ${unique}`;
-}
-
-/** Returns the fencing token of a guarded write, or undefined for other requests. */
-export function tokenOfGuarded(requestId: string): number | undefined {
+/** Returns the fencing token of a guarded write or a `proclaim` request, or undefined for a request of another kind. */
+export function tokenOfRequest(kind: 'guarded' | 'proclaim', requestId: string): number | undefined {
   const parts = requestId.split(' ');
-  return parts[0] === 'guarded' ? Number(parts[1]) : undefined;
-}
-
-/** Returns the fencing token of a `proclaim` request, or undefined for other requests. */
-export function tokenOfProclaim(requestId: string): number | undefined {
-  const parts = requestId.split(' ');
-  return parts[0] === 'proclaim' ? Number(parts[1]) : undefined;
+  return parts[0] === kind ? Number(parts[1]) : undefined;
 }

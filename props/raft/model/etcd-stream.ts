@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { TraceEvent, TraceMessage } from './event.js';
 import { keyOf } from './model-state.js';
 import { withReadyBeforeCrashes } from './surviving-writes.js';
@@ -74,9 +75,7 @@ function matchDeliveries(events: readonly TraceEvent[]): Deliveries {
     if (name === 'Ready') lastReady.set(nid, position);
     if (msg === undefined) return;
     if (name.startsWith('Receive')) return receive(msg, position);
-    const sent = sendings.get(keyOf(msg));
-    if (sent === undefined) sendings.set(keyOf(msg), { positions: [position], received: 0 });
-    else sent.positions.push(position);
+    getOrInsert(sendings, keyOf(msg), () => ({ positions: [], received: 0 })).positions.push(position);
   });
   return { copies, superfluous, needReady };
 }

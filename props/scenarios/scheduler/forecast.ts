@@ -13,7 +13,7 @@ import {
 } from '../../scheduler/workloads/forecaster.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
 import { simulateScriptedWork } from '../../scheduler/workloads/tasks/scripted-work.js';
-import { watching, firstViolation } from '../../watching.js';
+import { collecting, firstViolation, watching } from '../../watching.js';
 import { alone, withOptions } from './any-coordinator.js';
 import { schedulerLeaseScenario } from './basic.js';
 
@@ -79,9 +79,8 @@ function forecastsComeTrue(_setup: Setup, shared: Shared): Monitor {
   const log = shared.the(RunLog);
   const [ticks, forecasts] = [[] as TickRecorded[], [] as ForecastObservation[]];
   return {
-    ...watching(
-      ['tick-recorded', 'forecast-made'],
-      (fact) => void (fact.type === 'tick-recorded' ? ticks.push(fact) : forecasts.push(fact)),
+    ...collecting(['tick-recorded', 'forecast-made'], (fact) =>
+      fact.type === 'tick-recorded' ? ticks.push(fact) : forecasts.push(fact),
     ),
     end: () =>
       firstViolation(forecasts, ({ basis, schedules, ignored }) => {

@@ -1,6 +1,6 @@
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { tasksOf } from '../workloads/workload.js';
 import { withExemptions } from '../../exemptions.js';
 
@@ -33,7 +33,7 @@ export function keysExpire(setup: Setup): Monitor {
   const firstMs = new Map<string, number>();
   let violation: string | undefined;
   return withExemptions((excuses) => ({
-    ...watching(['submission-sent', 'task-accepted'], (fact, { atUs }) => {
+    ...collecting(['submission-sent', 'task-accepted'], (fact, { atUs }) => {
       const liveMs = tasks.get(fact.taskId)?.dedupeForMs;
       if (liveMs === undefined) return undefined;
       const submission = `${fact.taskId} ${fact.submissionId}`;
@@ -42,7 +42,6 @@ export function keysExpire(setup: Setup): Monitor {
       const ageMs = Math.floor((firstMs.get(submission) ?? 0) - firstMs.get(name)!);
       if (ageMs > liveMs + CLOCKS_DIFFER_MS)
         violation ??= `${submission} was treated as a duplicate of ${name} after ${ageMs} ms, but the key's TTL is ${liveMs} ms`;
-      return undefined;
     }),
     end: ({ faults }) => (excuses('clock jump', (faults['clock-jump'] ?? 0) > 0) ? undefined : violation),
   }));

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { observationReader, type ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../../scheduler/index.js';
 import type { EndOfRun, Monitor, Observer, Setup, Shared } from '../../../sim/index.js';
@@ -40,8 +41,7 @@ export class OperationLog implements Observer {
   observe(record: ObservedRecord): void {
     const fact = read(record, 'operator-answered');
     if (fact === undefined || fact.member !== record.node) return;
-    const responses = this.#responses.get(keyOf(fact)) ?? [];
-    this.#responses.set(keyOf(fact), responses);
+    const responses = getOrInsert(this.#responses, keyOf(fact), () => []);
     if (fact.page === 0) responses.push({ answers: [], answeredMs: 0 });
     const response = responses.find(({ answers }) => answers.length === fact.page)!;
     response.answers.push(fact.answer);

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { observationReader, type ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { SchedulerObservation } from '../../../scheduler/index.js';
 import { taskIdOf, withExpandedInput } from '../../../scheduler/model/index.js';
@@ -61,13 +62,12 @@ class ScriptLog implements Observer {
     if (fact === undefined) return;
     const { executionId } = fact;
     const atMs = record.atUs / 1000;
-    const run: ScriptedRun = this.runs.get(executionId) ?? {
+    const run = getOrInsert(this.runs, executionId, () => ({
       executionId,
       attempts: [],
       accepted: new Map(),
       messagedMs: Infinity,
-    };
-    this.runs.set(executionId, run);
+    }));
     if (fact.type === 'message-sent') {
       run.messagedMs = Math.min(run.messagedMs, atMs);
       if (fact.signal !== undefined && !this.sentMs.has(fact.signal)) this.sentMs.set(fact.signal, atMs);

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Monitor, Shared } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching, firstViolation } from '../../watching.js';
@@ -25,8 +26,7 @@ export function lastInputRuns(setup: Setup): Monitor {
       const { executionId, executor } = fact.input;
       const input = executor.kind === 'function' ? executor.input : null;
       if (typeof input !== 'string' || !submissions.has(input)) return undefined;
-      const first = inputs.get(executionId) ?? input;
-      inputs.set(executionId, first);
+      const first = getOrInsert(inputs, executionId, () => input);
       return first === input ? undefined : `${executionId} started with the input ${first}, and later with ${input}`;
     }),
     end() {

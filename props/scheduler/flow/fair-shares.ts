@@ -3,10 +3,9 @@ import { namespaceOf } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
-import { watching, firstViolation } from '../../watching.js';
+import { collecting, firstViolation } from '../../watching.js';
 import { tasksOf } from '../workloads/workload.js';
-import {} from '../run-log.js';
-import { getOrInsert } from '../../../runtime/collections/lists.js';
+import { append, getOrInsert } from '../../../runtime/collections/lists.js';
 import { LimitUsage } from './limit-usage.js';
 
 /** The dispatcher of a healthy cluster knows of a waiting run, or of room in a limit, after this long. */
@@ -54,7 +53,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
   const weights = new Map<string, number>();
   const dueTimes = new Map<string, DueTime[]>();
   return withExemptions((excuses) => ({
-    ...watching(['execution-changed', 'dispatcher-active', 'operator-answered'], (fact, { atUs }) => {
+    ...collecting(['execution-changed', 'dispatcher-active', 'operator-answered'], (fact, { atUs }) => {
       if (fact.type === 'dispatcher-active') fromMs = Math.max(fromMs, atUs / 1000 + LOAD_MS);
       else if (fact.type === 'operator-answered') {
         if (fact.answer.type === 'quota-set') weights.set(fact.answer.namespace, fact.answer.quota.weight ?? 1);
@@ -70,17 +69,12 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
         // Ordered and debounced runs wait for other reasons. Their starts still count against their tenant.
         const isReady = state === 'PENDING' && version === 1 && (task?.orderKey ?? task?.debounceMs) === undefined;
         if (isReady && !tenant.waitingSinceMs.has(executionId)) tenant.waitingSinceMs.set(executionId, atUs / 1000);
-        if (isReady)
-          dueTimes.set(executionId, [
-            ...(dueTimes.get(executionId) ?? []),
-            { dueMs: fact.notBeforeMs, atMs: atUs / 1000 },
-          ]);
+        if (isReady) append(dueTimes, executionId, { dueMs: fact.notBeforeMs, atMs: atUs / 1000 });
         if (state !== 'RUNNING') return undefined;
         if (!seenMs.has(revision)) seenMs.set(revision, atUs / 1000);
         tenant.startedAt.set(executionId, Math.min(revision, tenant.startedAt.get(executionId) ?? Infinity));
         getOrInsert(tenant.starts, revision, () => new Map()).set(fact.token, executionId);
       }
-      return undefined;
     }),
     end() {
       const all = [...tenants.values()];

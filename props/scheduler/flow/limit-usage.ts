@@ -1,10 +1,11 @@
 import type { ExecutionChanged } from '../../../scheduler/index.js';
 import { spansOf } from '../limits/limits.js';
+import { Histories } from '../histories.js';
 
 /** Records when a concurrency limit had no room for another run. */
 export class LimitUsage {
   readonly #atOnce: number;
-  readonly #histories = new Map<string, Map<number, ExecutionChanged>>();
+  readonly #histories = new Histories<ExecutionChanged>();
   readonly #seenMs = new Map<number, number>();
   #fullPeriods: readonly { readonly from: number; readonly untilMs: number }[] | undefined;
 
@@ -13,8 +14,7 @@ export class LimitUsage {
   }
 
   record(fact: ExecutionChanged, atMs: number): void {
-    const history = this.#histories.get(fact.executionId) ?? new Map<number, ExecutionChanged>();
-    this.#histories.set(fact.executionId, history.set(fact.revision, fact));
+    this.#histories.add(fact.executionId, fact);
     if (!this.#seenMs.has(fact.revision)) this.#seenMs.set(fact.revision, atMs);
     this.#fullPeriods = undefined;
   }
@@ -23,8 +23,9 @@ export class LimitUsage {
   wasFull(sinceMs: number, revision: number): boolean {
     if (this.#fullPeriods === undefined) {
       // An attempt whose end was not observed does not prove that the limit stayed full.
-      const spans = [...this.#histories.values()]
-        .flatMap((history) => spansOf([...history.values()].sort((left, right) => left.revision - right.revision)))
+      const spans = this.#histories
+        .all()
+        .flatMap(spansOf)
         .filter(({ to }) => this.#seenMs.has(to));
       this.#fullPeriods = spans.flatMap(({ from }) => {
         const ends = spans.filter((span) => span.from <= from && from < span.to).map(({ to }) => to);

@@ -1,7 +1,6 @@
 import { namespaceOf, submittedRunId } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
 import {
   arrivesBefore,
   isStoredBefore,
@@ -10,6 +9,7 @@ import {
   submissionsWhere,
   type Submitted,
 } from './submission-times.js';
+import { collecting } from '../../watching.js';
 
 /** The store revisions at which a run was first seen running, and last seen changing. */
 interface Span {
@@ -28,13 +28,12 @@ export function orderPerKey(setup: Setup): Monitor {
     [...submissions.values()].map((one) => [idOf(one), { startedAt: Infinity, lastAt: 0 }]),
   );
   return {
-    ...watching(['execution-changed', ...SUBMISSION_EVENTS], (fact, record) => {
+    ...collecting(['execution-changed', ...SUBMISSION_EVENTS], (fact, record) => {
       if (fact.type !== 'execution-changed') return noteSubmission(submissions, record);
       const span = spans.get(fact.executionId);
       if (span === undefined) return undefined;
       if (fact.state === 'RUNNING') span.startedAt = Math.min(span.startedAt, fact.revision);
       span.lastAt = Math.max(span.lastAt, fact.revision);
-      return undefined;
     }),
     end() {
       for (const first of submissions.values()) {

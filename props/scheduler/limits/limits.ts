@@ -2,10 +2,11 @@ import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { isTerminal, type ExecutionChanged } from '../../../scheduler/index.js';
 import { rootRunIdOf } from '../../../scheduler/model/index.js';
-import { watching } from '../../watching.js';
+import { collecting, firstViolation, watching } from '../../watching.js';
 import { findTooMany, type Span } from './spans.js';
 import { tasksOf } from '../workloads/workload.js';
 import { isStep } from '../workflows/workflows.js';
+import { Histories } from '../histories.js';
 
 /**
  * Checks that assigned runs never exceed their concurrency limit, at any store revision. An attempt may keep running
@@ -13,32 +14,27 @@ import { isStep } from '../workflows/workflows.js';
  */
 export function limitsKept(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
-  const histories = new Map<string, Map<number, ExecutionChanged>>();
+  const histories = new Histories<ExecutionChanged>();
   return {
-    ...watching(['execution-changed'], (fact) => {
+    ...collecting(['execution-changed'], (fact) => {
       const task = tasks.get(rootRunIdOf(fact.taskId));
       // A workflow's limit applies to its steps. The workflow run itself does not count.
       const isRun = task?.executor.kind === 'workflow' && !isStep(fact.executionId);
-      if (task?.limit === undefined || isRun) return undefined;
-      const history = histories.get(fact.executionId) ?? new Map<number, ExecutionChanged>();
-      histories.set(fact.executionId, history.set(fact.revision, fact));
-      return undefined;
+      if (task?.limit !== undefined && !isRun) histories.add(fact.executionId, fact);
     }),
     end() {
       const spans = new Map<string, Span[]>();
       const most = new Map<string, number>();
-      for (const history of histories.values()) {
-        const facts = [...history.values()].sort((left, right) => left.revision - right.revision);
+      for (const facts of histories.all()) {
         const limit = tasks.get(rootRunIdOf(facts[0]?.taskId ?? ''))?.limit;
         if (limit === undefined) continue;
         most.set(limit.key, limit.atOnce ?? Infinity);
         spans.set(limit.key, [...(spans.get(limit.key) ?? []), ...spansOf(facts)]);
       }
-      for (const [key, ofKey] of spans) {
+      return firstViolation(spans, ([key, ofKey]) => {
         const tooMany = findTooMany(ofKey, most.get(key) ?? 0);
-        if (tooMany !== undefined) return `limit ${key}: ${tooMany}`;
-      }
-      return undefined;
+        return tooMany && `limit ${key}: ${tooMany}`;
+      });
     },
   };
 }

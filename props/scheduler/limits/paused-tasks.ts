@@ -3,7 +3,7 @@ import type { SchedulerRequest } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor } from '../../../sim/properties/property.js';
 import type { Setup, WorkItem } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { operation } from '../workloads/operator.js';
 
 /** Requests may fail or arrive late, so the resume request is repeated until well after the faults have ended. */
@@ -40,13 +40,12 @@ export function pausedTasksDoNotStart(setup: Setup): Monitor {
   const pausedAt = new Map<string, number>();
   const starts: { readonly executionId: string; readonly revision: number; readonly seenMs: number }[] = [];
   return {
-    ...watching(['task-paused', 'execution-changed'], (fact, { atUs }) => {
+    ...collecting(['task-paused', 'execution-changed'], (fact, { atUs }) => {
       if (fact.type !== 'execution-changed') {
         pausedAt.set(fact.name, Math.min(fact.revision, pausedAt.get(fact.name) ?? Infinity));
       } else if (fact.state === 'RUNNING') {
         starts.push({ executionId: fact.executionId, revision: fact.revision, seenMs: atUs / 1000 });
       }
-      return undefined;
     }),
     end() {
       for (const [name, pauseRevision] of pausedAt) {

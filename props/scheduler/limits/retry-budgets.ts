@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
@@ -18,8 +19,7 @@ export function retriesWithinBudget(setup: Setup): Monitor {
     if (fact.type === 'dispatcher-active') return void tokens.set(node, fact.token);
     const { key = '', retryBudget: budget } = tasks.get(taskIdOf(fact.executionId))?.limit ?? {};
     if (budget === undefined || tokens.get(node) !== Math.max(...tokens.values())) return undefined;
-    const account = accounts.get(key) ?? { started: new Set(), onCredit: 0 };
-    accounts.set(key, account);
+    const account = getOrInsert(accounts, key, () => ({ started: new Set<string>(), onCredit: 0 }));
     const sending = { token: tokens.get(node), ownMs: fact.sentMs, observedMs: atUs / 1000 };
     if (fact.attempt === 1) account.started.add(fact.executionId);
     else if (msBetween(account.floor, sending) >= leastTrueMs(budget.perMs / budget.floor)) account.floor = sending;

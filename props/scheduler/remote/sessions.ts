@@ -1,6 +1,6 @@
 import { isIn } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
-import { watching, firstViolation } from '../../watching.js';
+import { collecting, firstViolation, watching } from '../../watching.js';
 import { CLOCK_SLACK_MS, RunLog, type LoggedRun } from '../run-log.js';
 import { ofEachWork } from '../workers/real-work.js';
 import { offerOf } from '../workloads/tasks/routed-tasks.js';
@@ -26,10 +26,9 @@ function sessionWritesAreFenced(): Monitor {
   const fences: { session: string; epoch: number; revision: number }[] = [];
   const writes: { executionId: string; worker?: string; epoch?: number; revision: number }[] = [];
   return {
-    ...watching(['session-resumed', 'attempt-reported', 'progress-stored'], (fact) => {
+    ...collecting(['session-resumed', 'attempt-reported', 'progress-stored'], (fact) => {
       if (fact.type === 'attempt-reported' || fact.type === 'progress-stored') writes.push(fact);
       else fences.push(fact);
-      return undefined;
     }),
     end() {
       for (const { executionId, worker, epoch = 0, revision } of writes) {
@@ -58,10 +57,9 @@ function reportsNeedTheLease(_setup: Setup, shared: Shared): Monitor {
       return `${session} reported ${executionId} at revision ${revision}, but its lease had ended by revision ${ended.get(session)}`;
     });
   return {
-    ...watching(['session-deleted', 'attempt-snoozed'], (fact) => {
+    ...collecting(['session-deleted', 'attempt-snoozed'], (fact) => {
       if (fact.type === 'attempt-snoozed') snoozeRevisions.set(fact.token, fact.revision);
       else ended.set(fact.session, Math.min(fact.revision, ended.get(fact.session) ?? Infinity));
-      return undefined;
     }),
     end: () => firstViolation(log.all(), check),
   };

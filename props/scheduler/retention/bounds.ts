@@ -4,7 +4,7 @@ import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { runIn, KEYS } from '../../../scheduler/store/index.js';
 import type { RunRecord } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Setup } from '../../../sim/index.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';
 import { auditedRecords } from '../places.js';
 import { ClusterTimeSeen } from '../progress.js';
@@ -25,10 +25,8 @@ export function historyKeepsToItsBounds(setup: Setup): Monitor {
   const options = optionsOf(setup);
   const times = new Map<string, ClusterTimeSeen>();
   return {
-    ...watching(['cluster-time'], ({ clusterMs }, { node, atUs }) => {
-      const time = getOrInsert(times, node, () => new ClusterTimeSeen());
-      time.observe(atUs, clusterMs);
-      return undefined;
+    ...collecting(['cluster-time'], ({ clusterMs }, { node, atUs }) => {
+      getOrInsert(times, node, () => new ClusterTimeSeen()).observe(atUs, clusterMs);
     }),
     end(end) {
       const nowMs = Math.min(...end.core.flatMap((node) => times.get(node)?.at(end.simulatedMs) ?? []));

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { DEFAULT_SCHEDULER_OPTIONS, isTerminal } from '../../../scheduler/index.js';
 import { rootRunIdOf } from '../../../scheduler/model/index.js';
@@ -74,8 +75,7 @@ class RecreatedRuns implements Observer {
     // Only ids of the form `<task>=<submission>` may be reused. A schedule tick never creates its run twice, and a
     // dedupe key is remembered after its run is deleted.
     if (!fact.executionId.includes('=')) return;
-    const lifetime = this.#lifetimes.get(fact.executionId) ?? { sinceUs: record.atUs };
-    this.#lifetimes.set(fact.executionId, lifetime);
+    const lifetime = getOrInsert(this.#lifetimes, fact.executionId, () => ({ sinceUs: record.atUs }));
     if (lifetime.endedRevision === undefined) {
       if (fact.type === 'execution-changed' && isTerminal(fact.state)) lifetime.endedRevision = fact.revision;
       return;

@@ -2,10 +2,10 @@ import type { ScheduleChanged, TaskDefinition, TickRecorded } from '../../../sch
 import { NEVER_MS } from '../../../scheduler/store/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { firstViolation, watching } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';
 import { tasksOf } from '../workloads/workload.js';
-import { getOrInsert } from '../../../runtime/collections/lists.js';
+import { append, getOrInsert } from '../../../runtime/collections/lists.js';
 
 /** Every tick must have been observed, unless it is due in this final period of the simulation. */
 const OBSERVED_WITHIN_MS = 10_000;
@@ -69,10 +69,8 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
       return isInSpan && !editions.has(fact) ? void doubtful.push(tick) : take(tick);
     }),
     end() {
-      for (const tick of doubtful) {
-        const twice = editions.has(tick) ? take(tick) : undefined;
-        if (twice !== undefined) return twice;
-      }
+      const twice = firstViolation(doubtful, (tick) => (editions.has(tick) ? take(tick) : undefined));
+      if (twice !== undefined) return twice;
       for (const [taskId, ofTask] of ticks) {
         const periodMs = periodOf(tasks.get(taskId));
         const nominals = [...ofTask.keys()].sort((a, b) => a - b);
@@ -158,8 +156,7 @@ class Editions {
     const ofTask = getOrInsert(this.known, taskId, () => new Map());
     const edition = getOrInsert(ofTask, generation, () => ({ startMs, keptFromMs: startMs, throughMs, lastTickMs: 0 }));
     if (startMs > edition.keptFromMs) {
-      const range = { fromMs: edition.throughMs, toMs: startMs };
-      this.passedOver.set(taskId, [...(this.passedOver.get(taskId) ?? []), range]);
+      append(this.passedOver, taskId, { fromMs: edition.throughMs, toMs: startMs });
       edition.keptFromMs = startMs;
     }
     edition.throughMs = Math.max(edition.throughMs, throughMs);

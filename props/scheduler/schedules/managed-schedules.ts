@@ -1,8 +1,10 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { ScheduleChanged, TickRecorded } from '../../../scheduler/index.js';
 import { NEVER_MS } from '../../../scheduler/store/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/index.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { BACKFILLED, MANAGED, MANAGED_PERIOD_MS } from '../workloads/managed-schedules.js';
+import { Histories } from '../histories.js';
 
 /** Adds properties about schedules that an operator pauses, removes and backfills. */
 export function withScheduleProperties({ always, eventually }: Properties): Properties {
@@ -25,37 +27,18 @@ function isInactive({ startMs }: ScheduleChanged): boolean {
   return startMs >= NEVER_MS;
 }
 
-/** Collects schedule changes in revision order, regardless of which auditor reported them and when. */
-class Cursors {
-  readonly #byTask = new Map<string, Map<number, ScheduleChanged>>();
-
-  add(fact: ScheduleChanged): undefined {
-    const ofTask = this.#byTask.get(fact.taskId) ?? new Map<number, ScheduleChanged>();
-    this.#byTask.set(fact.taskId, ofTask.set(fact.revision, fact));
-  }
-
-  /** Returns the schedule record that was written atomically with the tick. */
-  writtenWith({ taskId, revision }: TickRecorded): ScheduleChanged | undefined {
-    return this.#byTask.get(taskId)?.get(revision);
-  }
-
-  inOrder(taskId: string): readonly ScheduleChanged[] {
-    return [...(this.#byTask.get(taskId)?.values() ?? [])].sort((left, right) => left.revision - right.revision);
-  }
-}
-
 /** While a schedule is paused or removed, none of its ticks run, including backfill ticks. */
 function restingSchedulesRunNothing(): Monitor {
-  const cursors = new Cursors();
+  const cursors = new Histories<ScheduleChanged>();
   const ran: TickRecorded[] = [];
   return {
-    ...watching(['schedule-changed', 'tick-recorded'], (fact) => {
-      if (fact.type === 'schedule-changed') cursors.add(fact);
+    ...collecting(['schedule-changed', 'tick-recorded'], (fact) => {
+      if (fact.type === 'schedule-changed') cursors.add(fact.taskId, fact);
       else if (fact.outcome === 'ran') ran.push(fact);
-      return undefined;
     }),
     end() {
-      const tick = ran.find((one) => [cursors.writtenWith(one) ?? []].flat().some(isInactive));
+      // The schedule's record is written atomically with each tick.
+      const tick = ran.find(({ taskId, revision }) => [cursors.at(taskId, revision) ?? []].flat().some(isInactive));
       return (
         tick && `${tick.executionId} was created at revision ${tick.revision}, while its schedule was paused or removed`
       );
@@ -68,19 +51,17 @@ function restingSchedulesRunNothing(): Monitor {
  * schedule is removed. A schedule that is still paused at the end may have ticks outstanding.
  */
 function backfillsAreWhole(): Monitor {
-  const cursors = new Cursors();
+  const cursors = new Histories<ScheduleChanged>();
   const backfills: { taskId: string; generation: number; afterMs: number; endMs: number }[] = [];
   const ticks = new Map<string, Map<number, TickRecorded>>();
   return {
-    ...watching(['schedule-changed', 'tick-recorded', 'operator-answered'], (fact) => {
-      if (fact.type === 'schedule-changed') return cursors.add(fact);
+    ...collecting(['schedule-changed', 'tick-recorded', 'operator-answered'], (fact) => {
+      if (fact.type === 'schedule-changed') return cursors.add(fact.taskId, fact);
       if (fact.type === 'tick-recorded') {
-        const key = `${fact.taskId}/${fact.generation}`;
-        ticks.set(key, (ticks.get(key) ?? new Map<number, TickRecorded>()).set(fact.nominalMs, fact));
+        getOrInsert(ticks, `${fact.taskId}/${fact.generation}`, () => new Map()).set(fact.nominalMs, fact);
       } else if (fact.request.type === 'backfill-schedule' && fact.answer.type === 'backfill-begun') {
         backfills.push({ ...fact.request, generation: fact.answer.generation });
       }
-      return undefined;
     }),
     end() {
       for (const { taskId, generation, afterMs, endMs } of backfills) {
@@ -90,13 +71,13 @@ function backfillsAreWhole(): Monitor {
         for (const tick of recorded.values()) {
           if (!expected.includes(tick.nominalMs))
             return `backfill ${key} has the tick ${tick.nominalMs}, outside its span`;
-          const cursor = cursors.writtenWith(tick);
+          const cursor = cursors.at(tick.taskId, tick.revision);
           if (tick.outcome !== 'ran' && cursor !== undefined && !isInactive(cursor)) {
             return `tick ${tick.nominalMs} of backfill ${key} is ${tick.outcome}`;
           }
         }
         const missing = expected.find((nominalMs) => !recorded.has(nominalMs));
-        const isRequired = !cursors.inOrder(taskId).slice(-1).some(isInactive);
+        const isRequired = !cursors.of(taskId).slice(-1).some(isInactive);
         if (missing !== undefined && isRequired) return `backfill ${key} never recorded tick ${missing}`;
       }
       return undefined;
@@ -117,18 +98,17 @@ const QUIET_MS = 12_000;
  * backfill in progress.
  */
 function resumedSchedulesTick(): Monitor {
-  const cursors = new Cursors();
+  const cursors = new Histories<ScheduleChanged>();
   const lastMs = new Map<string, number>();
   return {
-    ...watching(['schedule-changed', 'tick-recorded'], (fact, { atUs }) => {
+    ...collecting(['schedule-changed', 'tick-recorded'], (fact, { atUs }) => {
       const key = `${fact.taskId}/${fact.generation}`;
-      if (fact.type === 'schedule-changed') cursors.add(fact);
+      if (fact.type === 'schedule-changed') cursors.add(fact.taskId, fact);
       if (fact.type === 'tick-recorded' || !lastMs.has(key)) lastMs.set(key, Math.floor(atUs / 1000));
-      return undefined;
     }),
     end({ simulatedMs }) {
       for (const taskId of [BACKFILLED, MANAGED]) {
-        const last = cursors.inOrder(taskId).at(-1);
+        const last = cursors.of(taskId).at(-1);
         if (last === undefined || isInactive(last)) continue;
         const quietMs = simulatedMs - lastMs.get(`${taskId}/${last.generation}`)!;
         if (quietMs > QUIET_MS) return `schedule ${taskId} is active but has not ticked in the last ${quietMs} ms`;

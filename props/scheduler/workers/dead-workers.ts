@@ -1,6 +1,6 @@
 import type { Monitor } from '../../../sim/properties/property.js';
-import { watching } from '../../watching.js';
 import { withExemptions } from '../../exemptions.js';
+import { collecting } from '../../watching.js';
 
 /**
  * How long a worker must have been dead before the check applies. A liveness probe may take 500 ms, and its response is
@@ -30,7 +30,7 @@ export function deadWorkersGetNoWork(): Monitor {
   let offsetMs = -Infinity;
   const types = ['node-started', 'node-crashed', 'node-halted', 'cluster-time'] as const;
   return withExemptions((excuses) => ({
-    ...watching([...types, 'worker-unreachable', 'execution-changed'], (fact, { node, incarnation, atUs }) => {
+    ...collecting([...types, 'worker-unreachable', 'execution-changed'], (fact, { node, incarnation, atUs }) => {
       const atMs = atUs / 1000;
       if (fact.type === 'node-started') latestIncarnations.set(node, `${node}-${incarnation}`);
       else if (fact.type === 'cluster-time') offsetMs = Math.max(offsetMs, fact.clusterMs - atMs);
@@ -45,7 +45,6 @@ export function deadWorkersGetNoWork(): Monitor {
         // A session id is `<node>-<incarnation>-<counter>`.
         assignments.set(fact.token, { name, incarnation: fact.session.replace(/-\d+$/, ''), dueMs: fact.notBeforeMs });
       }
-      return undefined;
     }),
     end() {
       for (const { name, incarnation, dueMs } of assignments.values()) {

@@ -1,18 +1,12 @@
-import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
-import type { AuditorState } from '../../../scheduler/schedules/index.js';
 import { taskIdOf, wasGivenBack } from '../../../scheduler/model/index.js';
 import { runIn, KEYS, lastPartOf, openKey, revisionOfToken } from '../../../scheduler/store/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
-import { watching, checkedAtEnd } from '../../watching.js';
+import { checkedOnHealedNodes, watching } from '../../watching.js';
 import { HANDED_OVER_TASK } from '../workloads/tasks/long-tasks.js';
 import { getOrInsert } from '../../../runtime/collections/lists.js';
+import { auditedRecords } from '../places.js';
 
 type Checkpoint = { readonly attempt: number; readonly sequence: number };
-type Copy = ReturnType<typeof entriesOf>;
-
-function listOf<T>(lists: Map<string, T[]>, key: string): T[] {
-  return getOrInsert(lists, key, () => []);
-}
 
 /**
  * The store accepts an attempt's progress report only if the run is unchanged since that attempt was assigned. The
@@ -22,7 +16,8 @@ function progressIsFenced(): Monitor {
   const changes = new Map<string, number[]>();
   const writes = new Map<string, { attempt: number; token: number; revision: number }[]>();
   return watching(['execution-changed', 'progress-stored'], (fact) => {
-    const [changed, written] = [listOf(changes, fact.executionId), listOf(writes, fact.executionId)];
+    const changed = getOrInsert(changes, fact.executionId, () => []);
+    const written = getOrInsert(writes, fact.executionId, () => []);
     if (fact.type === 'progress-stored') written.push(fact);
     else if (!changed.includes(fact.revision)) changed.push(fact.revision);
     const late = written.find(({ token, revision }) =>
@@ -43,7 +38,7 @@ function checkpointsAreLatest(): Monitor {
   const stored = new Map<string, Checkpoint[]>();
   const checkpoints = new Map<number, Checkpoint>();
   return watching(['progress-stored', 'attempt-resumed', 'attempt-started'], (fact) => {
-    const saved = listOf(stored, fact.executionId);
+    const saved = getOrInsert(stored, fact.executionId, () => []);
     if (fact.type === 'progress-stored') saved.push(fact);
     if (fact.type === 'attempt-resumed')
       checkpoints.set(fact.token, { attempt: fact.fromAttempt, sequence: fact.sequence });
@@ -59,18 +54,8 @@ function checkpointsAreLatest(): Monitor {
   });
 }
 
-/**
- * Each auditor actor keeps a copy of the store. This function builds a property that checks every copy at the end of
- * the simulation.
- */
-function atLast(check: (copy: Copy) => string | undefined): () => Monitor {
-  return checkedAtEnd(({ core, state }) => {
-    const auditors = [...core].map((node) => state(node, 'auditor') as AuditorState | undefined);
-    return auditors.map((auditor) => auditor && check(entriesOf(auditor.store, 'all'))).find(Boolean);
-  });
-}
-
-const progressIsCleanedUp = atLast((copy) => {
+const progressIsCleanedUp = checkedOnHealedNodes((node, end) => {
+  const copy = auditedRecords(end, node);
   const left = [...copy.keys()].find((key) => key.startsWith(KEYS.progress) && !copy.has(openKey(lastPartOf(key))));
   return left && `${left} was left behind by a run that has ended`;
 });
@@ -79,8 +64,8 @@ const progressIsCleanedUp = atLast((copy) => {
  * An attempt that is handed over to another worker does not count towards `maxAttempts`. A run never exceeds
  * `maxAttempts`, and fails only after using all of its attempts.
  */
-const handOversCostNoAttempt = atLast((copy) => {
-  for (const entry of copy.values()) {
+const handOversCostNoAttempt = checkedOnHealedNodes((node, end) => {
+  for (const entry of auditedRecords(end, node).values()) {
     const isMeant = entry.key.startsWith(KEYS.doneRuns) && taskIdOf(lastPartOf(entry.key)) === HANDED_OVER_TASK;
     const run = isMeant ? runIn(entry)?.value : undefined;
     if (run === undefined) continue;

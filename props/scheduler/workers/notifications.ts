@@ -1,7 +1,7 @@
 import { notificationTaskId } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { tasksOf } from '../workloads/workload.js';
 
 /** A task with `onFailure` has exactly as many notifications as failed runs. */
@@ -10,12 +10,11 @@ function failuresNotifiedOnce(setup: Setup): Monitor {
     .filter(({ onFailure }) => onFailure !== undefined)
     .map(({ id }) => ({ id, failed: new Set<string>(), notifications: new Set<string>() }));
   return {
-    ...watching(['execution-changed'], ({ taskId, executionId, state }) => {
+    ...collecting(['execution-changed'], ({ taskId, executionId, state }) => {
       for (const { id, failed, notifications } of tallies) {
         if (taskId === id && state === 'FAILED') failed.add(executionId);
         if (taskId === notificationTaskId(id)) notifications.add(executionId);
       }
-      return undefined;
     }),
     end() {
       const wrong = tallies.find(({ failed, notifications }) => failed.size !== notifications.size);

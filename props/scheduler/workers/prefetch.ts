@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { PREFETCH_WAIT_MS } from '../../../scheduler/worker/index.js';
 import { RUNNER_ACTOR } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
@@ -44,8 +45,7 @@ function givingBackCostsNothing(): Monitor {
       if (fact.outcome !== 'handed-over') return undefined;
       if (fact.state !== 'PENDING') return `${executionId} is ${fact.state} after its worker returned it`;
     }
-    const first = fates.get(token) ?? type;
-    fates.set(token, first);
+    const first = getOrInsert(fates, token, () => type);
     return first === type ? undefined : `attempt ${attempt} of ${executionId} was both started and returned`;
   });
 }

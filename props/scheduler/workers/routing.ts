@@ -3,13 +3,14 @@ import { namespaceOf, taskIdOf, workTypeOf } from '../../../scheduler/model/inde
 import { revisionOfToken } from '../../../scheduler/store/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { spansOf } from '../limits/limits.js';
 import { PacedStarts, START_FACTS } from '../limits/paced-starts.js';
 import { findTooFast } from '../limits/rates.js';
 import { findTooMany, type Span } from '../limits/spans.js';
 import { offerOf, quotaOf, TENANT } from '../workloads/tasks/routed-tasks.js';
 import { tasksOf } from '../workloads/workload.js';
+import { Histories } from '../histories.js';
 
 /**
  * A worker is assigned only runs that match its capabilities. A run without a route may also go to a worker that has
@@ -51,21 +52,9 @@ function findMissing({ executor, route = {} }: TaskDefinition, node: string, off
   return asked.find((wanted) => !offered.includes(wanted));
 }
 
-/** Collects each run's state changes from the auditors' observations, without duplicates. */
-class Histories {
-  readonly #byId = new Map<string, Map<number, ExecutionChanged>>();
-
-  add(fact: ExecutionChanged): void {
-    // `notBeforeMs` 0 marks a stub that only remembers the dedupe key of a deleted run.
-    if (fact.notBeforeMs === 0) return;
-    const facts = this.#byId.get(fact.executionId) ?? new Map<number, ExecutionChanged>();
-    this.#byId.set(fact.executionId, facts.set(fact.revision, fact));
-  }
-
-  /** Returns each run's changes, sorted by revision. */
-  all(): readonly (readonly ExecutionChanged[])[] {
-    return [...this.#byId.values()].map((facts) => [...facts.values()].sort((a, b) => a.revision - b.revision));
-  }
+function addState(histories: Histories<ExecutionChanged>, fact: ExecutionChanged): void {
+  // `notBeforeMs` 0 marks a stub that only remembers the dedupe key of a deleted run.
+  if (fact.notBeforeMs !== 0) histories.add(fact.executionId, fact);
 }
 
 /** At every store revision, all running attempts of a shard are assigned to the same worker. */
@@ -75,14 +64,13 @@ function shardsHaveOneOwner(setup: Setup): Monitor {
     const shard = tasks.get(taskIdOf(runId))?.route?.shard;
     return shard === undefined ? undefined : `${namespaceOf(runId)}/${shard}`;
   };
-  const histories = new Histories();
+  const histories = new Histories<ExecutionChanged>();
   const workers = new Map<string, string>();
   return {
-    ...watching(['execution-changed', 'attempt-claimed'], (fact, { node }) => {
+    ...collecting(['execution-changed', 'attempt-claimed'], (fact, { node }) => {
       if (shardOf(fact.executionId) === undefined) return undefined;
-      if (fact.type === 'execution-changed') histories.add(fact);
+      if (fact.type === 'execution-changed') addState(histories, fact);
       else workers.set(`${fact.executionId} ${revisionOfToken(fact.token)}`, node);
-      return undefined;
     }),
     end() {
       const held = histories
@@ -129,12 +117,12 @@ function rebalancingIsMinimal(): Monitor {
  */
 function quotasHold(setup: Setup): Monitor {
   const quota = quotaOf(setup);
-  const histories = new Histories();
+  const histories = new Histories<ExecutionChanged>();
   const starts = new PacedStarts();
   return {
     ...watching(START_FACTS, (fact, record) => {
       if (fact.type !== 'node-started' && namespaceOf(fact.executionId) !== TENANT) return undefined;
-      if (fact.type === 'execution-changed') histories.add(fact);
+      if (fact.type === 'execution-changed') addState(histories, fact);
       return starts.add(fact, record);
     }),
     end() {

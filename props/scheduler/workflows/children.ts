@@ -2,7 +2,7 @@ import { isTerminal, type ExecutionChanged } from '../../../scheduler/index.js';
 import { isUndoId, OVERDUE_GRACE_MS, rootRunIdOf, taskIdOf } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { ancestryOf, type Ancestor } from './ancestry.js';
 import { DUE_BEFORE_END_MS } from '../progress.js';
 import { tasksOf } from '../workloads/workload.js';
@@ -59,7 +59,7 @@ function checkingChildren(setup: Setup, check: (child: Child, nowMs: number) => 
   const newest = new Map<string, ExecutionChanged>();
   const offsetsMs = { least: Infinity, most: -Infinity };
   return {
-    ...watching(['execution-changed', 'cluster-time'], (fact, { atUs }) => {
+    ...collecting(['execution-changed', 'cluster-time'], (fact, { atUs }) => {
       if (fact.type === 'cluster-time') {
         const offsetMs = fact.clusterMs - Math.floor(atUs / 1000);
         offsetsMs.least = Math.min(offsetsMs.least, offsetMs);
@@ -73,7 +73,6 @@ function checkingChildren(setup: Setup, check: (child: Child, nowMs: number) => 
         startedMs.set(branchId, Math.min(startedMs.get(branchId) ?? Infinity, createdMs));
         if (revision > (newest.get(executionId)?.revision ?? 0)) newest.set(executionId, fact);
       }
-      return undefined;
     }),
     end({ simulatedMs }) {
       for (const fact of newest.values()) {

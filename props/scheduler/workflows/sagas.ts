@@ -1,8 +1,9 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { hasUndo, isUndoId, rootRunIdOf, stepRunId, stepsIn, undoId } from '../../../scheduler/model/index.js';
 import { isTerminal, type ExecutionChanged, type TaskDefinition } from '../../../scheduler/index.js';
 import type { Lookout, Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { collecting, watching } from '../../watching.js';
 import { ancestryOf } from './ancestry.js';
 import { tasksOf } from '../workloads/workload.js';
 
@@ -19,20 +20,15 @@ export function sagasEndWhole(setup: Setup): Monitor {
   const runs = new Map<string, Seen>();
   const effects = new Set<string>();
   return {
-    ...watching(['execution-changed', 'effect-applied'], (fact) => {
-      if (fact.type === 'effect-applied') {
-        effects.add(fact.executionId);
-        return undefined;
-      }
+    ...collecting(['execution-changed', 'effect-applied'], (fact) => {
+      if (fact.type === 'effect-applied') return void effects.add(fact.executionId);
       const { executionId, taskId, revision } = fact;
       const task = tasks.get(rootRunIdOf(taskId));
       if (task === undefined || !stepsIn(task).some(hasUndo)) return undefined;
-      const seen: Seen = runs.get(rootRunIdOf(executionId)) ?? new Map();
-      runs.set(rootRunIdOf(executionId), seen);
+      const seen = getOrInsert(runs, rootRunIdOf(executionId), () => new Map());
       const known = seen.get(executionId);
       const newest = known !== undefined && known.newest.revision > revision ? known.newest : fact;
       seen.set(executionId, { first: Math.min(known?.first ?? Infinity, revision), newest });
-      return undefined;
     }),
     end() {
       for (const [runId, seen] of runs) {

@@ -1,8 +1,9 @@
+import { append, getOrInsert } from '../../../runtime/collections/lists.js';
 import { isTerminal, type ExecutionChanged } from '../../../scheduler/index.js';
 import { isUndoId, rootRunIdOf, stepRunId } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { watching } from '../../watching.js';
+import { collecting, firstViolation, watching } from '../../watching.js';
 import { ancestryOf, fanOutOf, type Ancestor } from './ancestry.js';
 import { findTooMany, type Span } from '../limits/spans.js';
 import { DUE_BEFORE_END_MS } from '../progress.js';
@@ -27,14 +28,13 @@ export function isStep(runId: string): boolean {
 
 /** Keeps the latest state of each run, regardless of which node reports it. */
 function watchingNewest(seen: Map<string, Seen>, isWanted: (runId: string) => boolean): Monitor {
-  return watching(['execution-changed'], (fact, { atUs }) => {
-    if (!isWanted(fact.executionId)) return undefined;
+  return collecting(['execution-changed'], (fact, { atUs }) => {
+    if (!isWanted(fact.executionId)) return;
     const known = seen.get(fact.executionId);
     const sinceRevision = Math.min(known?.sinceRevision ?? Infinity, fact.revision);
     if (known !== undefined && known.fact.revision >= fact.revision) {
       seen.set(fact.executionId, { ...known, sinceRevision });
     } else seen.set(fact.executionId, { fact, sinceRevision, atMs: Math.floor(atUs / 1000) });
-    return undefined;
   });
 }
 
@@ -55,7 +55,7 @@ export function stepsComeInOrder(setup: Setup): Monitor {
         let isRequired = true;
         for (const { step, stepId } of ancestryOf(tasks, fact).toReversed()) {
           isRequired &&= step.broadcast === undefined;
-          below.set(stepId, [...(below.get(stepId) ?? []), { fact, isRequired }]);
+          append(below, stepId, { fact, isRequired });
         }
       }
       for (const [runId, { fact, sinceRevision }] of seen) {
@@ -120,11 +120,10 @@ export function elementsKeepTheirNumber(setup: Setup): Monitor {
           elements.set(branchId, { executionId: branchId, from: Math.min(from, sinceRevision), to: Math.max(to, end) });
         }
       }
-      for (const [step, { most, elements }] of spans) {
+      return firstViolation(spans, ([step, { most, elements }]) => {
         const tooMany = findTooMany([...elements.values()], most);
-        if (tooMany !== undefined) return `elements of ${step}: ${tooMany}`;
-      }
-      return undefined;
+        return tooMany && `elements of ${step}: ${tooMany}`;
+      });
     },
   };
 }
@@ -135,8 +134,7 @@ export function stepsStartOnce(): Monitor {
   return watching(['execution-changed'], ({ executionId, state, attempt, revision, isSetAside, createdMs }) => {
     const hasMoved = isSetAside === true || createdMs !== undefined;
     if (!isStep(executionId) || state !== 'PENDING' || attempt > 0 || hasMoved) return undefined;
-    const first = made.get(executionId) ?? revision;
-    made.set(executionId, first);
+    const first = getOrInsert(made, executionId, () => revision);
     return first === revision ? undefined : `${executionId} was created at revision ${first}, and again at ${revision}`;
   });
 }

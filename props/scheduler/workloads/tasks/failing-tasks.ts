@@ -1,5 +1,6 @@
 import type { Random } from '../../../../runtime/ports.js';
-import { DEFAULT_LEASE_MS, DEFAULT_SIMULATE, type Retry, type TaskDefinition } from '../../../../scheduler/index.js';
+import { DEFAULT_LEASE_MS, type Retry, type TaskDefinition } from '../../../../scheduler/index.js';
+import { task } from './default-tasks.js';
 
 const RETRY: Retry = Object.freeze({ maxAttempts: 4, initialMs: 100, maxMs: 400, multiplier: 2, jitterPercent: 20 });
 
@@ -20,15 +21,9 @@ export function drawFailingTasks(random: Random): readonly TaskDefinition[] {
 }
 
 export function failing(id: string, how: Partial<TaskDefinition['simulate']>): TaskDefinition {
+  const simulate = { minDurationMs: 10, maxDurationMs: 100, ...how };
   return {
-    id,
-    description: '',
-    schedule: { kind: 'now' },
-    executor: { kind: 'function', name: 'simulated', input: null },
+    ...task(id, { schedule: { kind: 'now' }, timeoutMs: 5_000, leaseMs: DEFAULT_LEASE_MS, simulate }),
     retry: RETRY,
-    timeoutMs: 5_000,
-    leaseMs: DEFAULT_LEASE_MS,
-    dedupeKey: '',
-    simulate: { ...DEFAULT_SIMULATE, minDurationMs: 10, maxDurationMs: 100, ...how },
   };
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 import type { Random } from '../../../../runtime/ports.js';
 import type { WorkItem } from '../../../../sim/setup.js';
 import { LIMITS, type TaskDefinition } from '../../../../scheduler/index.js';
@@ -52,8 +53,7 @@ function withEach(items: readonly WorkItem[], draw: () => Partial<TaskDefinition
   return items.map((item) => {
     const { task } = item.message as { readonly task?: TaskDefinition };
     if (task === undefined) return item;
-    const fields = drawn.get(task.id) ?? draw();
-    drawn.set(task.id, fields);
+    const fields = getOrInsert(drawn, task.id, () => draw());
     return { ...item, message: { ...item.message, task: { ...task, ...fields } } };
   });
 }
