@@ -26,12 +26,6 @@ export function runOnce(scenario: Scenario, seed: number, params?: Plain): RunRe
   );
 }
 
-export function measureRun(scenario: Scenario, seed: number): Measured {
-  const startedMs = performance.now();
-  const { steps, simulatedMs } = runOnce(scenario, seed);
-  return { runs: 1, steps, simulatedMs, wallMs: performance.now() - startedMs };
-}
-
 /**
  * Measures the speed of a scenario. A warm-up for the JIT comes first and lasts half of `wallMs`. The measurement then
  * lasts at least `wallMs` and covers at least two seeds. The totals exclude the warm-up, because it is negligible in a

@@ -5,9 +5,8 @@ import {
   schedulerLeaseScenario,
   schedulerRaftScenario,
 } from '../props/scenarios/scheduler/basic.js';
-import type { Plain } from '../runtime/schema/data.js';
 import type { Scenario } from '../sim/index.js';
-import { lastingAMinute, measureRun, measureSeeds, type Measured } from './measure.js';
+import { lastingAMinute, measureSeeds, runOnce, type Measured } from './measure.js';
 import { gossipGroup } from './scenarios/gossip.js';
 import { busyRaft, idleRaft } from './scenarios/raft.js';
 import { toyScenario, type ToyShape } from './scenarios/toy.js';
@@ -31,7 +30,6 @@ const MEASURE_MS = 4_000;
 const simulatedSecondsPerSecond = ({ simulatedMs, wallMs }: Measured): number => simulatedMs / wallMs;
 const seedsPerMinute = ({ runs, wallMs }: Measured): number => runs / (wallMs / 60_000);
 const stepsPerSecond = ({ steps, wallMs }: Measured): number => steps / (wallMs / 1000);
-const shape = (given: Partial<ToyShape>): Plain => given;
 
 /**
  * Runs the simulator benchmarks sequentially in this process. The times include hashing each run into its fingerprint.
@@ -42,7 +40,7 @@ export function measureSimulation(log: (what: string) => void): readonly Figure[
     log(name);
     figures.push({ name, value: run(), unit });
   };
-  const toy = (given: Partial<ToyShape>): number => stepsPerSecond(measureSeeds(toyScenario, MEASURE_MS, shape(given)));
+  const toy = (given: Partial<ToyShape>): number => stepsPerSecond(measureSeeds(toyScenario, MEASURE_MS, given));
   measure('toy: five nodes, messages of four scalars', 'events/s', () => toy({}));
   measure('toy: five nodes, messages of two log entries', 'events/s', () => toy({ payload: 'entries' }));
   measure('five Raft nodes, idle', 'simulated s/s', () =>
@@ -65,7 +63,7 @@ export function measureScaling(log: (what: string) => void): readonly Figure[] {
   for (const nodes of [10, 100, 1000]) {
     const name = `toy: ${nodes} nodes, ten messages in flight per node`;
     log(name);
-    const measured = measureSeeds(toyScenario, MEASURE_MS, shape({ nodes, tokens: 10 }));
+    const measured = measureSeeds(toyScenario, MEASURE_MS, { nodes, tokens: 10 } satisfies Partial<ToyShape>);
     figures.push({ name, value: (measured.wallMs * 1e6) / measured.steps, unit: 'ns/event' });
   }
   const [small, , large] = figures;
@@ -86,7 +84,7 @@ const GOSSIP_MS = 3_600_000;
 export function measureGossip(log: (what: string) => void): readonly Figure[] {
   const name = `gossip: ${GOSSIP_MEMBERS} members, one simulated hour`;
   log(name);
-  const { wallMs, steps } = measureRun(gossipGroup(GOSSIP_MEMBERS, GOSSIP_MS), 1);
+  const { wallMs, steps } = runOnce(gossipGroup(GOSSIP_MEMBERS, GOSSIP_MS), 1);
   const peakBytes = process.resourceUsage().maxRSS * 1024;
   return [
     { name, value: wallMs / 1000, unit: 's' },

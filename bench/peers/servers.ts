@@ -71,7 +71,11 @@ export async function startOrreryServer(
 }
 
 /** Writes the configuration files of a Raft cluster, with `more` in each, and returns their paths. */
-export async function writeCluster(place: Place, size: number, more: object = {}): Promise<readonly string[]> {
+export async function writeCluster(
+  place: Pick<Place, 'folder'>,
+  size: number,
+  more: object = {},
+): Promise<readonly string[]> {
   const addresses: [node: string, address: string][] = [];
   for (let n = 1; n <= size; n++) addresses.push([`n${n}`, `${HOST}:${await freePort()}`]);
   return addresses.map(([node, listen]) => {

@@ -111,22 +111,19 @@ export function isInstalled(system: System): boolean {
 
 /** One node of another built clone, such as the last release. */
 export function otherBuild(clone: string): System {
-  const module = libraryOf(clone);
-  const start: System['start'] = async (place) => (await startEmbedded(place)).map((role) => ({ ...role, module }));
-  return { id: 'other-build', title: 'Orrery, other build', peers: [], start };
+  return ofClone('other-build', clone, startEmbedded);
 }
 
 /** The member, producer and worker of another built clone. */
 export function otherRemoteBuild(clone: string): System {
-  const module = libraryOf(clone);
-  const start: System['start'] = async (place) =>
-    (await startRemote(place, resolve(clone, 'dist/cli/main.js'))).map((role) => ({ ...role, module }));
-  return { id: 'other-remote-build', title: 'Orrery, other build', peers: [], start };
+  return ofClone('other-remote-build', clone, (place) => startRemote(place, resolve(clone, 'dist/cli/main.js')));
 }
 
-/** The library's path differs between builds, so the clone's own package resolves it. */
-function libraryOf(clone: string): string {
-  return pathToFileURL(createRequire(resolve(clone, 'package.json')).resolve('orrery/tasks')).href;
+function ofClone(id: string, clone: string, startRoles: System['start']): System {
+  // The library's path differs between builds, so the clone's own package resolves it.
+  const module = pathToFileURL(createRequire(resolve(clone, 'package.json')).resolve('orrery/tasks')).href;
+  const start: System['start'] = async (place) => (await startRoles(place)).map((role) => ({ ...role, module }));
+  return { id, title: 'Orrery, other build', peers: [], start };
 }
 
 async function startRemote(place: Place, program?: string): Promise<readonly Role[]> {

@@ -28,7 +28,6 @@ export function gossipGroup(members: number, simulatedMs: number): Scenario {
     programs,
     setup: () => ({
       nodes: ids.map((id) => ({ id, program: 'member', params: { seeds: ids.slice(0, 3) }, role: 'server' })),
-      workload: [],
     }),
     latencyMs: { min: 1, max: 5 },
     faultMs: simulatedMs,

@@ -1,4 +1,4 @@
-import { actor, type ActorSpec } from '../../runtime/actor/actor.js';
+import { actor } from '../../runtime/actor/actor.js';
 import type { NodeId } from '../../runtime/actor/address.js';
 import { messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 import { scenario, type Scenario, type Setup } from '../../sim/index.js';
@@ -14,12 +14,7 @@ const Toy = messages('toy', {
 
 /** Forwards every token to the next node in the ring. This is the smallest possible message-passing workload. */
 const relay = actor(Toy, {
-  init: (params: {
-    readonly next: NodeId;
-    readonly tokens: number;
-    readonly work: number;
-    readonly payload: ToyShape['payload'];
-  }) => ({ ...params, seen: 0 }),
+  init: (params: Omit<ToyShape, 'nodes'> & { readonly next: NodeId }) => ({ ...params, seen: 0 }),
   start(context, state) {
     for (let i = 0; i < state.tokens; i++) context.send(`${state.next}/relay`, firstOf(state.payload, i));
   },
@@ -72,14 +67,10 @@ function toySetup({ nodes, tokens, work, payload }: ToyShape): Setup {
   };
 }
 
-const relayProgram = (_node: NodeId, params: unknown): readonly ActorSpec[] => [
-  { name: 'relay', definition: relay, params: params as never },
-];
-
 /** Runs the ring for one simulated second. The run's parameters override the default shape. */
 export const toyScenario: Scenario = scenario({
   name: 'toy',
-  programs: { relay: relayProgram },
+  programs: { relay: (_node, params) => [{ name: 'relay', definition: relay, params }] },
   setup: (_random, params) => toySetup({ ...DEFAULT_SHAPE, ...(params as Partial<ToyShape> | null) }),
   latencyMs: { min: 1, max: 5 },
   faultMs: 1000,

@@ -1,12 +1,12 @@
 // Measures one load, in a process of its own. Arguments: NODES LOAD TASKS.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { freePort } from '../../test-support/free-port.js';
 import { Scheduler, type SchedulerSettings, type Task } from '../../tasks/index.js';
 import { usedCpuMs, writesSoFar } from '../usage.js';
 import { startCounting, type Totals } from './counters.js';
+import { writeCluster } from '../peers/servers.js';
 
 const SLOTS = 100;
 const IN_FLIGHT = 200;
@@ -36,18 +36,8 @@ const LOADS: Readonly<Record<string, (task: Task<number, unknown>, count: number
 
 async function settingsOf(folder: string, count: number): Promise<readonly SchedulerSettings[]> {
   if (count === 1) return [{ folder, slots: SLOTS }];
-  const addresses = new Map<string, string>();
-  for (let n = 1; n <= count; n++) addresses.set(`n${n}`, `127.0.0.1:${await freePort()}`);
-  return [...addresses].map(([node, listen]) => {
-    const config = join(folder, `${node}.json`);
-    const peers = Object.fromEntries([...addresses].filter(([id]) => id !== node));
-    const dataDirectory = join(folder, node);
-    writeFileSync(
-      config,
-      JSON.stringify({ node, cluster: 'bench', listen, peers, dataDirectory, coordinator: 'raft' }),
-    );
-    return { config, slots: Math.ceil(SLOTS / count) };
-  });
+  const configs = await writeCluster({ folder }, count);
+  return configs.map((config) => ({ config, slots: Math.ceil(SLOTS / count) }));
 }
 
 const usage = (): Totals => ({ 'CPU µs': 1000 * usedCpuMs(), bytes: writesSoFar('wchar') });

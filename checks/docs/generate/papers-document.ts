@@ -2,6 +2,7 @@ import type { FalsePositives } from '../../../bench/papers/lifeguard.js';
 import type { PapersDocument } from '../../../bench/papers/papers.js';
 import { barPlot } from '../../../web/report/bar-plot.js';
 import { table } from './markdown-table.js';
+import type { Estimate } from '../../../bench/papers/statistics.js';
 
 /** The Raft paper quotes these results in its discussion of figure 16. The keys are election timeout ranges. */
 const FIGURE_16: Readonly<Record<string, string>> = Object.freeze({
@@ -45,10 +46,7 @@ Each tolerance (±) is three standard errors, so the true value lies outside it 
 was itself measured in the same number of trials, as in Raft's figure 16, multiply the tolerance by 1.4. The test suite repeats these
 experiments with fewer trials (\`bench/papers/papers.sim.test.ts\`).`;
 
-function withTolerance(
-  { mean, tolerance }: { readonly mean: number; readonly tolerance: number },
-  digits: number,
-): string {
+function withTolerance({ mean, tolerance }: Estimate, digits: number): string {
   return `${mean.toFixed(digits)} ± ${tolerance.toFixed(digits)}`;
 }
 

@@ -1,9 +1,9 @@
 /** The procedures in docs/operating/upgrading.md, step by step. `from` is the CLI of the build that the nodes run at first. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { MAIN } from '../../../props/trials/cluster/process-group.js';
 import { TrialFailure } from '../../../props/trials/cluster/waiting.js';
-import { assert } from '../../../runtime/assert.js';
 import { NEWEST_VERSION } from '../../../scheduler/model/index.js';
 import type { Operator } from './operator.js';
 
@@ -26,8 +26,7 @@ export async function upgradeNodeByNode(
   afterRestart?: () => Promise<void>,
 ): Promise<void> {
   const { members } = operator.cluster;
-  const [first, last] = [members.at(0), members.at(-1)];
-  assert(first !== undefined && last !== undefined, 'a cluster has members');
+  const [first, last] = [firstOf(members), lastOf(members)];
   const oldVersion = await versionOf(operator);
   const restart = async (node: string, main: string): Promise<void> => {
     await operator.restart(node, main);
@@ -52,8 +51,7 @@ export async function upgradeOneByMistake(
   whileRefused: () => Promise<void>,
 ): Promise<void> {
   const { cluster } = operator;
-  const [node] = cluster.members;
-  assert(node !== undefined, 'a cluster has members');
+  const node = firstOf(cluster.members);
   const oldVersion = await versionOf(operator);
   const storedVersion = (): string => readFileSync(join(cluster.dataDirectory(node), 'cluster-version.json'), 'utf8');
   const stored = storedVersion();

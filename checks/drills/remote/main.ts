@@ -1,5 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { judgeEffect, newFencedSink } from '../../../scheduler/index.js';
 import { until, WAIT_TIMEOUT_MS } from '../../../props/trials/cluster/waiting.js';
 import { flag, parseFlags } from '../../../bench/flags.js';
@@ -27,8 +28,7 @@ const jobsThat = (holds: (job: Job) => boolean): readonly string[] =>
 
 function record(cluster: ServedCluster, event: ClientEvent): void {
   if (!('job' in event)) return void counts[event.type === 'session-opened' ? 'sessions' : 'finishedProducers']++;
-  const job = jobs.get(event.job) ?? { isAccepted: false, starts: 0, effects: 0, hasEnded: false };
-  jobs.set(event.job, job);
+  const job = getOrInsert(jobs, event.job, () => ({ isAccepted: false, starts: 0, effects: 0, hasEnded: false }));
   if (event.type === 'accepted') job.isAccepted = true;
   else if (event.type === 'unknown') counts.unknown++;
   else if (event.type === 'started') job.starts++;
