@@ -24,8 +24,8 @@ export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 export function exitCodeOf(found: {
   readonly nondeterministic: boolean;
   readonly failed: boolean;
-  readonly vacuous: boolean;
-  readonly interrupted: boolean;
+  readonly vacuous?: boolean;
+  readonly interrupted?: boolean;
 }): number {
   if (found.nondeterministic) return EXIT.nondeterminism;
   if (found.failed) return EXIT.propertyFailed;

@@ -1,6 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { orUndefined } from '../runtime/assert.js';
 
 /**
  * Returns the shell command for invoking this CLI from the current folder. It is `npx orrery` in a clone or in a
@@ -34,11 +35,7 @@ function isWithin(folder: string, path: string): boolean {
 }
 
 function real(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    return resolve(path);
-  }
+  return orUndefined(() => realpathSync(path)) ?? resolve(path);
 }
 
 /**

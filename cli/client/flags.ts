@@ -63,7 +63,6 @@ const NO_CONFIG =
   "error: required option '-c, --config <file>' not specified, and there is no orrery.yaml here. " +
   'Change to a node\'s folder, use --url or --folder, or start a node here with "orrery node".';
 
-/** Adds the options for connecting to a remote node. */
 export function addRemoteNodeOptions(command: Command): Command {
   return command
     .addOption(

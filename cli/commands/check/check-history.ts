@@ -40,7 +40,6 @@ export function checkHistory(
   };
 }
 
-/** Runs the checker for the requested guarantee. */
 function checkGuarantee(
   { algorithm, guarantee, model: named = '' }: CheckFlags,
   file: string,

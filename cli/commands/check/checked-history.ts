@@ -2,7 +2,6 @@ import type { Algorithm, CheckResult } from '../../../sim/checkers/linearizabili
 import type { HistoryFormat } from '../../../sim/checkers/histories/index.js';
 import type { TransactionCheckResult } from '../../../sim/checkers/transactions/index.js';
 
-/** A history and the result of checking it. */
 export interface CheckedHistory {
   readonly file: string;
   readonly format: HistoryFormat;

@@ -1,3 +1,4 @@
+import { orUndefined } from '../../../runtime/assert.js';
 import { isPlain, type Plain } from '../../../runtime/schema/data.js';
 import { DistinctStrings } from '../../../sim/checkers/histories/distinct-strings.js';
 import { EdnValues } from '../../../sim/checkers/histories/edn-values.js';
@@ -61,12 +62,10 @@ export function parseInitial(text: string): Plain {
 
 function parseEdn(text: string): Plain | undefined {
   const reader = new EdnReader(text, '--initial', 1, new EdnValues());
-  try {
+  return orUndefined(() => {
     const value = reader.read();
     return reader.hasNext() ? undefined : value;
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 async function ownModel(name: string): Promise<AnyModel> {

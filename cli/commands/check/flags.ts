@@ -1,6 +1,5 @@
 import type { Consistency, KeyOrder } from '../../../sim/checkers/transactions/index.js';
 
-/** The parsed options of `orrery check`. */
 export interface CheckFlags {
   readonly model?: string;
   readonly initial?: string;

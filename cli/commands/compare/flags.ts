@@ -1,6 +1,5 @@
 import type { ComparedCoordinator } from '../../../props/trials/cluster/coordinators.js';
 
-/** The parsed options of `orrery compare`. */
 export interface CompareFlags {
   readonly tasks?: string;
   readonly coordinators: readonly ComparedCoordinator[];

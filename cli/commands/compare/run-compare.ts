@@ -78,7 +78,6 @@ export async function runCompare(flags: CompareFlags, pool: HuntPool): Promise<n
     const code = exitCodeOf({
       nondeterministic,
       failed: figures.some(({ failedSeeds }) => failedSeeds.length > 0),
-      vacuous: false,
       interrupted: signal.aborted,
     });
     return files.exitCode(code);

@@ -1,4 +1,3 @@
-/** The parsed options of `orrery explain`. */
 export interface ExplainFlags {
   readonly seed?: number;
   readonly property?: string;

@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
 
-/** The parsed options of `orrery hunt`. */
 export interface HuntFlags {
   readonly seeds: string;
   readonly shard?: string;

@@ -7,7 +7,7 @@ import { findStrategy, isSeedStrategy, type ExhaustiveBounds } from '../../../si
 import { ROUND_STRATEGIES, SEED_STRATEGIES, type StrategyName } from '../../../sim/exploration/strategy.js';
 import { parseSeedRange } from '../../../sim/hunt/seed-range.js';
 import { parseShard } from '../../../sim/hunt/shard.js';
-import type { MadeBy } from '../../../sim/artifact/artifact.js';
+import type { ArtifactLimits, MadeBy } from '../../../sim/artifact/artifact.js';
 import type { RunSettings } from '../../../sim/saved-run/failure-artifact.js';
 import { SEED_TIMEOUT_S } from '../../../sim/hunt/seed-timeout.js';
 import type { HuntFlags } from './flags.js';
@@ -50,7 +50,7 @@ export function huntRules(flags: HuntFlags): Rules {
   checkOutputFile('--report', flags.report);
   checkOutputFile('--resume', flags.resume);
   checkOutputFolder('--out', flags.out);
-  const { maxSteps, seedMemory: memoryMb } = flags;
+
   return {
     seeds,
     placement,
@@ -63,11 +63,7 @@ export function huntRules(flags: HuntFlags): Rules {
     failuresWanted: flags.keepGoing === true ? Infinity : (flags.collect ?? 1),
     verify: flags.verify === undefined ? 'tenth' : flags.verify ? 'all' : 'none',
     isGuarded: flags.guard,
-    limits: {
-      timeoutMs: flags.seedTimeout * 1000,
-      ...(maxSteps === undefined ? {} : { maxSteps }),
-      ...(memoryMb === undefined ? {} : { memoryMb }),
-    },
+    limits: { timeoutMs: flags.seedTimeout * 1000, ...limitsOf(flags) },
     ...(flags.timeBudget === undefined ? {} : { timeBudgetMs: flags.timeBudget }),
   };
 }
@@ -104,22 +100,22 @@ function hashOf(value: object): string {
  * Returns the settings that are saved with a failure. They cover the assignment of nodes to threads, the resource
  * limits and the detection of nondeterministic calls.
  */
-export function runSettingsOf({
-  placement,
-  guard,
-  seedTimeout,
-  maxSteps,
-  seedMemory: memoryMb,
-}: HuntFlags): RunSettings {
-  const limits = {
-    ...(seedTimeout === SEED_TIMEOUT_S ? {} : { timeoutMs: seedTimeout * 1000 }),
-    ...(maxSteps === undefined ? {} : { maxSteps }),
-    ...(memoryMb === undefined ? {} : { memoryMb }),
-  };
+export function runSettingsOf(flags: HuntFlags): RunSettings {
+  const { placement, guard } = flags;
+  const limits = limitsOf(flags);
   return {
     placement: formatPlacement(parsePlacement(placement)),
     ...(Object.keys(limits).length === 0 ? {} : { limits }),
     ...(guard ? {} : { isGuarded: false }),
+  };
+}
+
+/** The limits that differ from their defaults. */
+function limitsOf({ seedTimeout, maxSteps, seedMemory: memoryMb }: HuntFlags): ArtifactLimits {
+  return {
+    ...(seedTimeout === SEED_TIMEOUT_S ? {} : { timeoutMs: seedTimeout * 1000 }),
+    ...(maxSteps === undefined ? {} : { maxSteps }),
+    ...(memoryMb === undefined ? {} : { memoryMb }),
   };
 }
 

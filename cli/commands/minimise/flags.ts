@@ -1,4 +1,3 @@
-/** The parsed options of `orrery minimise`. */
 export interface MinimiseFlags {
   readonly budgetS: number;
   readonly runs: number;

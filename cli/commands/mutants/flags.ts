@@ -1,4 +1,3 @@
-/** The parsed options of `orrery mutants`. */
 export interface MutantsFlags {
   readonly corpus?: readonly string[];
   readonly only?: readonly string[];

@@ -57,8 +57,8 @@ export function register(program: Command): void {
       if (flags.check) return (await import('./check-config.js')).checkConfig(named);
       const config = named ?? configOfFolder(shell === true);
       (await import('./ignored-variables.js')).warnOfIgnoredVariables(config);
-      const { runNode } = await import('../../../service/node/run-node.js');
-      const run = findLeaks ? (await import('../../../service/node/run-node.js')).runNodeAndLogLeaks : runNode;
+      const { runNode, runNodeAndLogLeaks } = await import('../../../service/node/run-node.js');
+      const run = findLeaks ? runNodeAndLogLeaks : runNode;
       // A running node disables `process.exit` for task functions, so keep the original.
       const exit = process.exit.bind(process);
       try {

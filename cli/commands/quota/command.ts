@@ -3,7 +3,6 @@ import { QUOTA_RANGES } from '../../../scheduler/model/index.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import { namespaceValue, addNodeOptions } from '../../client/flags.js';
 import { lazyAction } from '../../../terminal/exit-code.js';
-import type { QuotaFlags } from './run-quota.js';
 
 const EXAMPLES = `
 Examples:
@@ -36,10 +35,7 @@ export function register(program: Command): void {
       'share of the starts while several namespaces wait for slots (default: 1)',
       wholeNumber(weight.min, weight.max),
     )
-    .action(async (namespace: string, flags: QuotaFlags) => {
-      const { quotaOf, setQuota } = await import('./run-quota.js');
-      process.exitCode = await setQuota(namespace, quotaOf(flags), flags);
-    });
+    .action(lazyAction(async () => (await import('./run-quota.js')).setQuota));
   addNodeOptions(quota.command('list'))
     .description('Lists the namespaces that have a quota, and how many runs each has pending or running.')
     .action(lazyAction(async () => (await import('./run-quota.js')).listQuotas));

@@ -17,7 +17,7 @@ export interface QuotaFlags extends TaskFlags {
 
 const HEADS = Object.freeze(['NAMESPACE', 'CONCURRENCY', 'STARTS', 'MAX OPEN']);
 
-export function quotaOf({ atOnce, starts, per: perMs, open, weight }: QuotaFlags): Quota {
+function quotaOf({ atOnce, starts, per: perMs, open, weight }: QuotaFlags): Quota {
   if ((starts === undefined) !== (perMs === undefined))
     throw new UsageError('--starts and --per must be used together');
   const given = Object.entries({ atOnce, starts, perMs, open, weight }).filter(([, value]) => value !== undefined);
@@ -28,7 +28,8 @@ export function quotaOf({ atOnce, starts, per: perMs, open, weight }: QuotaFlags
   return Object.fromEntries(given);
 }
 
-export function setQuota(namespace: string, quota: Quota, flags: TaskFlags): Promise<ExitCode> {
+export function setQuota(namespace: string, flags: QuotaFlags): Promise<ExitCode> {
+  const quota = quotaOf(flags);
   return withNode(flags, (client, output) => applyQuota(client, output, namespace, quota, flags));
 }
 

@@ -45,7 +45,5 @@ export async function checkRecordings(directories: readonly string[], flags: Che
   return exitCodeOf({
     nondeterministic: lives.some(({ difference }) => difference !== null),
     failed: judgement !== null && judgement.violations.length > 0,
-    vacuous: false,
-    interrupted: false,
   });
 }

@@ -1,4 +1,3 @@
-/** The parsed options of `orrery regressions`. */
 export interface RegressionsFlags {
   readonly only?: readonly string[];
   readonly list?: true;

@@ -1,4 +1,3 @@
-/** The parsed options of `orrery replay`. */
 export interface ReplayFlags {
   readonly seed?: number;
   /** If the saved run was minimised, replay the original run instead. */

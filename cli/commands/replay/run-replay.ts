@@ -27,7 +27,6 @@ import { fromEventLoop } from '../../../sim/process/microtasks.js';
 import { consoleOf } from './processes.js';
 import { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
-/** The run to replay. */
 interface Replay {
   readonly scenario: OpenedScenario;
   readonly spec: RunSpec;
@@ -209,7 +208,7 @@ function exitCodeFor(
   const nondeterministic = escapes.length > 0 || !isRepeated;
   const failed = result.verdict === 'failed';
   if (!nondeterministic && !failed) return verdict?.kind === 'diverged' ? EXIT.diverged : EXIT.fine;
-  return exitCodeOf({ nondeterministic, failed, vacuous: false, interrupted: false });
+  return exitCodeOf({ nondeterministic, failed });
 }
 
 /** Prints how the run compares with the recorded one. Does nothing without an artifact, or with `--until`. */

@@ -1,8 +1,7 @@
 import { Option, type Command } from 'commander';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
-import { addNodeOptions, type TaskFlags } from '../../client/flags.js';
+import { addNodeOptions } from '../../client/flags.js';
 import { lazyAction } from '../../../terminal/exit-code.js';
-import type { RegisterFlags } from './register-instance.js';
 
 const EXAMPLES = `
 Select the node with --config or --url. A task's HTTP request reaches an instance through service://NAME/path.
@@ -34,19 +33,11 @@ export function register(program: Command): void {
     .option('--check-every <duration>', 'interval between health checks (default: 5s)', durationMs)
     .option('--check-timeout <duration>', 'health check timeout (default: 2s)', durationMs)
     .option('--check-failures <n>', 'consecutive failed checks that mark it unhealthy (default: 2)', wholeNumber(1, 10))
-    .action(async (service: string, instance: string, url: string, flags: RegisterFlags) => {
-      process.exitCode = await (
-        await import('./register-instance.js')
-      ).registerInstance({ service, instance, url }, flags);
-    });
+    .action(lazyAction(async () => (await import('./register-instance.js')).registerInstance));
   ofInstance('deregister')
     .summary('remove an instance')
     .description('Removes an instance immediately. It reappears if a process is still renewing it.')
-    .action(async (service: string, instance: string, flags: TaskFlags) => {
-      process.exitCode = await (
-        await import('./register-instance.js')
-      ).deregisterInstance({ service, instance }, flags);
-    });
+    .action(lazyAction(async () => (await import('./register-instance.js')).deregisterInstance));
   addNodeOptions(services.command('list'))
     .summary('list or watch instances')
     .description('Lists instances with their health.')

@@ -21,10 +21,10 @@ export interface RegisterFlags extends TaskFlags {
   readonly checkFailures?: number;
 }
 
-type Names = Pick<Registration, 'service' | 'instance'>;
-
 export async function registerInstance(
-  named: Names & { readonly url: string },
+  service: string,
+  instance: string,
+  url: string,
   flags: RegisterFlags,
 ): Promise<ExitCode> {
   const {
@@ -35,7 +35,7 @@ export async function registerInstance(
     checkTimeout: timeoutMs,
     checkFailures: failures,
   } = flags;
-  const registration = { ...named, ttlMs, load, ...checkOf({ path, everyMs, timeoutMs, failures }) };
+  const registration = { service, instance, url, ttlMs, load, ...checkOf({ path, everyMs, timeoutMs, failures }) };
   const problem = validateRegistration(registration);
   if (problem !== undefined) throw new UsageError(problem);
   if (flags.keep !== true) return registerOnce(registration, flags, true);
@@ -44,7 +44,7 @@ export async function registerInstance(
     if (code !== EXIT.fine) return code;
     const failed = ({ message }: Error): void => processOutput().note(`renewal failed: ${message}`);
     await keepRenewing(ttlMs, signal, () => registerOnce(registration, flags, false), failed);
-    return deregisterInstance(named, flags);
+    return deregisterInstance(service, instance, flags);
   });
 }
 
@@ -62,7 +62,7 @@ function registerOnce(registration: Registration, flags: TaskFlags, isFirst: boo
   });
 }
 
-export async function deregisterInstance({ service, instance }: Names, flags: TaskFlags): Promise<ExitCode> {
+export async function deregisterInstance(service: string, instance: string, flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const result = await expectResult(
       client,

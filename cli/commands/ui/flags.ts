@@ -1,4 +1,3 @@
-/** The parsed options of `orrery ui`. */
 export interface UiFlags {
   readonly seed?: number;
   readonly model?: string;

@@ -1,4 +1,3 @@
-/** The parsed options of `orrery verify`. */
 export interface VerifyFlags {
   readonly seeds: string;
   readonly others: number;

@@ -10,7 +10,6 @@ const run = promisify(execFile);
 const VERSIONS = ['20', '22', '24'] as const;
 const INSTALL_TIMEOUT_MS = 600_000;
 
-/** A Node executable and its version. */
 export interface NodeProgram {
   readonly path: string;
   readonly version: string;

@@ -3,6 +3,8 @@ import { closeSync, existsSync, fsyncSync, openSync, writeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { z } from 'zod';
+import { orUndefined } from '../../../runtime/assert.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { readLimited } from '../../../sim/artifact/limited-file.js';
 import { countSeeds, parseSeedRange, type SeedRange } from '../../../sim/hunt/seed-range.js';
 import { parseShard, shardRange } from '../../../sim/hunt/shard.js';
@@ -79,18 +81,12 @@ export async function runMatrix(names: readonly string[], flags: VerifyFlags): P
   print(output, summaries);
   const cells = summaries.reduce((sum, { compared }) => sum + compared, 0);
   const different = summaries.reduce((sum, summary) => sum + summary.different.length, 0);
-  const versions = nodes.map(({ version }) => version).join(', ');
+  const versions = nodes.map(({ version }) => version);
   output.print(
-    `${cells} runs compared on Node ${versions}, ${different} different, ${formatDuration(performance.now() - startedMs)}`,
+    `${cells} runs compared on Node ${versions.join(', ')}, ${different} different, ${formatDuration(performance.now() - startedMs)}`,
   );
   if (!isWhole) output.print('interrupted: these results are partial');
-  const document = {
-    schemaVersion: 1,
-    seeds,
-    nodes: nodes.map(({ version }) => version),
-    isWhole,
-    scenarios: summaries,
-  };
+  const document = { schemaVersion: 1, seeds, nodes: versions, isWhole, scenarios: summaries };
   files.write(flags.json, () => `${JSON.stringify(document, null, 1)}\n`);
   if (different > 0) return EXIT.nondeterminism;
   return files.exitCode(isWhole ? EXIT.fine : EXIT.interrupted);
@@ -158,12 +154,8 @@ function knownResults(file: string | undefined): ReadonlyMap<string, ChunkResult
   if (file === undefined || !existsSync(file)) return new Map();
   const known = new Map<string, ChunkResult>();
   for (const line of readLimited(file, 500_000_000).split('\n')) {
-    try {
-      const result = chunkResult.parse(JSON.parse(line));
-      known.set(result.chunk, result);
-    } catch {
-      continue;
-    }
+    const result = orUndefined(() => chunkResult.parse(JSON.parse(line)));
+    if (result !== undefined) known.set(result.chunk, result);
   }
   return known;
 }
@@ -227,8 +219,7 @@ function summarise(scenario: string, chunks: readonly Chunk[], results: Readonly
         const failed = result.violations === undefined ? undefined : (result.violations[way]?.[seed] ?? '');
         if (failed !== undefined && !failures.has(seed)) failures.set(seed, failed);
         const known = failed === undefined ? '' : failures.get(seed)!;
-        const first = expected.get(seed) ?? fingerprint;
-        expected.set(seed, first);
+        const first = getOrInsert(expected, seed, () => fingerprint);
         const difference = differenceOf(
           { fingerprint, violations: failed ?? '' },
           { fingerprint: first, violations: known },
