@@ -1,3 +1,4 @@
+import { orUndefined } from '../../runtime/assert.js';
 import { packedText, plainEqual } from '../../protocols/store/index.js';
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
@@ -124,11 +125,7 @@ function rowOf(text: string): Row {
 /** Unpacks a string into the shape of `Placed`, without validating it. Undefined if the string is not a packed run. */
 export function unpackRun(runId: string, text: string): { readonly execution: unknown } | undefined {
   if (!text.startsWith('[')) return undefined;
-  try {
-    return placedOf(runId, rowOf(text));
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => placedOf(runId, rowOf(text)));
 }
 
 /** A packed run without its opaque input and result. Use it to search a run without unpacking it. */

@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
+import { orUndefined } from '../../runtime/assert.js';
 import type { Caller, NeededRole } from '../client/roles.js';
 import { UNREADY_HEADER } from '../control/member-headers.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
@@ -126,9 +127,5 @@ function matchPath(
 }
 
 function decoded(text: string): string | undefined {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => decodeURIComponent(text));
 }

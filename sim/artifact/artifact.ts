@@ -166,7 +166,7 @@ const storedCause: Type<Cause> = t.object({
   keySteps: t.array(t.string),
 });
 
-const document: Type<Artifact & { format: string; version: number; checksum: string }> = t.object({
+const document: Type<Artifact & Header> = t.object({
   format: t.oneOf(FORMAT),
   version: t.int,
   checksum: t.string,
@@ -185,7 +185,7 @@ const document: Type<Artifact & { format: string; version: number; checksum: str
   minimised: t.optional(minimisedFrom),
   regression: t.optional(regression),
   madeBy: t.object({ orrery: t.string, node: t.string, zoneData: t.string, build: t.string }),
-}) as Type<Artifact & { format: string; version: number; checksum: string }>;
+}) as Type<Artifact & Header>;
 
 /** Serialises an artifact as JSON, with a checksum that covers every byte. */
 export function formatArtifact(artifact: Artifact): string {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { assert } from '../../runtime/assert.js';
 import { DiskError, type Disk, type DiskDone } from '../../runtime/ports.js';
 import { assertFileName } from '../../runtime/storage/format/file-names.js';
@@ -299,13 +300,10 @@ export class SimulatedDisk implements Disk {
 
   private lane(name: string): Lane {
     assert(!this.isDown, `the disk of ${this.options.node} is used after a crash; reboot it first`);
-    let lane = this.lanes.get(name);
-    if (lane === undefined) {
+    return getOrInsert(this.lanes, name, () => {
       if (name !== DIRECTORY) assertFileName(name);
-      lane = { dueUs: 0, operations: 0 };
-      this.lanes.set(name, lane);
-    }
-    return lane;
+      return { dueUs: 0, operations: 0 };
+    });
   }
 
   private changeDirectory(lane: Lane, file: string, operation: DirectoryOperation, done: DiskDone): void {

@@ -9,7 +9,6 @@ import type { Minimiser } from '../minimise/index.js';
 import { PlacedRun, type GuardedResult } from '../placement/placed-run.js';
 import type { Scenario, ScenarioReference } from '../scenario.js';
 
-/** A seed that failed in a test. */
 export interface FailedTest extends Omit<TestScenario, 'scenario'> {
   /** The absolute path of the test file. */
   readonly file: string;

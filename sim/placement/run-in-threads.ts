@@ -200,9 +200,7 @@ class ThreadedRun {
   }
 
   private async end(): Promise<{ readonly final: FinalState; readonly escapes: readonly Escape[] }> {
-    const responses = await Promise.all(
-      this.views.map(({ thread }) => ask(thread, { kind: 'end', withStates: true }, 'ended')),
-    );
+    const responses = await Promise.all(this.views.map(({ thread }) => ask(thread, { kind: 'end' }, 'ended')));
     const waits = new Map(responses.flatMap((response) => response.waits));
     const deadLetters = new Map(responses.flatMap((response) => response.deadLetters));
     const byNode = responses.flatMap((response) => response.lanes).sort((a, b) => a.nodeIndex - b.nodeIndex);

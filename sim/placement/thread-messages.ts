@@ -24,7 +24,7 @@ export interface GroupOrder {
 export type ThreadRequest =
   | { readonly kind: 'build'; readonly order: GroupOrder }
   | { readonly kind: 'run'; readonly plan: WindowPlan; readonly arrivals: readonly Arrival[] }
-  | { readonly kind: 'end'; readonly withStates: boolean };
+  | { readonly kind: 'end' };
 
 /** A copy of an actor's state, or the error from copying it. */
 export interface StateCopy {

@@ -74,7 +74,7 @@ async function respond(request: ThreadRequest): Promise<ThreadResponse> {
   const ended = {
     kind: 'ended',
     lanes: group.lanes(),
-    states: request.withStates ? copyStates(group, order) : [],
+    states: copyStates(group, order),
     deadLetters: order.hosted.map(
       (nodeIndex) => [nodeIndex, group?.hostOf(nodeIndex)?.deadLetters.all() ?? []] as const,
     ),

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { AnyActorDefinition, Handlers } from '../../runtime/actor/actor.js';
 import { nodeOf, type AnyAddress, type NodeId } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
@@ -98,14 +99,11 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   random(purpose: string): Random {
-    let stream = this.randoms.get(purpose);
-    if (stream === undefined) {
+    return getOrInsert(this.randoms, purpose, () => {
       const name = `${this.host.node}/machine/${purpose}`;
       const own = randomStream(`${this.host.seed}/${name}`);
-      stream = this.host.replaceRandom?.(name, own) ?? own;
-      this.randoms.set(purpose, stream);
-    }
-    return stream;
+      return this.host.replaceRandom?.(name, own) ?? own;
+    });
   }
 
   block(durationUs: number): void {

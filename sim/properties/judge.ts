@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
@@ -64,11 +65,9 @@ export class Judge {
   observe(record: ObservedRecord): void {
     const { type } = record.observation;
     for (const observer of this.shared.observersOf(type)) this.notify(observer, record);
-    let observing = this.observing.get(type);
-    if (observing === undefined) {
-      observing = this.watched.filter(({ monitor }) => watchesType(monitor, type));
-      this.observing.set(type, observing);
-    }
+    const observing = getOrInsert(this.observing, type, () =>
+      this.watched.filter(({ monitor }) => watchesType(monitor, type)),
+    );
     for (const watched of observing) {
       const message = this.ask(watched, record);
       if (message !== undefined) this.add(watched.property, watched.kind, placeOf(record), returnedBy(message));
@@ -181,11 +180,9 @@ export class Judge {
   }
 
   private checkLookoutsFor(type: string, record: ObservedRecord): void {
-    let lookoutsByType = this.lookoutsByType.get(type);
-    if (lookoutsByType === undefined) {
-      lookoutsByType = this.lookouts.filter(({ detector }) => watchesType(detector, type));
-      this.lookoutsByType.set(type, lookoutsByType);
-    }
+    const lookoutsByType = getOrInsert(this.lookoutsByType, type, () =>
+      this.lookouts.filter(({ detector }) => watchesType(detector, type)),
+    );
     if (lookoutsByType.length > 0)
       this.checkLookouts(lookoutsByType, (detector) => detector.observe?.(record) === true, record);
   }

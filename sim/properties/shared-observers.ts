@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { Observer, Shared } from './property.js';
 
 /** Whether a monitor, a `Lookout` or a shared observer receives observations of this type. */
@@ -21,11 +22,8 @@ export class SharedObservers implements Shared {
   }
 
   observersOf(type: string): readonly Observer[] {
-    let matching = this.byType.get(type);
-    if (matching === undefined) {
-      matching = [...this.observers.values()].filter((observer) => watchesType(observer, type));
-      this.byType.set(type, matching);
-    }
-    return matching;
+    return getOrInsert(this.byType, type, () =>
+      [...this.observers.values()].filter((observer) => watchesType(observer, type)),
+    );
   }
 }

@@ -1,6 +1,6 @@
 import type { TraceRecord } from '../run.js';
 
-interface PlacedRecord {
+export interface PlacedRecord {
   readonly atUs: number;
   readonly nodeIndex: number;
   readonly record: TraceRecord;
@@ -24,8 +24,6 @@ export class TraceRecorder {
     return placed;
   }
 }
-
-export type { PlacedRecord };
 
 /**
  * Merges the records of one window of virtual time, ordered by time and then by node. Each node's own order is

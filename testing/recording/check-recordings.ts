@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { checkRealRun, type RealRunCheck } from '../../props/recorded/check-real-run.js';
 import { isCutShort, observedWithEnds, type IncarnationHistory } from '../../props/recorded/incarnation-history.js';
 import { findUncheckable, steadyTasksOf } from '../../props/recorded/checkable-properties.js';
@@ -82,8 +83,7 @@ function journalOfSink(directory: string): Journal {
   const records = journal.records.map((record) => {
     const { incarnation, atUs } = record;
     const startedWallMs = journal.headers.find((header) => header.incarnation === incarnation)?.startedWallMs ?? 0;
-    const offsetUs = offsetsUs.get(incarnation) ?? startedWallMs * 1000 - atUs;
-    offsetsUs.set(incarnation, offsetUs);
+    const offsetUs = getOrInsert(offsetsUs, incarnation, () => startedWallMs * 1000 - atUs);
     return { ...record, atUs: atUs + offsetUs };
   });
   return { ...journal, records };

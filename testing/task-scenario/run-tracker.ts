@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { schedulerObservation, type Attempt, type TickRecorded } from '../../scheduler/index.js';
 import { rootRunIdOf, tickRunId } from '../../scheduler/model/index.js';
@@ -144,14 +145,12 @@ export class RunTracker implements Observer {
 
   #entryOf(runId: string): Entry {
     const id = rootRunIdOf(runId);
-    const entry: Entry = this.#entries.get(id) ?? {
+    return getOrInsert(this.#entries, id, () => ({
       isAwaited: !this.#isCalm,
       open: new Set(),
       ended: new Map(),
       effects: new Map(),
-    };
-    this.#entries.set(id, entry);
-    return entry;
+    }));
   }
 }
 

@@ -1,7 +1,6 @@
 import type { Operation } from '../../sim/checkers/histories/index.js';
 import type { Counterexample } from '../../sim/checkers/linearizability/index.js';
 
-/** The role of an operation in a counterexample. */
 export type Role = 'ordered' | 'culprit' | 'refused' | 'later';
 
 export interface ShownOperation {

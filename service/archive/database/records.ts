@@ -1,3 +1,4 @@
+import { orUndefined } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { expandedRun, isTerminal, namespaceOf, storedKey, type RunRecord } from '../../../scheduler/model/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
@@ -36,11 +37,7 @@ export function opaqueRunOf({ id, record }: ArchivedRun): RunRecord | undefined 
 }
 
 function unpackedValue(record: string): Plain {
-  try {
-    return (decodeLine(record) as { readonly run?: Plain }).run ?? null;
-  } catch {
-    return null;
-  }
+  return orUndefined(() => (decodeLine(record) as { readonly run?: Plain }).run) ?? null;
 }
 
 type Tagged = Pick<SearchQuery, 'key' | 'attributes' | 'workflows' | 'namespace'>;

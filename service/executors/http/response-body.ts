@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { pipeline, type Transform } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import { createBrotliDecompress, createInflateRaw, createUnzip } from 'node:zlib';
+import { orUndefined } from '../../../runtime/assert.js';
 import { OutputTail } from '../shell/output-tail.js';
 
 /** Reading stops after this many bytes of the response body. */
@@ -64,9 +65,5 @@ async function* decompressed(response: IncomingMessage, encoding: string): Async
 /** Returns undefined if the charset is unknown. A missing charset means UTF-8. */
 function charsetOf({ headers }: IncomingMessage): string | undefined {
   const label = /;\s*charset="?([\w.:-]+)/i.exec(headers['content-type'] ?? '')?.[1];
-  try {
-    return new TextDecoder(label).encoding;
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => new TextDecoder(label).encoding);
 }

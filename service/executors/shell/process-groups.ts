@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { orUndefined } from '../../../runtime/assert.js';
 import { performance } from '../../../runtime/node/real-time.js';
 
 /** How long session ids are cached. The time is short enough that the OS will not reuse a process id meanwhile. */
@@ -35,18 +36,10 @@ export function otherGroupsInSession(leaderId: number): readonly number[] {
 }
 
 function listProcesses(): readonly string[] {
-  try {
-    return readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-  } catch {
-    return [];
-  }
+  return orUndefined(() => readdirSync('/proc').filter((name) => /^\d+$/.test(name))) ?? [];
 }
 
 /** Reads `/proc/PID/stat`. Returns an empty string if the process has exited in the meantime. */
 function readStat(processId: string): string {
-  try {
-    return readFileSync(`/proc/${processId}/stat`, 'utf8');
-  } catch {
-    return '';
-  }
+  return orUndefined(() => readFileSync(`/proc/${processId}/stat`, 'utf8')) ?? '';
 }

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { orUndefined } from '../../../runtime/assert.js';
 import { readText } from '../../../runtime/node/read-text.js';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { Log } from '../../log/log.js';
@@ -89,12 +90,8 @@ class GrantFile {
 
 /** A fingerprint that changes whenever the file does. */
 function stampOf(file: string): string {
-  try {
-    const { ino, size, ctimeMs } = statSync(file);
-    return `${ino} ${size} ${ctimeMs}`;
-  } catch {
-    return '';
-  }
+  const stats = orUndefined(() => statSync(file));
+  return stats === undefined ? '' : `${stats.ino} ${stats.size} ${stats.ctimeMs}`;
 }
 
 function grantsOf(tokens: readonly ListedToken[]): Grants {

@@ -1,4 +1,5 @@
 // Splits the bytes of a connection into messages, and formats each as one line. Bytes are held as Latin-1 strings.
+import { orUndefined } from '../../../runtime/assert.js';
 import { cut } from '../format/short-value.js';
 
 /** One HTTP message, WebSocket frame or write. `start` and `end` are offsets in its stream. */
@@ -187,9 +188,7 @@ export function oneLine(text: string): string {
 }
 
 function decodeUtf8(bytes: string): string | undefined {
-  try {
-    return decodeURIComponent(bytes.replaceAll(/[%\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`));
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() =>
+    decodeURIComponent(bytes.replaceAll(/[%\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)),
+  );
 }

@@ -23,7 +23,6 @@ const MEMORY_USAGE = { rss: 64e6, heapTotal: 32e6, heapUsed: 16e6, external: 2e6
 /** These describe the Node.js build, which the simulated process shares with the real one. */
 const SHARED = ['version', 'versions', 'release', 'features', 'config', 'arch', 'platform', 'execPath'] as const;
 
-/** The `process` object of a simulated process. */
 export class ProcessObject extends EventEmitter {
   exitCode: number | string | undefined;
   /** Node has this field, and some packages read it. */

@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { SharedObjects } from '../isolation/shared-objects.js';
 import { ADDON_ERROR, Addons } from '../obstacles/addons.js';
 import type { Frame } from '../obstacles/call-stack.js';
@@ -303,13 +304,10 @@ export class ModuleLoader implements Modules {
   }
 
   private importable(file: string, compiled?: CompiledModule): Importable {
-    let module = this.importables.get(file);
-    if (module === undefined) {
+    return getOrInsert(this.importables, file, () => {
       const isCompiled = isCode(file) && !isTypeScriptLoader(file);
-      module = this.newImportable(file, isCompiled ? (compiled ?? this.compile(file)) : undefined);
-      this.importables.set(file, module);
-    }
-    return module;
+      return this.newImportable(file, isCompiled ? (compiled ?? this.compile(file)) : undefined);
+    });
   }
 
   private newImportable(file: string, compiled: CompiledModule | undefined): Importable {

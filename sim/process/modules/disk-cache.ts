@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { deserialize, serialize } from 'node:v8';
 import { threadId } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
+import { orUndefined } from '../../../runtime/assert.js';
 import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { packageFolderOf } from './packages.js';
 
@@ -32,12 +33,8 @@ export function inputOf(file: string): Input {
 }
 
 function stampOf(file: string): string {
-  try {
-    const { size, mtimeMs, ctimeMs } = statSync(file);
-    return `${size} ${mtimeMs} ${ctimeMs}`;
-  } catch {
-    return '';
-  }
+  const stats = orUndefined(() => statSync(file));
+  return stats === undefined ? '' : `${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`;
 }
 
 function isCurrent(entry: Entry): boolean {

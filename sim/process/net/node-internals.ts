@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import hostProcess from 'node:process';
 import { getSystemErrorMap } from 'node:util';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 
 export type WriteCallback = (error?: Error) => void;
 
@@ -23,14 +24,12 @@ const symbols = new Map<string, symbol>();
 
 /** Returns one of Node's internal symbols, which must be an own key of the object. */
 export function internalSymbol(object: object, description: string): symbol {
-  let symbol = symbols.get(description);
-  if (symbol === undefined) {
-    symbol = Object.getOwnPropertySymbols(object).find((each) => each.description === description);
+  return getOrInsert(symbols, description, () => {
+    const symbol = Object.getOwnPropertySymbols(object).find((each) => each.description === description);
     if (symbol === undefined)
       throw new Error(`sockets cannot be simulated on this version of Node, which lacks ${description}; use 20 to 24`);
-    symbols.set(description, symbol);
-  }
-  return symbol;
+    return symbol;
+  });
 }
 
 export function internalField<T>(object: object, description: string): T {

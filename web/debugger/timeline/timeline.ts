@@ -26,7 +26,6 @@ export interface Series {
   readonly reason: string;
 }
 
-/** The time span of a fault. */
 export interface FaultSpan {
   readonly name: string;
   readonly fromUs: number;
