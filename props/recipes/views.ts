@@ -44,12 +44,9 @@ const NOTHING: Write = Object.freeze({ node: '', value: '', revision: 0 });
  */
 export function viewsShowTheStore(isEventual: boolean): Monitor {
   const histories = new Map<string, KeyHistory>();
-  const historyOf = (key: string): KeyHistory => {
-    return getOrInsert(histories, key, () => new KeyHistory());
-  };
   return {
     ...watching(['view-write-asked', 'view-write-done', 'view-shown'], (observation, { node }): undefined => {
-      const history = historyOf(observation.key);
+      const history = getOrInsert(histories, observation.key, () => new KeyHistory());
       if (observation.type === 'view-shown') history.shown.push({ node, ...observation });
       else if (observation.type === 'view-write-done') history.writes.push({ node, ...observation });
       else if (observation.value === '') history.deletesAsked += 1;

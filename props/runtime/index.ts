@@ -1,5 +1,5 @@
 import type { Monitor, Properties } from '../../sim/index.js';
-import { reachedBy } from '../watching.js';
+import { checkedAtEnd, reachedBy } from '../watching.js';
 import { PROMISES, type RuntimePromise } from './broken-promise.js';
 
 export { keeper } from './workloads/keeper.js';
@@ -43,17 +43,13 @@ export const runtimeProperties: Properties = {
     ...Object.fromEntries(PROMISES.map((promise) => [promise, () => kept(promise)])),
   },
   eventually: {
-    'every-node-runs': () => ({
-      end({ core, state }) {
-        const silent = core.find((node) => state(node, 'keeper') === undefined);
-        return silent === undefined ? undefined : `${silent} was healed, but its actors have not started`;
-      },
+    'every-node-runs': checkedAtEnd(({ core, state }) => {
+      const silent = core.find((node) => state(node, 'keeper') === undefined);
+      return silent === undefined ? undefined : `${silent} was healed, but its actors have not started`;
     }),
-    'every-local-message-arrives': () => ({
-      end({ core, state }) {
-        const waits = core.find((node) => !hasHeardAll(state(node, 'keeper'), state(node, 'listener')));
-        return waits === undefined ? undefined : `${waits}: the listener has not received all messages sent to it`;
-      },
+    'every-local-message-arrives': checkedAtEnd(({ core, state }) => {
+      const waits = core.find((node) => !hasHeardAll(state(node, 'keeper'), state(node, 'listener')));
+      return waits === undefined ? undefined : `${waits}: the listener has not received all messages sent to it`;
     }),
   },
   sometimes: {

@@ -9,7 +9,7 @@ export function reportVerdicts(output: Output, verdicts: readonly Verdict[], int
     for (const failure of failures) output.print(`${output.colours.red('FAILED')} ${failure}`);
     if (folder !== undefined) output.print(`logs, journals and data are in ${folder}`);
   }
-  return exitCodeOf({ failed: failed.length > 0, interrupted, nondeterministic: false, vacuous: false });
+  return exitCodeOf({ failed: failed.length > 0, interrupted, nondeterministic: false });
 }
 
 /** Formats the output of `--json`. */
