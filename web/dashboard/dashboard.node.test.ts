@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { RunRecord } from '../../scheduler/model/index.js';
 import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
 import { DashboardNode, logIn } from './dashboard-node.fixture.js';
-import { helpersFor } from './page-helpers.fixture.js';
+import { locatorsFor } from './page-locators.fixture.js';
 import { DAY_MS } from './page/format.js';
 import { gate, HOSTILE, LATER, SHOWN, startWithSamples } from './samples.fixture.js';
 
@@ -44,7 +44,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await node.stop();
   });
 
-  const { open, text, card, note, heading, follow, press, confirm, listed } = helpersFor(() => page);
+  const { open, text, card, note, heading, follow, press, confirm, listed } = locatorsFor(() => page);
   async function switchTo(token: Parameters<typeof logIn>[1]): Promise<void> {
     // Leave the page first, so that it does not poll the previous token's routes with the new token.
     await page.goto('about:blank');

@@ -6,7 +6,7 @@ import type { DurableContext } from '../../tasks/index.js';
 import { freePort } from '../../test-support/free-port.js';
 import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
 import { DashboardNode } from './dashboard-node.fixture.js';
-import { helpersFor } from './page-helpers.fixture.js';
+import { locatorsFor } from './page-locators.fixture.js';
 
 const ERROR = 'the payment provider declined the card ending in 4242: insufficient funds';
 const IDS = ['customer-northwind-invoice-0001-reminder', 'customer-northwind-invoice-0002-reminder'];
@@ -62,7 +62,7 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     await node.stop();
   });
 
-  const { open, text, card, note, heading, button, follow, press, confirm, listed } = helpersFor(() => page);
+  const { open, text, card, note, heading, button, follow, press, confirm, listed } = locatorsFor(() => page);
   const dialog = () => page.getByRole('dialog');
   const toast = () => page.getByRole('status');
   const runsOf = async (query: string) => (await node.api<TaskList>(`tasks?limit=200&${query}`)).tasks;

@@ -5,7 +5,7 @@ const POLL = { interval: 120 };
 
 type Polled = ReturnType<typeof expect.poll>;
 
-type Helpers = {
+type Locators = {
   readonly card: (name: string | RegExp) => Locator;
   readonly button: (name: string) => Locator;
   readonly note: (name: string) => Locator;
@@ -19,7 +19,7 @@ type Helpers = {
 };
 
 /** Finds and uses the parts of the dashboard. It takes a function, because the page is opened later. */
-export function helpersFor(page: () => Page): Helpers {
+export function locatorsFor(page: () => Page): Locators {
   const card = (name: string | RegExp): Locator => page().getByRole('region', { name, exact: true });
   const button = (name: string): Locator => page().getByRole('button', { name, exact: true });
   return {
