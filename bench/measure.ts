@@ -5,7 +5,6 @@ import { runInline, type RunResult, type Scenario } from '../sim/index.js';
 const calendar = createCalendar();
 const STEPS_MAX = 1_000_000_000;
 
-/** The totals of a series of runs. */
 export interface Measured {
   readonly runs: number;
   readonly steps: number;

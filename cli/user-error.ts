@@ -20,7 +20,6 @@ export function isUserError(error: unknown): error is Error {
   return error instanceof Error && (NAMES.has(error.name) || isUnwritable(error));
 }
 
-/** Messages for file system errors, by error code. */
 const FS_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   ENOENT: 'no such file or directory. Create it first, or use another path.',
   EACCES: 'permission denied. Change the permissions, or use another path.',

@@ -73,7 +73,6 @@ const PRODUCT: Readonly<Record<string, string>> = {
 
 export const PRODUCT_NAMES: readonly string[] = Object.keys(PRODUCT);
 
-/** Returns the module and export of a built-in scenario, or undefined if the name is unknown. */
 export function builtInReference(name: string): ScenarioReference | undefined {
   if (Object.hasOwn(PRODUCT, name))
     return { module: new URL('./product/scenarios.js', import.meta.url).href, export: PRODUCT[name]!, params: {} };

@@ -86,7 +86,6 @@ export function reachedBy(type: string): () => Lookout {
   return () => ({ watches: [type], observe: () => true });
 }
 
-/** Returns the first violation that `check` finds among the items. */
 export function firstViolation<T>(items: Iterable<T>, check: (item: T) => string | undefined): string | undefined {
   for (const item of items) {
     const violation = check(item);

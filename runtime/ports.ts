@@ -41,7 +41,6 @@ export interface NodePorts {
   halted(reason: string): void;
 }
 
-/** A node's monotonic clock and wall clock. */
 export interface Clock {
   /** Microseconds since an arbitrary origin. Never decreases. */
   monotonicUs(): number;
@@ -55,7 +54,6 @@ export interface Timers {
   cancel(token: number): void;
 }
 
-/** Sends messages to other nodes. */
 export interface Network {
   /**
    * Delivers a message at most once and in any order, and may drop it silently. The network takes ownership of the

@@ -43,7 +43,6 @@ export interface ScenarioDefinition extends Omit<Scenario, 'setup' | 'faults' | 
   readonly properties?: Properties;
 }
 
-/** The faults that only delay work. */
 export const DELAY_FAULTS: readonly string[] = Object.freeze([
   'pause',
   'slow-node',

@@ -23,7 +23,6 @@ export function processNodes({ programs }: Scenario, { nodes }: Setup): Readonly
   return new Set(withProcess.map(({ id }) => id));
 }
 
-/** The kind of database that a node runs, if any. */
 export function databaseOf(
   scenario: Pick<Scenario, 'programs'>,
   node: Omit<NodePlan, 'role'>,

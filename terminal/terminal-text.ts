@@ -43,7 +43,6 @@ export function createColours(isEnabled: boolean): Colours {
   return Object.fromEntries(entries) as Colours;
 }
 
-/** Writes a line to standard error. */
 export function printError(line: string): void {
   process.stderr.write(`${printable(line)}\n`);
 }

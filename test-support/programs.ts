@@ -12,7 +12,6 @@ const PACKAGES = {
 
 export type ProgramName = keyof typeof PACKAGES;
 
-/** Returns a message with the install command for each program that is missing. */
 export function findMissingPrograms(...names: readonly ProgramName[]): readonly string[] {
   const missing = names.filter((name) => spawnSync('which', [name]).status !== 0);
   return missing.map((name) => `"${name}" is not installed; on Debian: apt-get install ${PACKAGES[name]}`);

@@ -80,7 +80,6 @@ export class Cluster {
     return 1024 * Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' }));
   }
 
-  /** Counts the matching observations in all journals. */
   count(isMeant: (observation: Observation) => boolean): number {
     const records = [...this.#nodes.keys()].flatMap((id) => readJournal(join(this.#directory, id)).records);
     return records.filter(({ observation }) => isMeant(observation)).length;

@@ -19,7 +19,6 @@ const STRESSED_MS = 120_000;
 
 export interface StressCell {
   readonly members: number;
-  /** The number of members under stress. */
   readonly stressed: number;
   /** Each stressed member stops sending and receiving for this long, and then runs normally for `runMs`. */
   readonly blockedMs: number;

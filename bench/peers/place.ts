@@ -63,7 +63,6 @@ export class Place {
     return CLOCK_TICK_MS * ticks.reduce((sum, field) => sum + Number(field), 0);
   }
 
-  /** Polls until `isTrue` holds. */
   async until(what: string, isTrue: () => Promise<boolean>): Promise<void> {
     const untilMs = performance.now() + TIMEOUT_MS;
     while (!(await isTrue())) {

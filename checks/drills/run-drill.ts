@@ -14,7 +14,6 @@ export function drillCommand(name: string): Command {
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.fine : EXIT.wrongUse));
 }
 
-/** Returns the path of a built clone's CLI. */
 export function mainOf(clone: string): string {
   const main = resolve(clone, 'dist/cli/main.js');
   if (existsSync(main)) return main;

@@ -52,7 +52,6 @@ export function formatTable({ folders, total }: Report): string {
   return [...Object.entries(folders), ['total', total] as const].map(row).join('\n');
 }
 
-/** One line for each missed branch, with its source line. */
 export function formatMissed({ missed }: Report): string {
   const sourceLine = (file: string, line: number): string => readFileSync(file, 'utf8').split('\n')[line - 1] ?? '';
   return missed.map(({ file, line, arm }) => `${file}:${line} (${arm}) ${sourceLine(file, line).trim()}`).join('\n');

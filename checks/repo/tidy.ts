@@ -51,7 +51,6 @@ export function codeLineCount(text: string): number {
   return count;
 }
 
-/** Returns the problems with a file's location and name. */
 export function checkPath(path: string): string[] {
   const problems: string[] = [];
   const segments = path.split('/');

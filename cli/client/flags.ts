@@ -87,7 +87,6 @@ export function selectsNode({ config, folder, url }: NodeFlags): boolean {
   return (config ?? folder ?? url) !== undefined;
 }
 
-/** Adds `--json` and the options that select a node. */
 export function addNodeOptions(command: Command): Command {
   command.option('-c, --config <file>', 'configuration file of a node on this machine (default: ./orrery.yaml)');
   command.addOption(

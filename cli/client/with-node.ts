@@ -65,7 +65,6 @@ export async function statusOf(client: NodeClient): Promise<Result<'status'>> {
   return (await client.ask({ verb: 'status' })) as Result<'status'>;
 }
 
-/** The namespace that the client's token is restricted to, if any. */
 export async function namespaceOfToken(client: NodeClient): Promise<string | undefined> {
   return (await statusOf(client)).confinedTo;
 }

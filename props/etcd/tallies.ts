@@ -11,7 +11,6 @@ interface Answer {
   readonly wasThere: boolean;
 }
 
-/** The node that simulates etcd. */
 export const ETCD_NODE = 'store';
 
 /**

@@ -49,7 +49,6 @@ export interface ObservedRevision {
   readonly events: readonly ObservedEvent[];
 }
 
-/** The observation types that `ObservedStore` needs. */
 export const STORE_TYPES = ['revision-made', 'replica-restored'] as const;
 
 /**

@@ -7,7 +7,6 @@ import { readSource, valueOf } from '../../service/parsing/source-text.js';
 import { issueMessage, unknownFieldMessage } from '../../service/parsing/issue-message.js';
 import { UsageError } from '../../terminal/usage-error.js';
 
-/** A text replacement in one source file. */
 const edit = z.strictObject({
   /** The source file, relative to the project root. */
   file: z.string().regex(/^(runtime|protocols|scheduler|service|tasks|sim|props|testing)\/[A-Za-z0-9_./-]+\.ts$/),
@@ -67,7 +66,6 @@ export type Mutation = Readonly<z.infer<z.ZodObject<typeof oneEdit>> | z.infer<z
 /** A bug in the product, and the property that must catch it. */
 export type PlantedBug = z.infer<(typeof plantedBug)[number]>;
 
-/** A bug, and the test that must catch it. */
 export type TestedBug = z.infer<(typeof testedBug)[number]>;
 
 /** Returns a bug's replacements in order. */

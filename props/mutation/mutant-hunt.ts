@@ -26,7 +26,6 @@ export interface MutantBudget {
   readonly wallMs: number;
 }
 
-/** The result of searching for one injected bug. */
 export interface MutantOutcome {
   readonly bug: PlantedBug;
   readonly found: boolean;

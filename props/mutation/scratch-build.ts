@@ -18,7 +18,6 @@ export class ScratchBuild {
     symlinkSync(join(projectRoot, 'node_modules'), join(this.root, 'node_modules'), 'dir');
   }
 
-  /** The path of the copy's CLI. */
   get cli(): string {
     return join(this.root, 'dist/cli/main.js');
   }

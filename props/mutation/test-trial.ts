@@ -16,7 +16,6 @@ const testReport = z.object({
 });
 type TestFiles = z.infer<typeof testReport>['testResults'];
 
-/** The result of running a test or a saved run with and without a bug. */
 export interface TrialResult {
   /**
    * `caught` means that the check fails with the bug and passes without it. `broken` means that it did not run, for

@@ -33,7 +33,6 @@ interface Placed {
 
 const LEADERSHIP_TYPES = ['raft-became-leader', 'raft-became-follower', 'raft-recovered'] as const;
 
-/** Tracks the active configuration of each member. */
 class ObservedConfigurations implements Observer {
   readonly watches = ['raft-configured'];
   private readonly inForce = new Map<string, Placed>();

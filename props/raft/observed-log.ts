@@ -3,7 +3,6 @@ import type { RaftObservation } from '../../protocols/raft/index.js';
 import type { Observer } from '../../sim/properties/property.js';
 import { getOrInsert } from '../../runtime/collections/lists.js';
 
-/** Returns the record's observation if it is a Raft observation, otherwise undefined. */
 export function raftObservation(record: ObservedRecord): RaftObservation | undefined {
   const { type } = record.observation;
   return type.startsWith('raft-') ? (record.observation as unknown as RaftObservation) : undefined;

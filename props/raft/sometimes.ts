@@ -74,7 +74,6 @@ function earlierTermCommittedIndirectly(_setup: Setup, shared: Shared): Lookout 
   });
 }
 
-/** Detects that a client retried a request. */
 export function requestRepeated(): Lookout {
   return {
     watches: ['client-completed'],

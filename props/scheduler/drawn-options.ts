@@ -53,7 +53,6 @@ export function drawEagerCleanup(random: Random): PlainObject {
   return random.between(0, 1) === 0 ? {} : { retentionLeastMs: 100, pruneEveryMs: 700 };
 }
 
-/** Returns the effective scheduler options of a simulation. */
 export function optionsOf({ nodes }: Setup): SchedulerOptions {
   const { options } = (nodes[0]?.params ?? {}) as { readonly options?: DrawnOptions };
   return { ...DEFAULT_SCHEDULER_OPTIONS, ...(options?.scheduler as PlainObject | null) };

@@ -82,7 +82,6 @@ function describe({ state, attempt, revision }: ExecutionChanged): string {
   return `${state} (attempt ${attempt}, revision ${revision})`;
 }
 
-/** A run reaches a terminal state only once. */
 export function runEndsOnce(): Monitor {
   const ends = new Map<string, ExecutionChanged>();
   return watching(['execution-changed'], (fact) => {

@@ -1,7 +1,6 @@
 import { COORDINATOR_ACTOR } from '../coordinator/index.js';
 import type { StoreAnswer } from '../lease/index.js';
 
-/** The path of the actor that executes writes on etcd. */
 export const ETCD_CHANGES_ACTOR = 'etcd-changes';
 
 /**

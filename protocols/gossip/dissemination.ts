@@ -25,7 +25,6 @@ export function newDissemination<T>(): Dissemination<T> {
   return { rounds: [], current: new Map() };
 }
 
-/** Returns the number of subjects with a queued update. */
 export function countUpdates(queue: Dissemination<unknown>): number {
   return queue.current.size;
 }

@@ -12,7 +12,6 @@ import { watchFilterFields } from './client-messages.js';
 /** The actor path of the lease store on a store node. */
 export const LEASE_STORE_ACTOR = 'lease-store';
 
-/** A watch's filter and its position. */
 const watchSpecType = t.object({
   watchId: t.string,
   prefix: t.string,

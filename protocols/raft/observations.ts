@@ -143,7 +143,6 @@ export type RaftDiskDisowned = {
   readonly by: string;
 };
 
-/** Emits a Raft observation, with type checking. */
 export function observeRaft(context: { observe(observation: Observation): void }, observation: RaftObservation): void {
   context.observe(observation);
 }

@@ -10,7 +10,6 @@ export function notifyStatus({ context, state }: RaftTurn): void {
   for (const subscriber of state.subscribers) context.send(subscriber, statusOf(state));
 }
 
-/** Notifies subscribers that the state machine was restored from a snapshot. */
 export function notifyRestored(turn: RaftTurn): void {
   const { context, state } = turn;
   if (state.subscribers.size === 0) return;
@@ -37,7 +36,6 @@ export function maySleep({ parameters, role, peers, configuration, self }: RaftS
   return sleepsWhenIdle(parameters) && role === 'leader' && peers.length === 0 && isVoter(configuration, self);
 }
 
-/** Restarts the heartbeat timer of a leader that has been sleeping. */
 export function resumeHeartbeats({ context, state }: RaftTurn): void {
   if (!sleepsWhenIdle(state.parameters) || state.role !== 'leader' || context.hasTimer(HEARTBEAT_TIMER)) return;
   context.setTimer(HEARTBEAT_TIMER, state.parameters.heartbeatMs, { type: 'heartbeat-due' });

@@ -26,7 +26,6 @@ const EXPIRY_AGAIN_TIMER = 'expiry-again';
  * primary periodically writes the remaining TTLs to the log, so that the next primary can resume from those values.
  */
 
-/** Handles a change of Raft's role, term or leader. */
 export function handleStatus(
   context: LessorContext,
   lessor: Lessor,

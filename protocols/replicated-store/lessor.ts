@@ -123,7 +123,6 @@ export type LessorTimer =
   | { readonly type: 'promotion-due' }
   | { readonly type: 'expiry-again' };
 
-/** The context that the lessor needs from its host actor. */
 export type LessorContext = Pick<
   Context<LessorTimer>,
   | 'node'

@@ -5,7 +5,6 @@ import { expiryFailed, finishCheckpoint, replaceTimedOutCheckpoint, promote, pro
 // These functions handle Raft's responses to the lease manager (lessor). The lessor runs inside a host actor. The host
 // handles responses to its own requests and passes all others here.
 
-/** Handles an applied proposal of the lessor. */
 export function lessorProposed(
   context: LessorContext,
   lessor: Lessor,

@@ -8,7 +8,6 @@ import type { Transaction } from './command.js';
 
 type Bounds = { readonly prefix: string; readonly from?: string; readonly end?: string };
 
-/** Adds the namespace to the bounds of a range. */
 export function boundsInto<B extends Bounds>(namespace: string, bounds: B): B {
   if (namespace === '') return bounds;
   const { prefix, from, end } = bounds;
@@ -26,7 +25,6 @@ function compareInto(namespace: string, compare: Compare): Compare {
   return compare.end === undefined ? { ...compare, key } : { ...compare, key, end: namespace + compare.end };
 }
 
-/** Strips the namespace from a comparison's key. */
 export function compareOutOf(namespace: string, compare: Compare): Compare {
   return namespace === '' ? compare : { ...compare, key: compare.key.slice(namespace.length) };
 }

@@ -44,10 +44,8 @@ export interface Store {
   /** Superseded versions not yet indexed in `past`, oldest first. See `indexPast`. */
   readonly superseded: PastVersion[];
   readonly leases: Map<string, Lease>;
-  /** The counter for generated lease ids. */
   leasesGranted: number;
   history: Change[];
-  /** The total number of events in `history`. */
   historyEvents: number;
   /** For each change in `history`: the size of the entries that it wrote, replaced and deleted. */
   changeBytes: number[];
@@ -105,7 +103,6 @@ export interface Lease {
   readonly ttlMs: number;
   /** The remaining TTL at the last checkpoint. It is the full TTL after a grant or a keep-alive. */
   remainingMs: number;
-  /** The attached keys. */
   readonly keys: Set<string>;
 }
 

@@ -218,7 +218,6 @@ function cutChange(
   return { events, next };
 }
 
-/** The estimated encoded size of an event. */
 function sizeOfEvent({ entry }: WatchEvent): number {
   const FIXED_BYTES = 64;
   return FIXED_BYTES + 2 * (entry.key.length + entry.leaseId.length) + plainSizeBytes(entry.value);

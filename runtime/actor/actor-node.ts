@@ -147,7 +147,6 @@ export class ActorNode implements TurnHost {
     this.runUntilIdle();
   }
 
-  /** Called by the host when a timer has fired. */
   timerFired(token: number): void {
     if (this.status !== 'up') return;
     this.pending.fire(token);

@@ -10,7 +10,6 @@ export type Lsn = number;
  */
 export type StepAddress = string;
 
-/** The schema version of the envelopes that this release sends. */
 export const SCHEMA_VERSION = 1;
 
 /** The default size limit of an encoded envelope. The sender drops larger ones, in the simulator too. */

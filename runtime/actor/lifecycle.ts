@@ -32,7 +32,6 @@ export interface LifecycleHost {
   cancelWork(workId: number): void;
   /** Reports a dead letter. The actor terminated or restarted before it handled the message. */
   deadLetter(reason: 'no-such-actor' | 'restarted', cell: ActorCell, delivery: Delivery): void;
-  /** Reports why an actor failed, for diagnostics. */
   diagnose(cell: ActorCell, error: unknown): void;
   /** Halts the node, because a root actor could not be kept alive. */
   escalate(reason: string): void;

@@ -4,7 +4,6 @@ import type { Message, Plain } from '../schema/data.js';
 import type { Lsn } from './envelope.js';
 import type { WorkResult } from '../ports.js';
 
-/** A message in a mailbox. */
 export interface Delivery {
   readonly kind: 'message';
   readonly from: AnyAddress;

@@ -7,7 +7,6 @@ import { OutputGate, type Output } from './output-gate.js';
 import type { NodePorts } from '../ports.js';
 import type { NodeStorage } from '../storage/storage.js';
 
-/** The node that produces the outputs. */
 export interface OutputSource {
   readonly node: NodeId;
   readonly ports: NodePorts;
@@ -46,7 +45,6 @@ export class Outputs {
     this.gate.clear();
   }
 
-  /** Sends a message to an actor on another node. */
   send(
     from: ActorCell,
     traceparent: string,

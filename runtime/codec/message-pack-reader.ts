@@ -15,7 +15,6 @@ export class MessagePackReader {
     return this.bytes.subarray(from, this.at);
   }
 
-  /** Skips `count` values. */
   pass(count: number): void {
     for (let left = count; left > 0; left--) left += this.enter();
   }

@@ -13,7 +13,6 @@ export function pushOnHeap<Item>(heap: Item[], item: Item, isBefore: Order<Item>
   heap[at] = item;
 }
 
-/** Removes and returns the first item. */
 export function popFromHeap<Item>(heap: Item[], isBefore: Order<Item>): Item | undefined {
   const first = heap[0];
   const sunk = heap.pop();

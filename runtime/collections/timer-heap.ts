@@ -48,7 +48,6 @@ export function takeDue(due: DueTimes, nowMs: number): string | undefined {
   return id;
 }
 
-/** The earliest due time. */
 export function nextDue({ heap, timesMs }: DueTimes): number | undefined {
   for (let first = heap[0]; first !== undefined; first = heap[0]) {
     if (timesMs.get(first.id) === first.atMs) return first.atMs;

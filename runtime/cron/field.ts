@@ -1,6 +1,5 @@
 import { CronSyntaxError } from './cron-syntax-error.js';
 
-/** The allowed values of one cron field. */
 export interface FieldForm {
   readonly name: string;
   readonly min: number;

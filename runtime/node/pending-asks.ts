@@ -7,7 +7,6 @@ import { clearTimeout, setTimeout } from './real-time.js';
 import { RequestError, timeoutMsOf, type RequestOptions } from './request-error.js';
 import type { DropReason } from './transport/events.js';
 
-/** The node that sends the requests. */
 export interface AskingNode {
   readonly node: NodeId;
   incarnation(): number;

@@ -15,7 +15,6 @@ const RENAME_DELAYS_MS = [5, 10, 20, 50, 100, 200, 400, 800, 1600];
 /** The security ids of a file's owner, the system and the administrators. Their names depend on the language. */
 const TRUSTED_ACCOUNTS = ['S-1-3-4', 'S-1-5-18', 'S-1-5-32-544'];
 
-/** Opens a directory in order to sync it. */
 export function openDirectory(directory: string): number {
   try {
     return openSync(directory, SYNC_FLAGS);

@@ -70,7 +70,6 @@ export function ignoreFakeTimers(): void {
   ignoresFakes = true;
 }
 
-/** Whether a test framework has replaced `setTimeout` or `Date`. */
 export function hasFakeTimers(): boolean {
   return 'clock' in globalThis.setTimeout || '_isMockFunction' in globalThis.setTimeout || realDate() !== Date;
 }

@@ -3,7 +3,6 @@ import { copyPlain, findNotPlain, messageOfThrown, toPlain, type Plain } from '.
 import type { NodeEvent, StartOptions, WorkFunctions, WorkHost } from './node-options.js';
 import { setImmediate } from './real-time.js';
 
-/** The node whose actors request the work. */
 interface WorkingNode extends WorkHost {
   readonly signal: AbortSignal;
   /** Calls back once all earlier observations are in the journal. */

@@ -72,7 +72,6 @@ export function runDiskScript<T>(disk: Disk, script: DiskScript<T>, done: (outco
   advance(() => script.next());
 }
 
-/** Performs the operation that a `DiskRequest` describes. */
 export function requestOf(disk: Disk, asked: DiskRequest, done: DiskDone<unknown>): void {
   switch (asked.op) {
     case 'list':

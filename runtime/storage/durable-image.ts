@@ -66,7 +66,6 @@ export class DurableImage {
     return this.actors.get(actor)?.snapshot?.file;
   }
 
-  /** Maps each actor to the name of its snapshot file. */
   snapshotFiles(): ReadonlyMap<string, string> {
     const files = new Map<string, string>();
     for (const [actor, { snapshot }] of this.actors) if (snapshot !== undefined) files.set(actor, snapshot.file);

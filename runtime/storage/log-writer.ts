@@ -74,7 +74,6 @@ export class LogWriter {
     if (this.state === 'idle') this.startBatch();
   }
 
-  /** Reports that one of a pending record's snapshot files is durable. */
   fileDurable(lsn: Lsn): void {
     const record = this.pending.find((candidate) => candidate.lsn === lsn);
     assert(record !== undefined && record.filesAwaited > 0, `record ${lsn} is not waiting for a file`);

@@ -89,7 +89,6 @@ export class PreparedSnapshots {
     return file;
   }
 
-  /** Discards the actor's prepared snapshot. */
   drop(actor: string): void {
     const prepared = this.byActor.get(actor);
     if (prepared === undefined) return;

@@ -12,7 +12,6 @@ export type StorageWrite =
   | { readonly kind: 'compact'; readonly actor: string; readonly uptoIndex: number }
   | { readonly kind: 'snapshot'; readonly actor: string; readonly value: Plain };
 
-/** The state recovered from a node's disk. */
 export interface RecoveredStorage {
   /** Each actor's stored data, keyed by actor path. */
   readonly actors: ReadonlyMap<string, Durable>;

@@ -2,7 +2,6 @@ import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 
-/** The actor path of a node's clock. */
 export const CLOCK_ACTOR = 'clock';
 /** Returns the local actors that receive the cluster time. */
 export function clusterTimeUsers(assigns: boolean): readonly string[] {

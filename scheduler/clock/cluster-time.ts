@@ -20,7 +20,6 @@ export interface ClusterTime {
 interface ClockReading {
   /** The member's wall clock minus the local monotonic clock, at the time the reading arrived. */
   readonly epochMs: number;
-  /** Monotonic time at which the reading arrived. */
   readonly receivedMs: number;
 }
 

@@ -18,7 +18,6 @@ import type { RecordedWork } from './recorded-work.js';
 export interface Premises {
   /** Every task has a cron schedule. */
   readonly tasks: readonly TaskDefinition[];
-  /** Total slots of all workers. */
   readonly slots: number;
   readonly fromMs: number;
   readonly untilMs: number;

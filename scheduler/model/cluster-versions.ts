@@ -5,5 +5,4 @@
 
 /** The version of the last release. The scheduler's actors never run on an older store, or beside an older node. */
 export const OLDEST_VERSION = 14;
-/** The version of this build. */
 export const NEWEST_VERSION = 15;

@@ -63,7 +63,6 @@ type StoredTypes<G extends FieldGroup> = {
 };
 export type FieldValues<G extends FieldGroup> = InferFields<StoredTypes<G>>;
 
-/** The fields of a group, to be spread into `t.object`. */
 export function storedTypes<G extends FieldGroup>(group: G): StoredTypes<G> {
   const types = Object.entries(group).map(([name, row]) => [name, 'default' in row ? row.type : t.optional(row.type)]);
   return Object.fromEntries(types) as StoredTypes<G>;

@@ -89,7 +89,6 @@ export interface RemoteWorker {
   hasNewSettings: boolean;
   /** '' until a session has been opened, and after it has ended. */
   session: string;
-  /** The highest epoch that the worker has used. */
   epoch: number;
   /** Null while the worker is not connected. */
   handle: SessionHandle | null;
@@ -104,7 +103,6 @@ export interface RemoteWorker {
   readonly unsent: Set<number>;
   /** The calls of durable attempts that have no reply yet, by `callKey`. */
   readonly calls: Map<string, { readonly workId: number; readonly call: JournalCall }>;
-  /** The keys of the calls that have to be sent. */
   readonly unsentCalls: Set<string>;
   /** Limits the results or calls in a request. It is 1 while the worker looks for one that the member refuses. */
   resultsMax: number;
@@ -113,7 +111,6 @@ export interface RemoteWorker {
   readonly abandoned: Map<number, { readonly session: string; readonly sentMs: number }>;
   /** How long such requests have recently taken. */
   latencyMs: number;
-  /** The last request id or work id. */
   lastId: number;
   /** When the timer fires. */
   timerMs: number;

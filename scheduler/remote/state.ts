@@ -64,7 +64,6 @@ export type Requester = { readonly replyTo: ReplyTo; readonly owner: string; rea
 export type Connecting = SessionRef & {
   readonly requester: Requester;
   readonly settings: WorkerSettings;
-  /** The attempts that the worker holds. */
   readonly attempts: readonly RemoteAttemptId[];
   readonly hasHeartbeat?: boolean;
 };
@@ -102,7 +101,6 @@ export type Heartbeat = SessionRef & {
 /** The part of a worker's announcement that changes within an epoch. */
 export type Capacity = { readonly slots: number; readonly prefetch: number };
 
-/** Looks up the outcome of a finished attempt. */
 export type OutcomeLookup = {
   readonly executionId: string;
   /** The error in the worker's result, or ''. */
@@ -113,7 +111,6 @@ export type OutcomeLookup = {
   readonly place?: string;
 };
 
-/** The lookups for the repeated results of one report. */
 export interface OutcomeLookups {
   readonly id: string;
   readonly runIds: ReadonlySet<string>;
@@ -144,7 +141,6 @@ export interface Outbox {
 export interface Session extends SessionRef {
   readonly record: SessionRecord;
   readonly leaseId: string;
-  /** The key and the revision of the session's record. */
   readonly key: string;
   readonly revision: number;
   /** When this member got the session (monotonic). */

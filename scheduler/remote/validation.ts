@@ -6,7 +6,6 @@ import { workerRequests, type WorkerRequest, type WorkerSettings } from '../remo
 const NAME = new RegExp(`^[\\w.-]{1,${SESSION_LIMITS.nameLength}}$`);
 const SESSION = /^@[\w.-]{1,63}$/;
 
-/** Returns what is wrong with a request, or undefined if it is valid. */
 export function validateRequest(request: WorkerRequest): string | undefined {
   const malformed = workerRequests.check(request);
   if (malformed !== undefined) return malformed;

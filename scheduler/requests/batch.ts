@@ -11,7 +11,6 @@ import { storedValue } from '../model/values/value-types.js';
  * one request. The definition is then copied and validated once. Each submission still has its own id and response.
  */
 
-/** The maximum number of submissions in a batch. */
 export const BATCH_MAX = 1_000;
 
 export const batchRequests = messages('batch-request', {

@@ -59,7 +59,6 @@ export function deleteReplacedInput(before: RunRecord, after: RunRecord): readon
   return isReplaced ? [deleteInput(before.executionId)] : [];
 }
 
-/** Decodes the value under an input's key. */
 export function inputIn(entry: Pick<KeyValue, 'value'> | undefined): StoredValue | undefined {
   const value = entry?.value;
   if (typeof value === 'string') return { value, types: ['json'] };

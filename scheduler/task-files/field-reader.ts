@@ -14,7 +14,6 @@ import { ALIASES, bothNamesError } from '../model/fields.js';
 import { LIMITS } from '../model/limits.js';
 import type { DefinitionFault, Position, SourceEntry, SourceNode } from './source.js';
 
-/** A value in the document, with its path. */
 export interface Field {
   readonly node: SourceNode;
   readonly path: string;
@@ -121,7 +120,6 @@ export class FieldReader {
     return (field && this.validString(field, maxLength)) ?? fallback;
   }
 
-  /** Like `string`, and also reports an empty string. */
   nonEmptyString(field: Field | undefined, maxLength: number, remedy: string): string {
     if (scalarOf(field) === '') this.report(field!, `is empty; ${remedy}`);
     return this.string(field, maxLength);

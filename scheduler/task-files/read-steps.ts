@@ -31,7 +31,6 @@ export const STEP_FIELDS = [
 ] as const;
 export const UNDO_FIELDS = [...WORK_FIELDS, ...COMMAND_FIELDS] as const;
 
-/** The nesting level of a list of workflow steps. */
 interface Level {
   readonly reader: FieldReader;
   /** 1 for the task's own steps. */

@@ -20,7 +20,6 @@ import { branchesOf, mapBranches } from '../model/workflow/tree.js';
 import { advanceCompensation } from './compensation.js';
 import { typedResult } from '../model/values/value-types.js';
 
-/** How and when a step's run ended. */
 export interface EndedStep {
   readonly end: StepEnd;
   readonly endedMs: number;
@@ -48,7 +47,6 @@ export function startWorkflowRun(waiting: RunRecord, nowMs: number, random: Rand
   );
 }
 
-/** The next time at which the run or one of its branches times out. */
 export function nextDeadlineMsOf(run: RunRecord): number {
   let nextMs = deadlineMsOf(run);
   for (const branch of branchesOf(run.steps ?? [])) {

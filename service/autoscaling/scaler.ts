@@ -4,7 +4,6 @@ import type { Scaling } from '../config/scaling-config.js';
 export type Load = {
   readonly cpuPercent: number;
   readonly memoryPercent: number;
-  /** The peak number of busy slots. */
   readonly busySlots: number;
   /** The number of due runs in the cluster. Undefined if the store did not respond. */
   readonly waiting: number | undefined;

@@ -20,7 +20,6 @@ const relayMessages = messages('change-relay', {
 });
 type RelayMessage = MessageOf<typeof relayMessages>;
 
-/** The messages that a subscriber receives. */
 export type WatchMessage = Extract<RelayMessage, { type: `watch-${string}` }>;
 
 /**

@@ -12,7 +12,6 @@ const INCLUDED: Readonly<Record<Role, readonly Role[]>> = Object.freeze({
   'worker+producer': ['producer', 'worker'],
 });
 
-/** The role that a request needs, or several roles of which it needs one. */
 export type NeededRole = Role | readonly Role[];
 
 /** Every token has one of these roles, or includes one. */

@@ -54,7 +54,6 @@ async function connectTo(path: string): Promise<Socket> {
   return socket;
 }
 
-/** A client for a local node's control socket. */
 export class ControlClient {
   readonly #waiting = new Map<number, (reply: ControlReply) => void>();
   readonly #writer: LineWriter;

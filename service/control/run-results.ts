@@ -25,7 +25,6 @@ export interface ResultListener {
 
 type Node = Pick<RunningNode, 'connect' | 'deadLetterCounts'>;
 
-/** What the current watch knows of a run. */
 interface KnownRun {
   /** Set if the run was open after the watch had started. The watch then cannot miss its end. */
   wasOpen: boolean;

@@ -146,7 +146,6 @@ function credentialsOf({ ca, cert, key }: NonNullable<EtcdOptions['tls']>): NonN
   };
 }
 
-/** A policy with no retries and no circuit breaker. */
 const noRetries = {
   execute: async (run: (context: { signal: AbortSignal }) => unknown) => run({ signal: new AbortController().signal }),
 } as unknown as Policy;

@@ -15,7 +15,6 @@ export type { EtcdOptions } from './client.js';
 
 export interface EtcdStoreEvents {
   respond(message: StoreAnswer): void;
-  /** Called when etcd is reachable again. */
   reachable(): void;
   /** Called when etcd becomes unreachable, once per outage. */
   unreachable(reason: string): void;

@@ -4,14 +4,12 @@ import type { EtcdClient } from './client.js';
 import type { EtcdConnection } from './connection.js';
 import { EtcdFailure, failureOf } from './errors.js';
 
-/** The interface that `WatchStream` needs from each watch. */
 export interface Watched {
   readonly request: Pick<IWatchCreateRequest, 'key' | 'range_end' | 'filters' | 'prev_kv'>;
   /** The first revision whose events have not been delivered. `take` advances it. */
   readonly nextRevision: number;
   /** Receives, in order, all events from the current position up to but excluding `nextRevision`. */
   take(events: readonly IEvent[], nextRevision: number): void;
-  /** Called when the watch has failed permanently. */
   fail(failure: EtcdFailure): void;
 }
 

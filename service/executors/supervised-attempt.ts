@@ -16,7 +16,6 @@ import type { LogStream } from '../run-logs/lines.js';
 import type { AttemptLog, LogBuffer } from '../run-logs/log-buffer.js';
 import type { AttemptOutput } from './run-logger.js';
 
-/** The cluster operations that running attempts depend on. */
 export interface ClusterLink {
   sendProgress(work: WorkInput, value: Plain, types?: ValueTypes): void;
   /** Receives the output of the attempts. Without it, the output is discarded. */

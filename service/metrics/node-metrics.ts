@@ -11,7 +11,6 @@ import { readRemoteWorkers, slotsOf, type RemoteWorker } from '../status/remote-
 import type { CertificateFiles } from '../certificates/certificate-files.js';
 import { RUNNER_ACTOR, type RunnerAnswer } from '../../scheduler/model/index.js';
 
-/** Metrics that are read from the running node on each scrape. */
 export function nodeMetrics(metrics: ScrapedMetrics, node: RunningNode, findOutage: () => string | undefined): void {
   const { transport } = node;
   const isServing = (): number => (findOutage() === undefined ? 1 : 0);

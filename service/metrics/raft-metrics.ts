@@ -4,7 +4,6 @@ import type { ScrapedMetrics } from './scraped-metrics.js';
 
 const APPLY_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];
 
-/** Metrics of the node's Raft member, if it has one. */
 export function raftMetrics(metrics: ScrapedMetrics): (record: ObservedRecord) => void {
   let isLeader = false;
   let lastIndex = 0;

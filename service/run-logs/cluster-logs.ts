@@ -18,7 +18,6 @@ import {
 } from './log-store.js';
 import { LogWriter, WRITE_TIMEOUT_MS, type WritableLogs } from './log-writer.js';
 
-/** The requests between members. */
 export type LogRequest = 'append-logs' | 'read-logs';
 
 /** A member's archive, and its connections to the other members. */

@@ -17,7 +17,6 @@ export const LOG_LIMITS = Object.freeze({
   cursorLength: 12_000,
 });
 
-/** A line as a worker records it. */
 export type WrittenLine = {
   readonly atMs: number;
   readonly stream: LogStream;

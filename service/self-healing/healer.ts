@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { HealingRule, Signal } from '../config/healing-config.js';
 
-/** An action that a healing rule has taken or reverted. */
 export interface HealingStep {
   readonly rule: HealingRule;
   readonly value: number;

@@ -14,7 +14,6 @@ export async function readBacklogAgeMs(node: RunningNode): Promise<number | unde
   return dueTimes?.reduce((ageMs, dueMs) => (nowMs - dueMs > ageMs ? nowMs - dueMs : ageMs), 0);
 }
 
-/** Returns due times that include the earliest of each queue. */
 async function readQueueHeads(node: RunningNode): Promise<readonly number[] | undefined> {
   const dueTimes: number[] = [];
   for (const prefix of [KEYS.due, KEYS.dueRuns, KEYS.queued]) {

@@ -25,7 +25,6 @@ const VERSION_LEAST = 1;
 /** An artifact holds one setup and one plan, so a valid one is far smaller than this. */
 const BYTES_MAX = 64 * 1024 * 1024;
 
-/** Where to load an artifact's scenario from. */
 export type ScenarioOrigin =
   | { readonly kind: 'built-in'; readonly name: string }
   /** `file` is relative to the artifact's folder and uses `/`. `hash` is the hash of the scenario's source files. */

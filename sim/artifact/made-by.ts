@@ -3,7 +3,6 @@ import { createCalendar } from '../../runtime/node/calendar.js';
 import type { MadeBy } from './artifact.js';
 import { hashBuild } from './build-hash.js';
 
-/** The version in the package's package.json. */
 export function packageVersion(): string {
   // Compiled files are one folder deeper than the sources.
   const path = import.meta.url.includes('/dist/sim/') ? '../../../package.json' : '../../package.json';

@@ -7,7 +7,6 @@ const ESCAPE_KEY = '$plain';
 const DEPTH_MAX = 80;
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-/** Converts plain data to a JSON-compatible value. */
 export function toJson(value: Plain): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof Uint8Array) return { [BYTES_KEY]: Buffer.from(value).toString('base64') };

@@ -26,7 +26,6 @@ export function readRegressions(folder: string): readonly KeptRegression[] {
   });
 }
 
-/** The inputs that reproduce an artifact's run. */
 export function runSpecOf(artifact: Artifact): RunSpec & Pick<Artifact, 'setup' | 'plan'> {
   const { seed, setup, plan, scenario, arrivals, cutAtMs } = artifact;
   return {

@@ -36,7 +36,6 @@ export class NodeClock implements Clock {
     this.originUs = this.quartzUs();
   }
 
-  /** Shifts only the wall clock. */
   shiftWall(byUs: number): void {
     this.wallOffsetUs += byUs;
   }

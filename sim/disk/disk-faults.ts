@@ -41,7 +41,6 @@ export interface Rot {
   readonly sectorBytes: number;
 }
 
-/** The faults that are currently active on a disk. */
 export interface DiskFaults extends DiskHitRules {
   /** Syncs fail. The affected data is never written, even if a later sync succeeds. */
   readonly syncFails?: boolean;

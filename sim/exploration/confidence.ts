@@ -35,7 +35,6 @@ export interface Census {
 const STATES_MAX = 1_000_000;
 const RARE_PERCENT = 2;
 
-/** Counts how many runs reached each abstract state. */
 export class StateCounts {
   private readonly counts = new Map<number, number>();
   private runs = 0;
@@ -75,7 +74,6 @@ export class StateCounts {
     };
   }
 
-  /** The number of runs that reached a state. */
   countOf(state: number): number {
     return this.counts.get(state) ?? 0;
   }

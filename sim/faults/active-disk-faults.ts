@@ -13,7 +13,6 @@ export class ActiveDiskFaults {
   private readonly byName = new Map<string, DiskFaults>();
   /** True until a fault lets the disk acknowledge writes that it did not perform. */
   isHonest = true;
-  /** The combined effect of the active faults. */
   current: DiskFaults = {};
 
   constructor(private readonly disk: SimulatedDisk) {}

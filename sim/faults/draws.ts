@@ -48,7 +48,6 @@ export function mayCrash({ role }: NodePlan): boolean {
   return role === 'server' || role === 'store';
 }
 
-/** Picks a node that can crash. */
 export function drawCrashable(random: Random, context: DrawContext): NodeId | undefined {
   const nodes = context.nodes.filter(mayCrash);
   return nodes.length === 0 ? undefined : pickOne(random, nodes).id;

@@ -7,7 +7,6 @@ import type { DirectedLinks, ResolvedTarget, WorldControl } from './world-contro
 
 export type FaultParams = Readonly<Record<string, Plain>>;
 
-/** The inputs for generating a fault. */
 export interface DrawContext {
   readonly nodes: readonly NodePlan[];
   readonly faultMs: number;

@@ -25,7 +25,6 @@ export class FaultLedger implements WorldControl {
 
   private commands: Command[] = [];
   readonly active: DueFault[] = [];
-  /** Called when a fault starts. */
   onBegin: ((fault: DueFault) => void) | undefined;
   private readonly holds: NodeHolds;
   private readonly isUp: boolean[];

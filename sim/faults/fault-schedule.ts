@@ -95,7 +95,6 @@ export class FaultSchedule {
     this.addStart(planned, place, atUs, nodeIndex);
   }
 
-  /** Schedules the end of a fault that has just started. */
   planEnd(started: DueFault, nowUs: number): void {
     const { forMs } = started.planned;
     if (forMs !== undefined) this.insert({ ...started, what: 'end', dueUs: nowUs + Math.round(forMs * 1000) });

@@ -32,7 +32,6 @@ export const faultFamilies: readonly FaultFamily[] = [
   { name: 'database', entries: databaseFaults },
 ];
 
-/** All kinds of faults, by name. */
 export const faultRegistry: ReadonlyMap<string, FaultEntry> = new Map(
   faultFamilies.flatMap(({ entries }) => entries.map((entry) => [entry.name, entry] as const)),
 );

@@ -50,7 +50,6 @@ export interface WorldControl {
   injectIntoDatabase(node: number, fault: DatabaseFault): void;
 }
 
-/** The parameters of a `slow-statement` fault. */
 export interface StatementDelay {
   readonly statement?: string;
   readonly client?: string;
@@ -68,11 +67,8 @@ export type ConnectionFault =
   | { readonly kind: 'limit'; readonly connection: string; readonly offset: number }
   | { readonly kind: 'reset'; readonly connection: string };
 
-/** A target with its names resolved to indexes. */
 export interface ResolvedTarget {
-  /** The affected nodes, if the fault targets nodes. */
   readonly nodes: readonly number[];
-  /** The affected links, if the fault targets links. */
   readonly links: readonly DirectedLinks[];
 }
 

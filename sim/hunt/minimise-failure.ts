@@ -18,7 +18,6 @@ import { fromEventLoop } from '../process/microtasks.js';
 
 export interface MinimiseOptions {
   readonly scenario: ScenarioReference;
-  /** The failing run. */
   readonly original: RunCase;
   readonly target: TargetViolation;
   /** The step limit of the original run, if it had one. */
@@ -50,7 +49,6 @@ export interface MinimisedRun {
   readonly runCase: RunCase;
   /** Has a trace. */
   readonly result: RunResult;
-  /** The violation in the minimised run. */
   readonly violation: Violation;
   readonly runs: number;
   readonly wallMs: number;

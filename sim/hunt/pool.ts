@@ -15,7 +15,6 @@ export interface LostJob {
   readonly isOutOfMemory?: boolean;
 }
 
-/** The message sent to a worker. */
 export interface SentJob {
   readonly job: Job | RerunJob;
   /** The shared memory in which the worker records its current seed, node and step. See `RunPosition`. */
@@ -95,7 +94,6 @@ export class HuntPool {
     }
   }
 
-  /** Aborts all running jobs. */
   interrupt(): void {
     this.interrupted.abort();
   }

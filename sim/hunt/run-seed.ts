@@ -28,7 +28,6 @@ import type { SeedOutcome, Verdict } from './outcomes/seed-outcome.js';
 const TRACED_STEPS_MAX = 1_000_000;
 const HEARTBEATS_PER_TIMEOUT = 10;
 
-/** How to run and verify one seed. */
 export interface SeedRun {
   readonly placed: PlacedRun;
   readonly scenario: ScenarioReference;

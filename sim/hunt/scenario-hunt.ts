@@ -146,7 +146,6 @@ export class ScenarioHunt {
     this.awaitNext();
   }
 
-  /** Resolves when the next job finishes. */
   get nextFinish(): Promise<void> {
     return this.finished;
   }

@@ -32,7 +32,6 @@ export function parseSeedRange(text: string): SeedRange {
   return { first, last };
 }
 
-/** Parses a non-negative integer, or returns undefined. */
 export function parseSeed(text: string): number | undefined {
   if (!NUMBER.test(text.trim())) return undefined;
   const seed = Number(text);

@@ -38,7 +38,6 @@ export type Search<Result> = Generator<Trial, Result, TrialResult>;
 export type Phase = 'reproducing' | 'cutting' | 'faults' | 'workload' | 'nodes' | 'simplifying' | 'moments' | 'done';
 
 export interface MinimiserOptions {
-  /** The maximum number of candidate runs. */
   readonly runsMax: number;
   /**
    * Runs with more steps than this count as expensive. Until the failing run has been shrunk below this size, the

@@ -70,7 +70,6 @@ export function listsOf(fault: PlannedFault): readonly FaultList[] {
 
 export interface FaultList {
   readonly items: readonly string[];
-  /** Returns a function that replaces this list in a fault. */
   replace(items: readonly string[]): (fault: PlannedFault) => PlannedFault;
 }
 

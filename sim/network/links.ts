@@ -157,7 +157,6 @@ export class Links {
     keptBy.kept.push({ from, to, order, sentAtUs, latencyUs, fate, typeHash, envelope });
   }
 
-  /** Returns and clears the released messages. */
   takeReleased(): readonly ReleasedMessage[] {
     const { released } = this;
     if (released.length > 0) this.released = [];

@@ -65,7 +65,6 @@ export function reportUnknownHost(host: MachineHost, name: string, type: 'dns-lo
   host.send(addressOf(name.replaceAll('/', '%2F'), PROCESS_ACTOR), { type });
 }
 
-/** The result of `os.networkInterfaces()`. */
 export function networkInterfaces(host: MachineHost): object {
   const ip = ipOf(host, host.node);
   const octets = ip.split('.').map((octet) => Number(octet).toString(16).padStart(2, '0'));

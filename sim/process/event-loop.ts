@@ -93,7 +93,6 @@ export class CallbackQueue {
     return handle;
   }
 
-  /** Removes and returns the next callback that is due. */
   take(): Callback | undefined {
     const key = takeDue(this.dueTimesUs, this.nowUs());
     const callback = key === undefined ? undefined : this.scheduled.get(key);
@@ -126,7 +125,6 @@ export interface EventLoop extends CallbackQueue {
   timers(): readonly ScheduledTimer[];
   /** Calls a function in the next check phase, as `setImmediate` does. */
   immediately(cause: string, run: () => void): Callback;
-  /** Called before the callback of a socket runs. */
   startSocketCallback(): void;
   /** Called when a callback and its microtasks have run. */
   finishCallback(cause: string): void;

@@ -87,11 +87,9 @@ let swapping: Globals | undefined;
 export class Globals {
   private readonly slots: Slot[] = [];
   private nextSlot = 0;
-  /** The index of each property's slot. */
   private readonly slotIndexes = new Map<object, Map<Key, number>>();
   /** The enumerable globals at the start of the current callback. */
   private namesBefore: readonly string[] = [];
-  /** The process's `globalThis`. */
   readonly object: Record<PropertyKey, unknown> = this.createGlobalObject();
 
   constructor(readonly process: Process) {}

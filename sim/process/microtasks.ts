@@ -16,7 +16,6 @@ export function drainMicrotasks(): void {
   (hostProcess as { _tickCallback?: () => void })._tickCallback?.();
 }
 
-/** Tries `drainMicrotasks`, and returns whether it worked. */
 export function canDrainMicrotasks(): boolean {
   let hasRun = false;
   void then.call(resolved, () => (hasRun = true));

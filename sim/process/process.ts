@@ -22,7 +22,6 @@ export interface Device {
   wipeDisk?(): void;
 }
 
-/** The operating system of one node. */
 export interface OperatingSystem {
   readonly host: MachineHost;
   /** The system's own callbacks. They outlive the process, but a crash of the node drops them. */
@@ -57,7 +56,6 @@ export interface OperatingSystem {
   narrate(record: Observation): void;
 }
 
-/** How a process ended. */
 export interface Ending {
   readonly code: number | null;
   readonly signal: string | null;
@@ -73,7 +71,6 @@ export interface Ending {
   readonly error?: unknown;
 }
 
-/** The modules of one process. */
 export interface Modules {
   /** The files that have been loaded, in order. */
   readonly files: readonly string[];

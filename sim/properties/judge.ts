@@ -33,7 +33,6 @@ export class Judge {
   private readonly watched: readonly Watched[];
   private readonly following: readonly Watched[];
   private lookouts: readonly Watching[] = [];
-  /** The monitors that watch each observation type. */
   private readonly observing = new Map<string, readonly Watched[]>();
   private readonly lookoutsByType = new Map<string, readonly Watching[]>();
   private readonly gauge: Gauge | undefined;

@@ -94,7 +94,6 @@ function describeTriggeringNode(at: PlannedFault['at']): string {
   return node ?? `the node that ${verb} ${at.onMessage} no. ${at.occurrence}`;
 }
 
-/** Describes when a planned fault starts. */
 export function describeMoment({ at }: PlannedFault): string {
   if ('ms' in at) return `${at.ms} ms`;
   if ('on' in at)

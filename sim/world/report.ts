@@ -23,7 +23,6 @@ export interface PlacedObservation {
   readonly record: ObservedRecord;
 }
 
-/** A node that halted itself. */
 export interface Halt {
   readonly nodeIndex: number;
   readonly step: number;
@@ -45,7 +44,6 @@ export interface UsedNames {
   readonly probes: readonly string[];
 }
 
-/** The last step that the nodes of one thread took. */
 export interface LastStep {
   readonly nodeIndex: number;
   readonly step: number;

@@ -4,7 +4,6 @@ import { decodeOpaqueLine, type Refusal } from '../../service/control/wire.js';
 import type { Cluster } from './settings.js';
 import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Transport } from './transport.js';
 
-/** Why a request to one address failed. */
 export interface Failure {
   readonly error: string;
   readonly mayHaveHappened: boolean;

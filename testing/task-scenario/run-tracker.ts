@@ -67,7 +67,6 @@ const OF_OUTSIDE = ['execution-ended', 'work-ended', 'definition-accepted', 'cal
 /** The observation types that can set `RunTracker.changed`. */
 export const OF_RUNS = Object.freeze(['execution-ended', 'work-ended', 'tick-recorded']);
 
-/** Assembles each run from the observations of all nodes. */
 export class RunTracker implements Observer {
   readonly watches = [...OF_SCHEDULER, ...OF_OUTSIDE];
   /**

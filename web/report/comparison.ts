@@ -46,7 +46,6 @@ export interface PlacementCheck {
   readonly cutAtMs?: number;
 }
 
-/** The seed of a check, and how much of it was compared. */
 export function checkedSeed({ seed, cutAtMs }: PlacementCheck): string {
   return cutAtMs === undefined ? String(seed) : `${seed} (first ${cutAtMs / 1000} s)`;
 }

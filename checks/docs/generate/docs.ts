@@ -53,13 +53,11 @@ export function papersDocuments(root: string): readonly Document[] {
   ];
 }
 
-/** Returns the page on Raft under partial connectivity. */
 export function connectivityDocuments(root: string): readonly Document[] {
   const measured = readFileSync(join(root, 'bench/partial-connectivity.json'), 'utf8');
   return [{ path: 'docs/reference/partial-connectivity.md', text: connectivityPage(JSON.parse(measured)) }];
 }
 
-/** Returns the page that lists the guarantees of each coordinator. */
 export function promisesDocument(): Document {
   return { path: 'docs/reference/coordinators.md', text: promisesPage() };
 }

@@ -77,7 +77,6 @@ function describeEntry(entry: FaultEntry): string {
   ].join('\n');
 }
 
-/** Formats the example as one line of JSON. */
 function exampleOf(entry: FaultEntry): string {
   const planned = examplePlan(entry).faults[0]!;
   const fields = Object.entries(planned).map(([name, value]) => `"${name}": ${spaced(value)}`);
@@ -91,7 +90,6 @@ function spaced(value: unknown): string {
   return fields.length === 0 ? '{}' : `{ ${fields.join(', ')} }`;
 }
 
-/** Returns a valid plan with one fault of this kind. */
 export function examplePlan(entry: FaultEntry): FaultPlan {
   const drawnFault = entry.draw(randomStream(`example/${entry.name}`), exampleContext);
   if (drawnFault === undefined) {

@@ -3,7 +3,6 @@ import ts from 'typescript';
 /** The `t.object` or `messages` argument that a type was inferred from. The type itself has lost the doc comments. */
 interface Source {
   readonly fields: ts.Type;
-  /** The entry of a message or a variant. */
   readonly entry?: ts.Symbol;
 }
 

@@ -46,7 +46,6 @@ await runDrill(async (trial) => {
   }
 });
 
-/** Submits example tasks with the CLI. */
 async function submit(
   { cluster, accepted }: ExampleWorkload,
   ...ids: readonly string[]

@@ -25,7 +25,6 @@ export class Operator {
     await this.orrery(`certificates ${nodes.map((node) => `${node}=127.0.0.1`).join(' ')} --out ${this.certificates}`);
   }
 
-  /** The `tls` section of a node's configuration. */
   tlsOf(node: string): Readonly<Record<'ca' | 'cert' | 'key', string>> {
     const folder = this.certificates;
     return { ca: `${folder}/ca.pem`, cert: `${folder}/${node}.pem`, key: `${folder}/${node}.key` };

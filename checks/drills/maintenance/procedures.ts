@@ -8,7 +8,6 @@ import type { Operator } from './operator.js';
 /** Settings that keep the complete journals and history, which the drills need. */
 export const KEEP_ALL = Object.freeze({ journal: 'written', history: { count: 1_000_000, megabytes: 1000 } });
 
-/** Replaces the certificate authority and every certificate. */
 export async function changeAuthority(operator: Operator): Promise<void> {
   const { cluster } = operator;
   const before = new Map(cluster.members.map((node) => [node, operator.tlsOf(node)]));
@@ -74,7 +73,6 @@ export async function removeLeader(operator: Operator): Promise<void> {
   await keepOnly(operator, others);
 }
 
-/** Restores the backup and starts the operator's cluster from it. */
 export async function restore(operator: Operator, backup: string): Promise<void> {
   const { cluster, founders } = operator;
   await Promise.all(founders.map((node) => operator.orrery(`restore ${backup} --config ${node}.yaml`)));

@@ -38,7 +38,6 @@ export async function chooseModel(name: string, initialText: string | undefined)
   return () => model;
 }
 
-/** Returns `built-in models: cas-register, kv, …`. */
 export function knownModels(): string {
   return `built-in models: ${[...Object.keys(MODELS), ...WORKLOADS].join(', ')}`;
 }

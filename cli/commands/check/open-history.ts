@@ -18,7 +18,6 @@ import { asTransactions, type TransactionsToCheck } from './check-transactions.j
 
 const FILE_BYTES_MAX = 256 * 1024 * 1024;
 
-/** A history file and its remaining budget. */
 export interface OpenedHistory {
   readonly file: string;
   readonly format: HistoryFormat;

@@ -5,7 +5,6 @@ import { formatNumber, type Output } from '../../../terminal/output.js';
 const TRANSACTION_LENGTH_MAX = 150;
 const CYCLE_EDGES_SHOWN = 20;
 
-/** A short list of the anomalies, for the table. */
 export function anomaliesInShort({ anomalies }: TransactionCheckResult): string {
   return anomalies.map(({ name, isForbidden }) => (isForbidden ? name : `${name} (allowed)`)).join(', ');
 }

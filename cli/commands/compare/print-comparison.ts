@@ -2,7 +2,6 @@ import { checkedSeed, type CoordinatorFigures, type PlacementCheck } from '../..
 import { SUMMARY_NOTES, SUMMARY_ROWS } from '../../../web/report/summary-rows.js';
 import { printTable, type Output } from '../../../terminal/output.js';
 
-/** Prints the comparison as a table with one column per coordinator. */
 export function printComparison(output: Output, figures: readonly CoordinatorFigures[]): void {
   const heads = ['', ...figures.map(({ coordinator }) => coordinator)];
   const rows = SUMMARY_ROWS.map(({ name, read }) => [name, ...figures.map((one: CoordinatorFigures) => read(one))]);

@@ -13,7 +13,6 @@ import { realRun } from '../../../props/trials/compare/real-run.js';
 import { pairsOf, rowOf } from '../../../props/trials/compare/side-by-side.js';
 import { simulatedRun } from '../../../props/trials/compare/simulated-run.js';
 
-/** Runs `orrery compare --real` and returns the exit code. */
 export async function runRealCompare(flags: CompareFlags & { readonly runs: number }): Promise<number> {
   const { output, files } = openOutputs({ '--json': flags.json });
   return interruptible(async (signal) => {

@@ -99,7 +99,6 @@ export async function investigate(
   return { ...known, withoutFault, otherSeeds };
 }
 
-/** Returns a function that counts runs and periodically prints the count. */
 function runCounter(output: Output): () => void {
   let runs = 0;
   let notedMs = performance.now();

@@ -19,7 +19,6 @@ import type { ExplainFlags } from './flags.js';
 
 /** Everything that `orrery explain` found out about a failure. */
 export interface Explanation {
-  /** The name of the scenario. */
   readonly scenario: string;
   /** The seed that was first reported as failing. */
   readonly originalSeed: number;

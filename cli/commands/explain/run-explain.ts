@@ -21,7 +21,6 @@ import { reportExplanation } from './report.js';
 const MINIMISING_SHARE = Object.freeze({ time: 0.5, steps: 0.75 });
 const RUNS_MAX = 5000;
 
-/** Runs `orrery explain` and returns the exit code. */
 export async function runExplain(what: string, flags: ExplainFlags): Promise<number> {
   const { json, out, budgetS, budgetSteps } = flags;
   const { output, files } = openOutputs({ '--json': json, '--out': out });

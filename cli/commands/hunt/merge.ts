@@ -41,7 +41,6 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
   return written.exitCode(code);
 }
 
-/** Prints the results of one scenario, and returns them. */
 function report(output: Output, flags: HuntFlags, document: HuntDocument): HuntSummary {
   const failures = document.runs.filter(({ verdict }) => verdict !== 'passed');
   for (const run of failures.slice(0, FAILURES_SHOWN)) reportFailure(output, { name: document.scenario }, run);

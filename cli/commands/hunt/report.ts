@@ -54,7 +54,6 @@ export interface HuntSummary extends Omit<
   readonly confidence?: Confidence;
 }
 
-/** Prints the results for one scenario. */
 export function reportScenario(output: Output, report: HuntSummary, flags: HuntFlags, failuresWanted: number): void {
   const { colours } = output;
   const { name: scenario, totals, groups, missing, ending, reached, ruledOut = [], warnings = [] } = report;

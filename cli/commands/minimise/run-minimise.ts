@@ -21,7 +21,6 @@ import { openSavedRun } from '../../runs/open-run.js';
 /** Increment this for a breaking change to the JSON output. */
 const SCHEMA_VERSION = 1;
 
-/** Runs `orrery minimise` and returns the exit code. */
 export async function runMinimise(file: string, flags: MinimiseFlags): Promise<number> {
   const { output, files } = openOutputs({ '--json': flags.json, '--out': flags.out });
   return failOnProcessExit('search', async () => {

@@ -13,7 +13,6 @@ import { ScratchBuild } from '../../../props/mutation/scratch-build.js';
 import { selectBugs, writeDocument } from './selection.js';
 import { CleanSeeds, verifyMutant, type Verification } from '../../../props/mutation/verification.js';
 
-/** The result for one deliberately injected bug. */
 interface MutantReport extends MutantOutcome, Verification {
   /** Set if `--minimise` was given and the bug was found. */
   readonly minimised?: MinimisedMutant;

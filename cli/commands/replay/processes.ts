@@ -10,7 +10,6 @@ import type { RunResult, TraceRecord } from '../../../sim/run.js';
 import { formatMs } from '../../../sim/trace/trace-lines.js';
 import { formatCount, printTable, type Output } from '../../../terminal/output.js';
 
-/** One line that a process wrote to its console. */
 export interface ConsoleLine {
   readonly atMs: number;
   readonly step: string;

@@ -20,7 +20,6 @@ import { nodesWithProcess } from '../../../sim/explanation/process/process-steps
 const LINES = 25;
 const LINES_AFTER = 3;
 
-/** Options for printing a run. */
 export interface Shown {
   /** The number of trace lines. Defaults to 25. */
   readonly lines?: number;
@@ -140,7 +139,6 @@ function reportTrace(output: Output, result: RunResult, { lines = LINES, until }
   printTable(output, ['ms', 'step', '', isAtEnd ? 'last lines of the trace' : `trace around ${step}`], rows, [0]);
 }
 
-/** Prints whether the artifact's failure was reproduced. */
 export function reportVerdict(output: Output, artifact: Artifact, result: RunResult, verdict: ReplayVerdict): void {
   const { colours } = output;
   const { kind, then, now, divergence } = verdict;

@@ -32,7 +32,6 @@ interface Replay {
   readonly spec: RunSpec;
   /** The saved run that this one is based on, even if the options change the run. */
   readonly source?: SavedRun;
-  /** The saved run to compare the result with. */
   readonly expected?: SavedRun;
 }
 

@@ -65,7 +65,6 @@ function isSnapshot(snapshot: ActorStateAtStep | readonly string[]): snapshot is
   return !Array.isArray(snapshot);
 }
 
-/** Returns the step of the first violation, or else the last step. */
 function lastStepOf({ violations, trace = [] }: RunResult): string {
   const last = trace.findLast((record) => record.kind === 'step');
   return violations[0]?.step ?? (last === undefined ? '' : `${last.node}:${last.step}`);

@@ -21,7 +21,6 @@ export function nextOf({ isPaused, nextMs, task: { schedule } }: KnownSchedule):
   return createCalendar().findFault(expression, timeZone, rules) === undefined ? 'none' : 'unknown';
 }
 
-/** Formats a schedule and its definition as lines. */
 export function formatSchedule(known: KnownSchedule): readonly string[] {
   const { task, generation, isFromFile, lastExecutionId, backfill } = known;
   const lines = [

@@ -112,7 +112,6 @@ function recoveryTable(output: Output, recoveries: readonly Recovery[]): string 
  */
 const START_COUNT_MAX = 1_000_000;
 
-/** Formats a node's status as one line. */
 export function describeStatus({ node, coordinator, role, plannerToken, version, incarnation }: NodeStatus): string {
   const parts = [
     `coordinated by ${coordinator}`,

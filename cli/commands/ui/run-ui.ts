@@ -12,7 +12,6 @@ import { historyData, journalData } from './recorded-data.js';
 import { servePage } from './serve-page.js';
 import { simulationData, type DebuggerData } from './simulation-data.js';
 
-/** Runs `orrery ui` and returns the exit code. */
 export async function runUi(what: readonly string[], flags: UiFlags): Promise<number> {
   const { output, files } = openOutputs({ '--html': flags.html });
   const { data, rerun } = await failOnProcessExit('run', () => dataOf(what, flags, output));

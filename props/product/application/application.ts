@@ -110,7 +110,6 @@ export interface WorkflowStep {
 /** What one handler, step or compensation does. If it succeeds, it has one side effect. */
 export interface Work {
   readonly ms: number;
-  /** The number of lines that it logs. */
   readonly lines: number;
   readonly lineLength: number;
   readonly result: ValueSpec;

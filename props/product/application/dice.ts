@@ -32,7 +32,6 @@ export class Dice {
     return this.oneIn(count) ? fields : undefined;
   }
 
-  /** Draws a list of `low` to `high` items. */
   list<T>(low: number, high: number, draw: (index: number) => T): T[] {
     return Array.from({ length: this.between(low, high) }, (_, index) => draw(index));
   }

@@ -69,7 +69,6 @@ export class History {
     return this.#calls.filter((call) => call.call === name && (path === undefined || call.path === path));
   }
 
-  /** The calls that succeeded. */
   succeeded<Name extends CallName>(name: Name, path?: string): Call<ValueOf<Name>>[] {
     return this.calls(name, path).filter(({ failure }) => failure === '') as Call<ValueOf<Name>>[];
   }
@@ -143,7 +142,6 @@ export class History {
     return lastResult === undefined || lastResult.atMs > this.phaseMs('backup') || parsePath(path).isDetached;
   }
 
-  /** Whether one of the nodes may have crashed in this period. */
   hasCrash(fromMs: number, toMs: number, nodes?: readonly string[]): boolean {
     const starts = groupBy(this.all('node-started'), ({ node }) => node);
     // A crash is only seen when the node starts again, and can have come at any time after its last report.

@@ -72,7 +72,6 @@ interface SchedulerScenarioParams {
   readonly copies?: number;
 }
 
-/** The parameters that every node receives. */
 interface NodeParams {
   readonly members: readonly NodeId[];
   readonly options: DrawnOptions;
@@ -332,7 +331,6 @@ export const schedulerFailuresScenario: Scenario = Object.freeze<Scenario>({
   properties: withFailureProperties(simulatedProperties(leaseCoordinator.guarantees)),
 });
 
-/** The scheduler's scenario for each coordinator. */
 export const SCHEDULER_SCENARIOS = Object.freeze({
   raft: schedulerRaftScenario,
   lease: schedulerLeaseScenario,

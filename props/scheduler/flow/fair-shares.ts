@@ -26,7 +26,6 @@ interface Tenant {
   readonly startedAt: Map<string, number>;
   /** The ids of the runs that started an attempt, by revision and fencing token. */
   readonly starts: Map<number, Map<number, string>>;
-  /** The limit of each run that has one. */
   readonly limits: Map<string, LimitUsage>;
 }
 
@@ -91,7 +90,6 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
   }));
 }
 
-/** Returns a task's tenant, and adds it to `tenants` if it is new. */
 function tenantOf(tenants: Map<string, Tenant>, task: TaskDefinition | undefined): Tenant | undefined {
   const namespace = namespaceOf(task?.id ?? '');
   const name = namespace || task?.fairnessKey;

@@ -13,7 +13,6 @@ import { task } from '../workloads/tasks/default-tasks.js';
 export const LATE_TASK = 'late';
 /** The task whose submissions replace each other's inputs. */
 export const DEBOUNCED_TASK = 'debounced';
-/** The task that returns its input. */
 const ECHO_TASK = 'echo';
 
 const BRIEF = Object.freeze({ minDurationMs: 5, maxDurationMs: 100 });

@@ -21,7 +21,6 @@ interface Seen {
   readonly atMs: number;
 }
 
-/** True if the id belongs to a workflow step. */
 export function isStep(runId: string): boolean {
   return rootRunIdOf(runId) !== runId;
 }

@@ -11,7 +11,6 @@ import { scripted } from './tasks/scripted-work.js';
 import { drawVariedSchedule, drawVariedTask, withDrawnQueue } from './tasks/varied-tasks.js';
 import { submissionsOf } from './workload.js';
 
-/** Describes the cluster that a workload is generated for. */
 export interface Cluster {
   readonly members: number;
   readonly faultMs: number;
@@ -34,7 +33,6 @@ const OPERATED = 'operated';
 
 type Expected = readonly SchedulerAnswer['type'][];
 
-/** Returns a function that sends a request to a random member. */
 export function requester(random: Random, { members }: Cluster) {
   return (atMs: number, request: SchedulerRequest, expected?: Expected): WorkItem =>
     localOperation(atMs, random.between(1, members), request, expected);

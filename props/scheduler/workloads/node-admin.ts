@@ -104,7 +104,6 @@ export function drawAdministration(random: Random, { members, faultMs, canDispat
   return members > 1 && oneIn(random, 2) ? [...changes, shutDown, ...(canDispatch ? [lateChange] : [])] : changes;
 }
 
-/** Restarts a node once it has shut down. */
 export const RESTART_AFTER_SHUTDOWN: PlannedFault = Object.freeze<PlannedFault>({
   name: 'restart-after-shutdown',
   fault: 'crash',

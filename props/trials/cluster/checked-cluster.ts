@@ -54,7 +54,6 @@ async function startEtcd(cluster: Cluster): Promise<string> {
   return endpoint;
 }
 
-/** The arguments of an etcd cluster with one member. */
 export function singleEtcdArguments(dataDirectory: string, url: string, peerUrl: string): readonly string[] {
   return [
     `--data-dir=${dataDirectory}`,

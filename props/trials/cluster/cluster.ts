@@ -65,7 +65,6 @@ export class Cluster extends ProcessGroup {
     });
   }
 
-  /** Starts an arbitrary program as a node. */
   override startProgram(node: string, command: CommandLine): OwnProcess {
     // Start the node detached, so that Ctrl-C reaches only the test process. The test process stops the nodes after
     // checking them.

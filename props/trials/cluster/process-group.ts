@@ -59,7 +59,6 @@ export class ProcessGroup {
     }
   }
 
-  /** Replaces a node's configuration. */
   write(node: string, fields: object): void {
     this.#configs.delete(node);
     this.amend(node, fields);

@@ -12,7 +12,6 @@ export function reportVerdicts(output: Output, verdicts: readonly Verdict[], int
   return exitCodeOf({ failed: failed.length > 0, interrupted, nondeterministic: false });
 }
 
-/** Formats the output of `--json`. */
 export function trialDocument(fields: object): string {
   return `${JSON.stringify({ schemaVersion: 1, ...fields }, null, 1)}\n`;
 }

@@ -16,7 +16,6 @@ export function nowMs(): number {
   return systemClock().monotonicUs() / 1000;
 }
 
-/** Waits for the given time, or until the signal is aborted. */
 export async function sleep(durationMs: number, signal: AbortSignal): Promise<void> {
   await wait(Math.max(0, durationMs), undefined, { signal }).catch(() => undefined);
 }

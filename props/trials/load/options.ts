@@ -1,7 +1,6 @@
 export const LOAD_MODES = Object.freeze(['http', 'inside'] as const);
 export type LoadMode = (typeof LOAD_MODES)[number];
 
-/** The options of `orrery load`. */
 export interface LoadFlags {
   readonly modes: readonly LoadMode[];
   readonly rate: number;

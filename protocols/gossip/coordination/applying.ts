@@ -7,7 +7,6 @@ import { startBatch, writeInBatch, type Batch, type Change } from '../registers/
 import { keyOfLease, leaseIdOfKey } from './keys.js';
 import { keyValueOf, notify, type CoordinatorContext, type CoordinatorState, type Revision } from './state.js';
 
-/** Adds a local write to a batch. */
 export function write(
   context: CoordinatorContext,
   state: CoordinatorState,

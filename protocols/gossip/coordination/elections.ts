@@ -94,7 +94,6 @@ export function onResign(
   return changes;
 }
 
-/** Withdraws all candidacies of a client actor that has terminated. */
 export function withdrawClient(context: CoordinatorContext, state: CoordinatorState, client: string): Change[] {
   return [...state.stands]
     .filter(([, localCandidate]) => localCandidate.client === client)

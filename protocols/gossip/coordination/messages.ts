@@ -8,7 +8,6 @@ const timerMessages = messages('gossip-coordinator-timer', {
   'election-due': { election: t.string },
 });
 
-/** All messages that the coordinator actor accepts. */
 export const gossipCoordinatorMessages = combineMessages(
   'gossip-coordinator',
   coordinatorRequests,

@@ -34,7 +34,6 @@ export interface LocalCandidate {
   token: number;
 }
 
-/** The watch events of one revision. */
 export interface Revision {
   readonly revision: number;
   readonly events: readonly WatchEvent[];

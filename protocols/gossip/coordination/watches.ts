@@ -70,7 +70,6 @@ export function notifyMembers(context: CoordinatorContext, state: CoordinatorSta
   notify(context, client, { type: 'members', members });
 }
 
-/** Removes all watches of a client that has terminated. */
 export function forgetClient(state: CoordinatorState, client: AnyAddress): void {
   for (const [name, watch] of state.watches) if (watch.client === client) state.watches.delete(name);
   const index = state.memberWatchers.indexOf(client);

@@ -160,7 +160,6 @@ function isPast({ options, replica }: Exchange, { register, deletedForMs: ageMs 
   return !replica.held.has(register.key) && ageMs >= options.registerTombstoneMs && isCollectable(register);
 }
 
-/** Merges registers from another replica and returns the changes. */
 function mergeEntries(context: ExchangeContext, exchange: Exchange, entries: readonly RegisterInTransit[]): Change[] {
   const batch = startBatch(exchange.replica, context.wallMs());
   const ageOf = new Map<string, number>();

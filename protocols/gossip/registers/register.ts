@@ -7,7 +7,6 @@ import { mergeSiblings, siblingSetType, formatVector, type SiblingSet } from './
 /** Keys with this prefix are reserved for the coordinator. */
 export const OWN_PREFIX = '!';
 
-/** The key prefix of election candidacies. */
 export const CANDIDACIES = '!candidacy/';
 
 /**

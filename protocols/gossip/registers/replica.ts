@@ -102,7 +102,6 @@ export function startBatch(replica: Replica, wallMs: number): Batch {
   return { revision: replica.revision + 1, wallMs, before: new Map() };
 }
 
-/** Adds a local write to a batch. */
 export function writeInBatch(replica: Replica, batch: Batch, write: Write): Register {
   const before = replica.held.get(write.key)?.register;
   assert(before?.siblings === undefined, 'a register with siblings must be written with a version vector');

@@ -94,7 +94,6 @@ export function keepAliveId(attempt: number): string {
   return `#keep-alive ${attempt}`;
 }
 
-/** Replies to the client with the outcome of its write. */
 export function handleChangeOutcome(
   context: MemberContext,
   { options: { namespace } }: Member,

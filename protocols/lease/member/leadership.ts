@@ -79,7 +79,6 @@ export function handleLeaderRead(
   answerAll<LeaseAnswer>(context, replies, { type: 'election-leader', election, leader, revision });
 }
 
-/** Extracts the leader's value and fencing token from its candidate key. */
 export function leaderOf({ value, createRevision }: KeyValue): ElectionLeader {
   return { candidate: typeof value === 'string' ? value : JSON.stringify(value), token: createRevision };
 }

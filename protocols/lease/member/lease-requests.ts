@@ -4,7 +4,6 @@ import { answerAll, failAll, hasRoom, type ClientContinuation } from './client-r
 import { request } from './requests.js';
 import { nextRequestId, type Member, type MemberContext } from './state.js';
 
-/** The store's responses to lease queries. */
 export type LeaseReading = Extract<
   StoreAnswer,
   { type: 'store-lease-time-left' | 'store-lease-unknown' | 'store-leases-listed' }

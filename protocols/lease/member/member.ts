@@ -63,7 +63,6 @@ import {
 } from './state.js';
 import { endWatch, findClientWatch, sendRound, acceptBatch, notifyProgress } from './watches.js';
 
-/** The parameters of the member actor. */
 export type MemberParams = {
   /** The store node, or all servers of a replicated store. */
   readonly stores: readonly NodeId[];

@@ -68,7 +68,6 @@ export function retryIfUnknown(context: MemberContext, member: Member, pending: 
   return true;
 }
 
-/** Reads all keys under a prefix for the member's own use. */
 export function readOwn(context: MemberContext, member: Member, prefix: string, continuation: Continuation): void {
   const readId = nextRequestId(member);
   const message: StoreRequest = { type: 'store-read', readId, operations: [{ kind: 'range', prefix, limit: 0 }] };

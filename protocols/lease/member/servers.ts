@@ -41,7 +41,6 @@ export function spreadWatches(context: MemberContext, { servers, members }: Memb
   servers.watchHeardMs = context.nowMs();
 }
 
-/** Records a response from the presumed leader. */
 export function recordResponse(context: MemberContext, member: Member): void {
   if (context.sender !== leadingServer(member)) return;
   member.servers.heardMs = context.nowMs();

@@ -44,7 +44,6 @@ export interface Member {
   readonly watches: Map<string, MemberWatch>;
   round: number;
   roundSentMs: number;
-  /** This member's candidacies, by election name. */
   readonly candidacies: Map<string, Candidacy>;
   /** The election observers, by serial number. */
   readonly observers: Map<number, ElectionObserver>;
@@ -172,7 +171,6 @@ export interface Candidacy {
   watchId: string;
 }
 
-/** A client that is notified of an election's leader. */
 export interface ElectionObserver {
   /** Identifies the observer. A client that restarts and observes again gets a different number. */
   readonly serial: number;

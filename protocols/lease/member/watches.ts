@@ -224,7 +224,6 @@ export function notifyProgress(context: MemberContext, watch: MemberWatch, lastG
   });
 }
 
-/** Sends `watch-started` to the client. */
 export function announceStart(context: MemberContext, watch: MemberWatch): void {
   if (watch.owner.for !== 'client') return;
   const { watchId, reply } = watch.owner;

@@ -89,7 +89,6 @@ export function observeOpening(context: Context<ServerMessage>, server: LeaseSer
   }
 }
 
-/** Updates lease deadlines after a command. */
 function updateDeadlines(
   context: Context<ServerMessage>,
   server: LeaseServer,

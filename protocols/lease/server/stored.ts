@@ -8,7 +8,6 @@ import {
   type StoreImage,
 } from '../../store/index.js';
 
-/** A log entry of a lease store. */
 export type LoggedEntry = StoreEntry | (PackedTransaction & { readonly requestId: string });
 
 /** The store's state after the entry at `logIndex`. */

@@ -10,7 +10,6 @@ export type ConfigurationChange = {
   readonly node: NodeId;
 };
 
-/** Why a configuration change is rejected. */
 export type ConfigurationFault =
   | 'simple-change-while-joint'
   | 'more-than-one-voter-changed'

@@ -166,7 +166,6 @@ function onRaftApplied(turn: CoordinatorTurn, event: CoordinatorMessageOf<'raft-
   state.applied = index;
 }
 
-/** Rebuilds the coordinator's state from the summary of a restored snapshot. */
 function onRaftRestored(turn: CoordinatorTurn, message: CoordinatorMessageOf<'raft-restored'>): void {
   const summary = message.summary as StoreSummary;
   const { state } = turn;

@@ -113,7 +113,6 @@ export function advanceElections(turn: CoordinatorTurn): void {
   }
 }
 
-/** Applies changes to election keys. */
 export function applyElectionEvents(turn: CoordinatorTurn, events: readonly WatchEvent[]): void {
   for (const { kind, entry } of events) {
     if (!entry.key.startsWith(ELECTION_PREFIX)) continue;

@@ -66,7 +66,6 @@ export function onUnwatch({ context, state }: CoordinatorTurn, message: Coordina
   endWatch({ context, state }, watchKey(context.sender, message.watchId));
 }
 
-/** Closes all watches of a terminated client. */
 export function endWatchesOf(turn: CoordinatorTurn, client: string): void {
   for (const [key, watcher] of turn.state.watchers) if (watcher.client === client) endWatch(turn, key);
 }

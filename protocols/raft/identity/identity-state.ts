@@ -29,7 +29,6 @@ export function newIdentity(): Identity {
  * Members with different origins reject each other.
  */
 
-/** Returns the id of a disk that was bootstrapped from `origin`. */
 export function diskOfOrigin(origin: string, disk: string): string {
   return `${origin}/${disk}`;
 }

@@ -102,7 +102,6 @@ function applyCommitted(turn: RaftTurn): void {
   compactWhenDue(turn);
 }
 
-/** Converts a request's outcome to the reply for its client. */
 export function answerOf(
   turn: RaftTurn,
   requestId: string,

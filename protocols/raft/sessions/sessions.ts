@@ -36,7 +36,6 @@ export interface Refusal {
 export interface Session {
   /** The session expires after this many consecutive log entries that are not from this session. */
   readonly idleEntries: number;
-  /** The index of the session's last entry. */
   lastIndex: number;
   /** The client has received the results up to this number, so they are no longer stored. */
   acknowledged: number;

@@ -15,7 +15,6 @@ export function wholeOf({ image, parts = [], partsAt = 0 }: Image): WholeImage {
   return { pieces, ends: pieces.map(({ length }) => (size += length)), size };
 }
 
-/** Copies up to `length` bytes from `offset`. */
 export function sliceOf({ pieces, ends, size }: WholeImage, offset: number, length: number): Uint8Array {
   const slice = new Uint8Array(Math.min(length, size - offset));
   for (let at = 0, index = countLeading(ends, (end) => end <= offset); at < slice.length; index++) {

@@ -25,7 +25,6 @@ export interface ImageWriting {
   readonly sections: ImageSection[];
   /** The output of each step. */
   readonly pieces: (readonly Uint8Array[])[];
-  /** The total size of `pieces`. */
   size: number;
   /**
    * Set if the state machine supplies its list items already encoded. Those bytes are referenced in `parts` instead of

@@ -31,7 +31,6 @@ export function withoutBase({ head, image, parts, partsAt = 0 }: StoredSnapshot)
   return parts === undefined ? { head, image } : { head, image, parts, partsAt };
 }
 
-/** The first log index to keep after a snapshot at `index`. */
 export function firstToKeep(turn: RaftTurn, index: number): number {
   const { log, parameters, peers, obsoleteIndex = 0 } = turn.state;
   const bytesMax = peers.length === 0 ? BEHIND_BYTES_MAX_ALONE : BEHIND_BYTES_MAX;

@@ -56,7 +56,6 @@ export interface WholeImage {
 /** The replicated state up to `head.index` (§7). */
 export type Snapshot = Image & { readonly head: SnapshotHead };
 
-/** A snapshot being sent to one follower. */
 export interface OutgoingSnapshot {
   readonly snapshot: Snapshot;
   readonly bytes: WholeImage;

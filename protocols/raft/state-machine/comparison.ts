@@ -13,7 +13,6 @@ import { replicaOfMember, type Upgrade } from './upgrade.js';
  * members hash their states at one log index. If a hash differs, it warns and replicates its own state, as in an upgrade.
  */
 
-/** The volatile state of the comparison. */
 export interface Comparison {
   /** When this member, as the leader, starts the next round. */
   nextAtMs: number;

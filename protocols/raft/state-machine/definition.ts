@@ -44,7 +44,6 @@ export function signatureOf({ version = 1, commands, queries = {} }: AnyDefiniti
 /** The methods that `raftClient` has for every machine. `then` would make the client look like a promise. */
 const RESERVED_NAMES = Object.freeze(['addMember', 'removeMember', 'notices', 'status', 'then']);
 
-/** Returns what is wrong with a definition, or undefined. */
 export function validateDefinition(definition: AnyDefinition): string | undefined {
   const { version = 1, init, commands, queries = {}, migrate: _migrate, ...unknown } = definition;
   const [stray] = Object.keys(unknown);

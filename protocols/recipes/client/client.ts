@@ -187,7 +187,6 @@ export interface StoreClient<C = object> {
    * ends.
    */
   readonly heldRefusals: Map<string, Settled<C>>;
-  /** True if the store refused the last read. */
   wasReadRefused?: boolean;
   /** True while the coordinator says that the actor need not poll. See `watch-started`. */
   maySleep?: boolean;

@@ -60,7 +60,6 @@ export interface LocksState {
   leaseId: string;
   /** True while the write of this member's key is in flight. */
   isRegistering: boolean;
-  /** This member's campaigns, by shard. */
   readonly standings: Map<number, Campaign>;
   readonly followers: Set<AnyAddress>;
   /** The revision of the last release request for each shard, so that each request is handled once. */

@@ -116,7 +116,6 @@ function asBlocks(sorted: string[]): string[][] {
   return [...asBlocks(sorted.slice(0, half)), ...asBlocks(sorted.slice(half))];
 }
 
-/** Removes a key if it is present. */
 export function removeKey(keys: SortedKeys, key: string): void {
   const blockIndex = blockOf(keys, key);
   const block = keys.blocks[blockIndex];

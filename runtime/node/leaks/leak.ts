@@ -12,7 +12,6 @@ export interface Leak {
 const FRAMES_MAX = 40;
 const NOT_A_MAKER = /node:|<anonymous>\)?$|\/runtime\/actor\/turn\.|\/runtime\/node\/leaks\/[a-z-]+\.[jt]s/;
 
-/** The current stack frames. */
 export function callsHere(): readonly string[] {
   const limit = Error.stackTraceLimit;
   Error.stackTraceLimit = FRAMES_MAX;

@@ -44,7 +44,6 @@ export function recordingFile(folder: string, number: number): string {
   return join(folder, `life-${String(number).padStart(6, '0')}.rec`);
 }
 
-/** The numbers of the recorded incarnations in a folder, in ascending order. */
 export function recordedIncarnationsIn(folder: string): readonly number[] {
   const numbers = readdirSync(folder).flatMap((name) => /^life-(\d{6})\.rec$/.exec(name)?.[1] ?? []);
   return numbers.sort().map(Number);

@@ -11,7 +11,6 @@ const LONGEST_TRACEPARENT = 256;
 /** A value decoded from a peer, or the reason why it was rejected. */
 export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
-/** Encodes and decodes plain data. */
 export class PlainCodec extends PlainEncoder {
   readonly #unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true, copyBuffers: true });
 

@@ -79,7 +79,6 @@ export function putFileHeader(bytes: Uint8Array, at: number, header: FileHeader)
  * are durable.
  */
 export interface RecordPlace {
-  /** The array's offset in the file. */
   readonly arrayOffset: number;
   readonly durableLsn: number;
 }
@@ -162,7 +161,6 @@ export function isFormatError(value: FileHeader | FormatError): value is FormatE
 export interface RecordScan {
   /** Where the last usable record ends. */
   readonly end: number;
-  /** The LSN that the next record would have. */
   readonly nextLsn: number;
   readonly fault: FormatError | undefined;
 }

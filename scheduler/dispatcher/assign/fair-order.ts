@@ -31,7 +31,6 @@ import { findGate } from './gates.js';
 const OLDEST_FIRST_EVERY = 8;
 const PRIORITIES = Object.freeze([9, 8, 7, 6, 5, 4, 3, 2, 1]);
 
-/** The state of one round of assignments. */
 export interface Round {
   readonly timeMs: number;
   /**

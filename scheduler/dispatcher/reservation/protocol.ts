@@ -27,7 +27,6 @@ import { KEYS } from '../../store/keys.js';
  * attempt until it has a free slot. Correctness rests on the guards alone.
  */
 
-/** The actor path of a node's dispatcher. */
 export const DISPATCHER_ACTOR = 'dispatcher';
 
 /** An API actor waits at most this long for the next free slot. It then queues its runs in the store. */
@@ -97,7 +96,6 @@ export const slotRequests = messages('slot-request', {
     /** The name of a remote worker. Default: the sender's node. */
     worker: t.optional(t.string),
   },
-  /** A worker's response to `probe`. */
   'probe-answered': { probeId: t.string, session: t.string },
 });
 export type SlotRequest = MessageOf<typeof slotRequests>;

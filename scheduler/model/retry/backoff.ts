@@ -3,7 +3,6 @@ import { retryTimeOf } from './failure-classes.js';
 import { LIMITS } from '../limits.js';
 import type { Retry } from '../task.js';
 
-/** Information from an executor about how to retry a failure. */
 export type RetryAdvice = {
   /** The exit codes, statuses or error names that describe the failure, most specific first. */
   readonly classes?: readonly string[];

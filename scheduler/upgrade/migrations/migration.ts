@@ -15,7 +15,6 @@ export interface ScanMemory {
  * must find nothing to do the second time.
  */
 export interface Migration {
-  /** Names the migration in the log. */
   readonly name: string;
   /** The key that exists once the migration has finished. */
   readonly marker: string;

@@ -86,7 +86,6 @@ export interface Growth {
 }
 
 export interface AssignedAttempt extends Attempt {
-  /** The store key of the assignment. */
   readonly key: string;
   readonly assignment: StoredPlaced;
   /** The run's detached input, from when it was read until the attempt starts. */

@@ -7,7 +7,6 @@ import { hasFields, unpackAny } from './validate-message.js';
 
 const JSON_FORM = Object.freeze({ longs: String, enums: String, bytes: String, defaults: true, json: true });
 
-/** Throws if the bytes are not a message of this type. */
 export function decodeMessage(type: Type, bytes: Uint8Array): unknown {
   const message = type.toObject(type.decode(bytes), JSON_FORM);
   const isRaw = hasRawKeys(type.constructor as typeof Type);

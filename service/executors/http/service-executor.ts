@@ -16,7 +16,6 @@ const NO_RESPONSE = 'the service registry did not respond';
 /** Resolves `service://NAME` to an instance's address and delegates to `requests`, which checks the allow list. */
 export class ServiceExecutor implements Executor {
   readonly #balancer: Balancer = new Map();
-  /** The number of in-flight requests, by instance address. */
   readonly #inFlight = new Map<string, number>();
 
   constructor(

@@ -32,7 +32,6 @@ export class Tokens {
     return grants.find((grant) => grant !== undefined && Date.now() < grant.expiresMs)?.caller;
   }
 
-  /** The names of the valid tokens that include this role. */
   namesWith(role: Role): readonly string[] {
     const grants = [...this.#ofCluster.values(), ...this.#ofFiles()];
     const valid = grants.filter(({ caller, expiresMs }) => Date.now() < expiresMs && includesRole(caller.role, role));

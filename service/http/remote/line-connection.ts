@@ -46,7 +46,6 @@ export abstract class LineConnection extends Duplex implements Connection {
     pool.add(this);
   }
 
-  /** Handles a line that is not blank. */
   protected abstract receive(line: string): void;
 
   /** Whether any response is still to be sent. A connection whose input has ended stays open until there is none. */
@@ -103,7 +102,6 @@ export abstract class LineConnection extends Duplex implements Connection {
     if ((this.#quietMs += SWEEP_MS) >= KEEP_ALIVE_MS && !this.#isBackedUp) this.sendBlankLine();
   }
 
-  /** Sends the reason, and closes the connection. */
   hangUp(error: string, refusal?: Refusal): void {
     if (this.#isClosing) return;
     const line: FailureLine = { id: null, ok: false, error, mayHaveHappened: true, ...(refusal && { refusal }) };

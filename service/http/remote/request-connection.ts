@@ -17,7 +17,6 @@ import { LineConnection } from './line-connection.js';
 import type { ConnectionPool } from './connection-pool.js';
 import type { SubmissionAudit } from './submission-audit.js';
 
-/** What the request connections of a node share. */
 export interface RequestServices {
   readonly pool: ConnectionPool;
   readonly log: Log;

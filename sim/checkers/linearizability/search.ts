@@ -17,7 +17,6 @@ export interface DeadEnd {
   readonly isPrefixShort?: true;
 }
 
-/** A resumable search for a linearization. */
 export interface Search {
   readonly status: SearchStatus;
   /** The number of state transitions tried so far. */

@@ -33,7 +33,6 @@ export interface Engine {
   /** Writes to disk what a replica would have in memory, and exits. */
   readonly saveCommand?: string;
   readonly exampleQuery: string;
-  /** Fills an empty data folder. */
   createData(binary: string, folder: string): void;
   commandLine(settings: Settings, major: number): readonly string[];
   connect(channel: Channel, params: DatabaseParams): Client;

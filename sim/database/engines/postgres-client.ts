@@ -53,7 +53,6 @@ export function repliesIn(received: Buffer): readonly Message[] | undefined {
   return messages.some(isLast) ? messages : undefined;
 }
 
-/** Returns the rows of a reply, or throws its error. */
 export function resultOf(replies: readonly Message[]): Record<string, unknown>[] {
   const error = replies.find(({ type }) => type === 'E');
   if (error === undefined) return rowsOf(replies);

@@ -109,7 +109,6 @@ export class Lockstep {
     };
   }
 
-  /** Closes the connection that `connect` opened last. */
   disconnect(): void {
     this.runAlone([{ kind: 'end', id: this.lastOwnId }]);
   }

@@ -56,7 +56,6 @@ export interface QueryResult {
   readonly error?: string;
 }
 
-/** The server of one node, for one run. */
 export interface Server {
   /** For example `PostgreSQL 15.18`. */
   readonly version: string;

@@ -13,7 +13,6 @@ const idle: Supervisor[] = [];
 // A terminated run closes all programs.
 onAbandon(() => void idle.splice(0));
 
-/** A running `native/supervisor.c`. */
 export class Supervisor extends NativeProgram {
   readonly data = new DataFolder(this.folder);
 

@@ -6,7 +6,6 @@ import { timeOfUs } from '../../trace/first-difference.js';
 import type { RunHooks } from '../../world/run-hooks.js';
 import { TurnCapture } from './turn-capture.js';
 
-/** An actor's state at one point in a run. */
 export interface ActorStateAtStep {
   /** The actor's most recent step at the requested point in the run. `handled` is the input of that step. */
   readonly step: StepAddress;

@@ -8,7 +8,6 @@ export interface Turn {
   /** `node:step`. */
   readonly step: StepAddress;
   readonly atUs: number;
-  /** The path of the actor on its node. */
   readonly actor: string;
   /** What the actor handled: a message, one of its timers, or a signal from the runtime. */
   readonly kind: 'message' | 'timer' | 'signal';

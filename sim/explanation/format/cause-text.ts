@@ -6,7 +6,6 @@ const STATEMENT_LENGTH_MAX = 170;
 const RESULT_LENGTH_MAX = 130;
 const LONG_COLUMN_LIST = /^(select) .{60,}?(?= from )/i;
 
-/** Formats a cause: the headline, the notes and the statements. */
 export function causeLines(cause: Cause): readonly string[] {
   return [...[cause.summary, ...cause.notes].map(printable), ...tableLines(cause)];
 }

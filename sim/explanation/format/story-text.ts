@@ -58,7 +58,6 @@ export function storyRows(
   return [...events, ...endLines(story).flatMap((line) => rowsOf('node', end, inRows(line, room)))];
 }
 
-/** The header row. */
 export function storyHead(story: Story, { sideColumn }: StoryTextOptions = {}): string {
   return `${placeOf('ms', 'step'.padEnd(stepWidthOf(story)), sideColumn === undefined ? '' : `${sideColumn.head}  `)}  what led to it`;
 }

@@ -98,14 +98,12 @@ class History {
     });
   }
 
-  /** The last steps in which a database received a write. */
   lastWrites(): readonly ProcessStep[] {
     return this.past
       .filter(({ received }) => received.some(({ statement }) => statement?.reply?.confirmsWrite))
       .slice(-WRITES_MAX);
   }
 
-  /** The last steps in which a connection was closed or failed. */
   lastSocketEvents(): readonly ProcessStep[] {
     return this.past
       .filter(({ notes }) => notes.some(({ kind }) => kind === 'close' || kind === 'disconnect'))

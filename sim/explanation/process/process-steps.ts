@@ -8,7 +8,6 @@ import type { RanLine } from '../../world/host/machine.js';
 import { Traffic, type Transfer } from './traffic.js';
 import { oneLine } from './wire-text.js';
 
-/** What a process did in one step. */
 export interface ProcessStep {
   readonly step: StepAddress;
   readonly node: NodeId;

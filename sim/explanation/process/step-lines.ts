@@ -27,7 +27,6 @@ export function stepHeadline({ node, cause, lines, received, sent, request }: Pr
   return `${node} continues ${node}:${line.continues}${request === undefined ? '' : ` (${request})`} after ${cause}`;
 }
 
-/** Describes a step in one line. */
 export function stepSummary(step: ProcessDetails): string {
   const place = step.lines.slice(0, 1).map((line) => `runs ${line.place}`);
   const notes = step.notes.filter(({ kind }) => kind !== 'stdout' && kind !== 'stderr' && kind !== 'split');

@@ -52,7 +52,6 @@ export class Failure {
    * call that is related to the violation (see `lastRelevantTurn`).
    */
   readonly focus: Turn | undefined;
-  /** The nodes involved in the violation. */
   readonly nodes: ReadonlySet<NodeId>;
   readonly processNodes: ReadonlySet<NodeId>;
   readonly processSteps: ProcessSteps;
@@ -166,7 +165,6 @@ function withSuspects(subjects: Subjects, prime: readonly Suspect[], all: readon
   };
 }
 
-/** The actors' observations, by step. */
 function observationsOf(trace: readonly TraceRecord[]): ReadonlyMap<StepAddress, readonly Observation[]> {
   const observations = new Map<StepAddress, Observation[]>();
   for (const record of trace) {

@@ -10,7 +10,6 @@ import type { Subjects } from './subjects.js';
 import type { Sent, Turn } from '../capture/turn.js';
 import type { ProcessStep } from '../process/process-steps.js';
 
-/** The events that led to a violation. */
 export interface Story {
   /** The nodes, ids and numbers that the violation is about. */
   readonly subjects: Subjects;
@@ -48,7 +47,6 @@ export interface TurnEvent {
   readonly kind: 'turn';
   readonly atUs: number;
   readonly turn: Turn;
-  /** The observations that the handler emitted. */
   readonly observations: readonly Observation[];
   /** The handler's changes to the actor's state, if they were recorded. */
   readonly changes?: readonly StateChange[];
@@ -137,7 +135,6 @@ export interface FaultEvent {
   readonly atUs: number;
   readonly name: string;
   readonly fault: string;
-  /** The fault's entry in the plan, if it has one. */
   readonly planned: PlannedFault | undefined;
   /** For a triggered fault: the node that triggered it. */
   readonly triggeredBy?: NodeId;
@@ -156,6 +153,5 @@ export interface LossEvent {
   readonly count: number;
   /** The messages are TCP segments of any type. */
   readonly isTcp?: true;
-  /** The first dropped message, with its contents. */
   readonly message: Sent['message'] | undefined;
 }

@@ -58,7 +58,6 @@ export function isCrashBias({ name }: FaultEntry): boolean {
   return CRASH_BIASES.includes(name);
 }
 
-/** The moves that the enabled kinds of faults allow after an activity. */
 export function movesAfter(type: ActivityType, enabled: readonly FaultEntry[]): readonly Move[] {
   const entries = enabled.filter((entry) => !isCrashBias(entry) && entry.costClass !== 'diskLost');
   return (['link', 'caller', 'self', 'peer'] as const).flatMap((side) => {

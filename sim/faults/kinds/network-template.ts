@@ -6,7 +6,6 @@ import type { DrawContext, DrawnFault, FaultEntry, FaultParams } from '../fault-
 import type { FaultTarget } from '../plan.js';
 import { forLinks, share, wholeNumber } from './template.js';
 
-/** Restricts a fault to one message type. */
 export const OF_TYPE = Object.freeze({
   type: t.optional({ ...t.string, describes: 'the affected message type' }),
 });

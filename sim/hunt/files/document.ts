@@ -64,7 +64,6 @@ export function unpackCensus({ runs, sightings, once, more }: PackedCensus): Cen
   return { runs, sightings, once: seenOnce, more: seenMore };
 }
 
-/** The settings shared by all scenarios of a hunt. */
 export interface HuntFrame extends Pick<HuntDocument, 'placement' | 'seeds' | 'build'> {
   readonly shard?: Shard;
   readonly failuresWanted: number;

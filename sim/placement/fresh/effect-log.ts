@@ -34,7 +34,6 @@ function lineOf({ kind, node, step, atUs, subject, value }: Effect): string {
   return JSON.stringify([kind, node, step, atUs, subject, plain]);
 }
 
-/** Records a run's effects. */
 export function effectRecorder(): { readonly listener: EffectListener; log(): EffectLog } {
   const lines: string[] = [];
   let characters = 0;

@@ -5,7 +5,6 @@ import { freshRun, type FreshRequest, type Incarnation } from './fresh-run.js';
 
 /** Why two runs of the same seed had different fingerprints. */
 export interface Explanation {
-  /** A readable description. */
   readonly text: string;
   /** A key that is equal for seeds that are nondeterministic in the same way. */
   readonly group: string;

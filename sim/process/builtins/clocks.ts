@@ -35,7 +35,6 @@ interface Entry {
 /** A time in milliseconds, or the name of a mark. */
 type Moment = number | string | undefined;
 
-/** The process's `performance` object. */
 export class Performance {
   readonly timeOrigin: number;
   readonly now: () => number;

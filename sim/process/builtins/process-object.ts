@@ -75,7 +75,6 @@ export class ProcessObject extends EventEmitter {
     return true;
   }
 
-  /** Emits the `exit` event, unless it has been emitted. */
   emitExit(): void {
     if (this._exiting) return;
     this._exiting = true;
@@ -83,7 +82,6 @@ export class ProcessObject extends EventEmitter {
   }
 }
 
-/** The process's `queueMicrotask`. */
 export function microtaskQueue(process: Process): (callback: () => void) => void {
   return (callback) => {
     requireFunction('callback', callback);

@@ -105,7 +105,6 @@ class Timeout extends Scheduled {
   }
 }
 
-/** The timers of one process. */
 export class Timers {
   readonly loop: EventLoop;
   /** The timers that the program has converted to numbers. */
@@ -155,7 +154,6 @@ export class Timers {
     return controller.signal;
   };
 
-  /** The exports of `node:timers/promises`. */
   readonly promises = {
     setTimeout: (delayMs?: number, value?: unknown, options?: WaitOptions): Promise<unknown> =>
       wait((done) => this.setTimeout(done, delayMs, value), options),

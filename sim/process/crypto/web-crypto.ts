@@ -22,7 +22,6 @@ type Encrypt = (algorithm: Algorithm, key: Key, data: Data) => Promise<unknown>;
 
 const KEY_WRAP_IV = Buffer.alloc(8, 0xa6);
 
-/** The process's `crypto` global. */
 export class WebCrypto {
   readonly getRandomValues: Randomness['getRandomValues'];
   readonly randomUUID: () => string;

@@ -25,7 +25,6 @@ export type EntryChange = readonly [directory: Directory, name: string, inode: I
 
 export type NameOperation = 'create' | 'mkdir' | 'symlink' | 'link' | 'rename' | 'remove';
 
-/** A sync in flight. */
 export interface Sync {
   readonly hasFailed: boolean;
   /** Call this when the disk is done, even if the sync has failed. */

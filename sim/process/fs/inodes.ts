@@ -110,7 +110,6 @@ export class Directory extends Inode {
     return childPath(this.parent && this.path, name);
   }
 
-  /** Adds, replaces or removes an entry. */
   set(name: string, inode: Inode | undefined): void {
     const replaced = this.entries.get(name);
     if (replaced !== undefined) replaced.links--;

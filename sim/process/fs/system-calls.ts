@@ -38,7 +38,6 @@ export class SystemCalls {
     this.visible = new VisibleFiles(process);
   }
 
-  /** Returns the inode at a path. */
   find(path: string, follows = true): Inode {
     const { inode, needsDirectory } = this.locate(path, follows || treePath(path).endsWith('/'));
     if (inode === undefined) fail('ENOENT');

@@ -18,7 +18,6 @@ export function hostModule<T = Exports>(name: string): T {
   return hostModules.get(name) as T;
 }
 
-/** Returns a copy of a real built-in module in which some exports are replaced. */
 export function patchedModule(name: string, replacements: object): Exports {
   const real = hostModule(name);
   const copy: Exports = {};

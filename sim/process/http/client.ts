@@ -14,7 +14,6 @@ export interface AgentHolder {
 
 const real = http as unknown as Record<'Agent' | 'ClientRequest', Class>;
 
-/** The options of Node's global agents. */
 export const GLOBAL_AGENT_OPTIONS = { keepAlive: true, scheduling: 'lifo', timeout: 5000 };
 
 export function httpAgentClass(): Class {
@@ -50,7 +49,6 @@ const constructFromHttps = compileFunction('return new type(...args)', ['type', 
   filename: 'node:https',
 }) as (type: Class, args: readonly unknown[]) => object;
 
-/** Returns the `request` and `get` functions of a module. */
 export function requestFunctions(name: 'http' | 'https', ClientRequest: Class, holder: AgentHolder): object {
   const construct: typeof constructFromHttps = name === 'https' ? constructFromHttps : Reflect.construct;
   const request = (...args: unknown[]): http.ClientRequest =>

@@ -9,7 +9,6 @@ import { copyHeaders, decodeHeaders, encodeHeaders, type Headers } from './heade
 import { Channel, type Multiplexer } from './multiplexer.js';
 import { validator } from './validation.js';
 
-/** What a stream needs from its session. */
 export interface StreamOwner {
   readonly multiplexer: Multiplexer;
   readonly options: object;

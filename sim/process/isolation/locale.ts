@@ -25,7 +25,6 @@ const LOCALIZED = (
   names.map((name) => ({ owner, position, name, original: Reflect.get(owner, name) as Method })),
 );
 
-/** The time zone and language of one process. */
 export class Locale {
   /** Undefined while the process and the host both use UTC. */
   zone: TimeZone | undefined;

@@ -52,7 +52,6 @@ export class TimeZone {
     return this.toUtc(parse(text + (/\dT\d/i.test(text) ? 'Z' : ' UTC')));
   }
 
-  /** The methods of `Date.prototype` in this zone. */
   dateMethods(): readonly Replacement[] {
     const all: Record<string, (date: Date, args: unknown[]) => unknown> = {
       getTimezoneOffset: (date) => Math.trunc((call('getTime', date) - this.shifted(date).getTime()) / 60_000),

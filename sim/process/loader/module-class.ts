@@ -7,7 +7,6 @@ import { invalidType } from '../host/host-modules.js';
 import { isSourceOf } from '../modules/compile.js';
 import { isPath } from '../modules/resolve.js';
 
-/** The `module` object of a CommonJS module. */
 export interface CommonJsModule {
   id: string;
   filename: string | null;

@@ -20,7 +20,6 @@ export function registerTypeScript(process: Process, { Module }: CommonJs): obje
   return (process.builtin<Record<symbol, object>>('process')[Symbol.for('ts-node.register.instance')] ??= service);
 }
 
-/** Returns the exports for any module of a loader. */
 export function loaderExports(
   process: Process,
   commonJs: CommonJs,

@@ -73,7 +73,6 @@ export function sourceOf(file: string): string {
   return sources.get(file)!;
 }
 
-/** Whether a text is what `sourceOf` has returned for the file. */
 export function isSourceOf(file: string, text: string): boolean {
   return sources.get(file) === text;
 }

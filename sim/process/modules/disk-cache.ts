@@ -101,7 +101,6 @@ class PackageCache {
   }
 }
 
-/** The cache of the package or project that contains a file. */
 export function cacheOf(file: string): PackageCache {
   const folder = packageFolderOf(file);
   return getOrInsert(caches, folder, () => new PackageCache(cachePathOf(folder)));

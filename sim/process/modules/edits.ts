@@ -13,7 +13,6 @@ const [OPEN, CLOSE] = [' /*<o*/', '/*o>*/'];
 /** The source of an arrow function can end inside an insertion. */
 const INSERTION = / \/\*<o\*\/.*?(?:\/\*o>\*\/|$)/g;
 
-/** Returns the original source of an instrumented function. */
 export function withoutInsertions(source: string): string {
   // A search stops at each occurrence of its first character, and sources are full of spaces.
   return source.includes('<o*/') ? source.replace(INSERTION, '') : source;

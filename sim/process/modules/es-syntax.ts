@@ -8,7 +8,6 @@ import type { SiteCollector } from './source-places.js';
 /** Stands for `* as name` in place of an export's name. */
 export const NAMESPACE = '*';
 
-/** One `import` or `export … from` statement. */
 export interface ModuleRequest {
   readonly specifier: string;
   /** The exports that the statement imports. The module's link function receives their values in this order. */

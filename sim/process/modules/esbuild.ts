@@ -6,7 +6,6 @@ import { shortPath } from './source-places.js';
 /** Stays set if a timeout terminates a call of esbuild, because that skips `finally`. */
 let isBuilding = false;
 
-/** Compiles a TypeScript file. */
 export function stripTypes(file: string): Transpiled {
   // Unlike `transformSync`, a build reads the project's tsconfig.json, which configures decorators and class fields.
   return build(file, { entryPoints: [file] });

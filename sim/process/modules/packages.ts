@@ -18,17 +18,14 @@ export function packageFolderOf(file: string): string {
   return findPackageFolder(dirname(file)) ?? dirname(file);
 }
 
-/** The name under which the package that contains a file is installed. */
 export function packageNameOf(file: string): string | undefined {
   return /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file.replaceAll('\\', '/'))?.[1];
 }
 
-/** Whether the closest package.json has `"type": "module"`. */
 export function isInModulePackage(file: string): boolean {
   return packageTypeOf(file) === 'module';
 }
 
-/** The `type` in the closest package.json. */
 export function packageTypeOf(file: string): string | undefined {
   return manifestOf(file).type;
 }

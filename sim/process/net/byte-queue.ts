@@ -9,7 +9,6 @@ export class ByteQueue {
     this.length += bytes.length;
   }
 
-  /** Returns a copy of `count` bytes, starting `offset` bytes from the front. */
   copy(offset: number, count: number): Uint8Array {
     const result = new Uint8Array(count);
     let start = -offset;

@@ -135,7 +135,6 @@ export class Connection {
     return segments;
   }
 
-  /** The segment with which the peer would reset this connection. */
   resetByPeer(): TcpSegment {
     return { type: 'tcp-reset', source: this.peerId, target: this.id };
   }

@@ -70,7 +70,6 @@ export function normalizeConnectArguments<T = ConnectOptions>(args: unknown[]): 
   return (Array.isArray(args[0]) ? args[0] : normalize(args)) as [T, (() => void) | null];
 }
 
-/** Makes a socket the owner of a handle. */
 export function setHandle(socket: NodeSocket, handle: SocketHandle): void {
   socketMethods[internalSymbol(socketMethods, 'kReinitializeHandle')]!.call(socket, handle);
   socket._peername = null;

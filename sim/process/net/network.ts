@@ -201,7 +201,6 @@ export class Network implements Device {
     if (kind === 'power') this.portsTaken = 0;
   }
 
-  /** Called when a connection of this node has been refused. */
   noteRefusal({ connection }: Endpoint, process: Process): void {
     const { address, port } = connection.syn;
     if (!isLoopback(address) || this.localhostAttempts.size === ATTEMPTS_MAX) return;

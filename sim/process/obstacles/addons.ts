@@ -36,7 +36,6 @@ export class Addons {
     private readonly obstacles: ProcessObstacles,
   ) {}
 
-  /** Returns the addon's exports. */
   load(file: string): object {
     const { obstacles } = this;
     const addon = this.describe(file);

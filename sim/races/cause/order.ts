@@ -106,7 +106,6 @@ export class Order {
     return finished !== undefined && finished.order < started.order;
   }
 
-  /** The pairs for which `isWanted` holds. */
   pairs(isWanted: (pair: Omit<Pair, 'id'>) => boolean): readonly Pair[] {
     return (this.allPairs ??= this.findPairs()).filter(isWanted);
   }

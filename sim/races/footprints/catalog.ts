@@ -152,7 +152,6 @@ export class Schema {
     return this.catalog.routines.filter((each) => each.name === name && each.schema === (schema ?? each.schema));
   }
 
-  /** The foreign keys that point to a table. */
   referencesTo({ relation }: Table): readonly { readonly child: Table; readonly key: ForeignKey }[] {
     const { family } = this.tableWithId(relation.id);
     return [...this.tables.values()].flatMap((child) =>

@@ -349,7 +349,6 @@ export class SqlAnalysis implements Analysis {
     return tables;
   }
 
-  /** Adds the reads of a scope's sources. */
   private finish({ sources }: Scope): void {
     for (const { table, values, columns } of sources) if (table) this.add(touchOf(table, 'read', values, columns));
   }
@@ -388,7 +387,6 @@ function sortedTargets({ sortClause }: Sql.SelectStmt, targets: readonly Sql.Res
   return targets.filter(({ name }) => mentioned.has(name));
 }
 
-/** The rows of a `VALUES` list. */
 function valueRowsOf({ valuesLists }: Sql.SelectStmt): readonly (readonly Sql.Node[])[] | undefined {
   return valuesLists?.map((row) => ('List' in row ? (row.List.items ?? []) : []));
 }

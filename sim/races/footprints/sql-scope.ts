@@ -24,7 +24,6 @@ const INTEGER = /^\s*[+-]?\d+\s*$/;
 export class Source {
   /** The values to which conditions restrict each column. */
   readonly values = new Map<string, Values>();
-  /** The columns that are read. */
   readonly columns = new Set<string>();
 
   constructor(

@@ -33,7 +33,6 @@ export interface LoggedActivity extends PlacedActivity {
 
 export type Message = Write & LoggedActivity;
 
-/** The parameters of a `hold-message` fault. */
 export type HoldParams = {
   /** The hold ends `lingerMs` after this activity. */
   readonly until?: Trigger;

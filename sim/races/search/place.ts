@@ -97,7 +97,6 @@ export class Place {
     };
   }
 
-  /** The fault that holds a message while the rivals run. */
   hold(message: Message, params: HoldParams = {}): readonly PlannedFault[] {
     const forMs = Math.ceil(Math.min(this.rivals.forMs, this.workload.options.holdMaxMs) + (params.aloneMs ?? 0));
     return [holdFault('hold', message, forMs, { ...this.rivals.params, ...params })];

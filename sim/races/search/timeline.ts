@@ -21,7 +21,6 @@ export interface ObservedRun {
   readonly hasFailed: boolean;
 }
 
-/** An HTTP request of a client. */
 export interface ClientRequest {
   /** The same in all runs of a workload. */
   readonly id: string;

@@ -18,7 +18,6 @@ export interface SearchOptions {
   readonly holdMaxMs: number;
   readonly expiryMaxMs: number;
   readonly losesConnections: boolean;
-  /** The nodes that may crash. */
   readonly crashable: ReadonlySet<NodeId>;
 }
 

@@ -1,6 +1,5 @@
 import { assert } from '../../../runtime/assert.js';
 
-/** The kinds of events. */
 export const EVENT_MESSAGE = 0;
 export const EVENT_TIMER = 1;
 export const EVENT_DISK = 2;

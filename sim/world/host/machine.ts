@@ -145,11 +145,9 @@ export interface MachineHost {
   report(activity: Activity, atUs: number): void;
   /** Set by the first `bindTo` on this node. */
   machine: Machine | undefined;
-  /** The number of the node's current step. */
   step(): number;
   /** See `RunHooks.machineRandom`. */
   readonly replaceRandom: ((name: string, own: Random) => Random) | undefined;
-  /** The faults that are active on the node's disk. */
   diskFaults(): DiskFaults;
   /** Sends a message without an actor, which also works while the node is down. */
   send(to: AnyAddress, message: Message): void;

@@ -193,7 +193,6 @@ export class NodeHost {
     this.endIncarnation(kind);
   }
 
-  /** Describes what the node's actors and its process are waiting for. */
   waits(): readonly string[] {
     // The timers of a process's actor are the simulator's, and mean nothing to the reader.
     return [...(this.machineHost?.machine?.waits() ?? []), ...waitsExceptTimersOf(this.actorNode, this.machineActor)];

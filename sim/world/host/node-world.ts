@@ -28,7 +28,6 @@ export interface NodeWorld {
   readonly databaseAt: (node: NodeId) => DatabaseKind | undefined;
   /** What the processes have done since the last report. */
   readonly activities: PlacedActivity[];
-  /** The log options of every node. */
   readonly storage: WriteAheadLogOptions;
   readonly names: NameTable;
   readonly links: Links;

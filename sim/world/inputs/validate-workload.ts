@@ -38,7 +38,6 @@ export function validateWorkload({ nodes, workload }: Setup, scenario: Scenario)
   return undefined;
 }
 
-/** The name of the root actor in an address. */
 function rootName(address: AnyAddress): string {
   return actorPathOf(address).split('/', 1)[0]!;
 }

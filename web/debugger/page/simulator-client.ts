@@ -3,7 +3,6 @@ import type { Reply, Request, Simulator } from '../replay/worker.js';
 /** How the page gets the details of a run. */
 export type SimulatorAccess = Pick<SimulatorClient, 'ask' | 'end'>;
 
-/** Runs the simulator in a web worker. */
 export class SimulatorClient {
   private readonly url: string;
   private readonly worker: Worker;

@@ -3,7 +3,6 @@ import { differences } from './differences.js';
 import { snapshotOf } from './snapshot.js';
 import type { RecordedTurn, TurnRecorder } from './turn-recorder.js';
 
-/** One call from a handler to a context method. */
 export interface ContextCall {
   /** The method name, such as `send` or `storage.put`. The name `throws` stands for an error that the handler threw. */
   readonly name: string;

@@ -100,7 +100,6 @@ export function findEvent(
   return NO_EVENT;
 }
 
-/** Counts the numbers below `limit` in a sorted array. */
 export function countBelow(ascending: ArrayLike<number>, limit: number): number {
   return countLeading(ascending, (value) => value < limit);
 }

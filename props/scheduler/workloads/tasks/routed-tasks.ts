@@ -49,7 +49,6 @@ export function offerOf({ nodes }: Setup, node: string): Offer {
   return params?.options?.scheduler?.offer ?? {};
 }
 
-/** Returns the quota of `TENANT`. */
 export function quotaOf({ workload }: Setup): Quota {
   return (workload.find(({ message }) => 'quota' in message)?.message['quota'] as Quota | undefined) ?? {};
 }

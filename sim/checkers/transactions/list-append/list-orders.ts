@@ -6,7 +6,6 @@ import type { TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
 import { NOT_IN_ORDER, type Write, type WritesByValue } from '../history/writes.js';
 
-/** A committed transaction's read of a list. */
 export interface ListRead {
   readonly transaction: number;
   readonly list: readonly Plain[];
@@ -24,7 +23,6 @@ export interface ListOrder {
   readonly longest: ListRead;
   /** Reads that are a prefix of the longest read. */
   readonly reads: readonly ListRead[];
-  /** Reads that are not a prefix of the longest read. */
   readonly strays: readonly ListRead[];
   /** The elements of the longest read, except those appended by aborted transactions. */
   readonly installed: readonly Installed[];

@@ -325,7 +325,6 @@ function portalOf(prepared: Prepared): Portal {
   return { prepared, parameters: [], values: [], resultFormats: [] };
 }
 
-/** Formats a statement and its parameters as one line. */
 function statementText(sql: string, parameters: readonly string[]): string {
   const shown = shortened(compact(sql));
   const values = parameters.map((value, index) => `$${index + 1} = ${value}`).join(', ');

@@ -66,7 +66,6 @@ function isBinary(formats: readonly number[], index: number): boolean {
   return (formats[index] ?? formats[0]) === 1;
 }
 
-/** Formats values for display. */
 export function valueTexts(
   values: readonly (string | null)[],
   types: readonly number[],

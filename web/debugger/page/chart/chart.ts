@@ -83,7 +83,6 @@ function nearest(events: readonly number[], distanceOf: (event: number) => numbe
     .at(0);
 }
 
-/** The distance from a point to a line segment. */
 function distance({ x, y }: Point, from: Point, to = from): number {
   const [width, height] = [to.x - from.x, to.y - from.y];
   const share = Math.max(

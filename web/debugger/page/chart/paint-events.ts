@@ -16,7 +16,6 @@ const BADGE_PX = 9;
 /** Events get arrowheads and labels if there are at least this many pixels of width per event. */
 const DETAIL_PX = 7;
 
-/** Paints the events of one frame. */
 export class EventPainter {
   /**
    * The x ranges that are already occupied, used to skip labels that would overlap. Each node has two lines of labels:
