@@ -106,7 +106,7 @@ test.each([
   [{ history: { count: 1 } }, /^history.count: /],
   [{ history: { days: 3 } }, /^history: .*days/],
   [{ history: 72 }, /^history: /],
-  [{ folder: undefined, url: 'http://127.0.0.1:1', prefetch: 8 }, /^prefetch: there is no such option with a url/],
+  [{ folder: undefined, url: '', prefetch: 8 }, /^prefetch: there is no such option with a url/],
 ])('start rejects the settings %j', async (settings, message) => {
   const { scheduler } = testScheduler({ folder: temporaryFolder(), ...settings } as never);
   await expect(scheduler.start()).rejects.toThrow(message);
