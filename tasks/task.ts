@@ -56,13 +56,13 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
 
   /** Returns a copy of this task that runs once per shard (`context.shard`), with results in shard order. */
   sharded(shards: Shards): Task<Input, Result[]> {
-    return new Task(this.name, this.options, this.submitter, this.schema, shardsOf(shards));
+    return new Task(this.name, this.options, this.submitter, this.schema, shardsOf(shards), this.kind);
   }
 
   /** Returns a copy of this task that runs once on every matching live worker, with results keyed by node name. */
   broadcast(options: BroadcastOptions = {}): Task<Input, Readonly<Record<string, Result>>> {
     requireKnown(options, { concurrency: true, atOnce: true, graceMs: true });
-    return new Task(this.name, this.options, this.submitter, this.schema, broadcastOf(options)[0]);
+    return new Task(this.name, this.options, this.submitter, this.schema, broadcastOf(options)[0], this.kind);
   }
 
   /** Marks the definition as durable, or wraps it in the workflow that runs its shards or its broadcast. */
@@ -100,7 +100,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
 
   /** A durable function records its schema's output, so that output may vary. */
   #validInput(input: Input, defaults: Defaults, isOpaque = false): Promise<StoredValue> {
-    const mustBeStable = this.kind === 'handler' || this.fanOut !== undefined;
+    const mustBeStable = this.kind === 'handler';
     return validInput(this.name, this.schema, input, { isOpaque, defaults, mustBeStable });
   }
 
@@ -209,7 +209,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
    */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
     const stored = await this.#validInput(input, 'for-each-run');
-    if (this.fanOut !== undefined) await requireSameForAllSteps(this.schema, stored);
+    if (this.fanOut !== undefined && this.kind === 'handler') await requireSameForAllSteps(this.schema, stored);
     const task = inNamespace(definitionOf(id, this.name, stored, cronOf(when), this.options));
     await submitTask(this.submitter.client, this.#withKind(task));
   }

@@ -97,3 +97,10 @@ test('a field that only private state holds is kept', async () => {
   const pay = scheduler.handle('pay', ({ price }) => String(price), { schema });
   expect(await (await pay.submit({ cents: 9, currency: 'USD' })).result()).toBe('9 USD');
 });
+
+test('a sharded durable function may have a random transform, because it records the output', async () => {
+  const { scheduler } = await startedScheduler();
+  const schema = z.object({}).transform(() => ({ id: randomUUID() }));
+  const sharded = scheduler.durable('pay', async (given) => given.id, { schema }).sharded(2);
+  expect(await (await sharded.submit({})).result()).toEqual([anyId, anyId]);
+});

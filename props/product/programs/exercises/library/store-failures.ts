@@ -143,7 +143,8 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
     runs.push(...(await losingEachResponse<Run<unknown>>(call)));
   await allSucceed(runs);
   await resentSignals(scheduler);
-  expect('the starts after resent calls', starts, runs.length);
+  // Repeating a retry returns the same run.
+  expect('the starts after resent calls', starts, new Set(runs.map(({ id }) => id)).size);
 }
 
 /** Each signal whose call resolved is read once, in order. The payload 0 ends the run. */
