@@ -14,6 +14,7 @@ import {
 import { definitionsBelow } from '../model/workflow/tree.js';
 import type { RunRecord } from '../model/run/records.js';
 import { hasSameInput } from './retry-kind.js';
+import { hasOwnKey } from './turn.js';
 
 /**
  * Returns the initial step states for retrying a workflow run. `earlier` is the definition that the old run used. A
@@ -88,8 +89,8 @@ function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 's
 }
 
 /*
- * The rest of this file decides whether a workflow can be retried, and with which idempotency keys. A step with an `undo` uses its own run id,
- * because a failed run has undone it. The other steps use their id in the run that `RunRecord.retryOf` names.
+ * The rest of this file decides whether a workflow can be retried, and with which idempotency keys. Unless a step
+ * `hasOwnKey`, it uses its id in the run that `RunRecord.retryOf` names.
  */
 
 /** A step or element that started in the old run, and runs again in the retry. */
@@ -119,10 +120,10 @@ export function keysOfRetry(
   if (unknown !== undefined) return `repeat: ${unknown} is not a step that has run and would run again`;
   const needsNewKey = (step: RepeatedStep): boolean => step.isNewWork || isNamed(step, repeat);
   const unsafe = steps.filter(
-    (step) => step.mayHaveEffect && (step.isAfterCut || step.definition.undo !== undefined) && !isNamed(step, repeat),
+    (step) => step.mayHaveEffect && (step.isAfterCut || hasOwnKey(step.definition)) && !isNamed(step, repeat),
   );
   if (unsafe.length > 0) return refusalOf(unsafe, 'may have had an effect that was not undone, and would be repeated');
-  const sharing = steps.filter(({ definition }) => definition.undo === undefined);
+  const sharing = steps.filter(({ definition }) => !hasOwnKey(definition));
   const keeping = sharing.filter((step) => !step.isAfterCut && !needsNewKey(step));
   if (keeping.length > 0 && sharing.some(needsNewKey))
     return refusalOf(keeping, 'cannot keep an idempotency key while other steps without an undo get new ones');

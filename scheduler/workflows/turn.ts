@@ -90,11 +90,19 @@ export class Started {
   }
 }
 
+/** Whether a step is new work in each retry: a failed run has undone it, or it reacts to how other steps have ended. */
+export function hasOwnKey({ undo, when }: Step): boolean {
+  return undo !== undefined || when === 'failed' || when === 'always';
+}
+
 /** Creates the run of a step or of one of its fan-out elements. */
 export function runOfStep(scope: Scope, definition: Step, nowMs: number): RunRecord {
   const { executionId, retryOf } = scope.run;
   // See `keysOfRetry`.
-  const earlierKey = retryOf === undefined ? {} : { idempotencyKey: retryOf + scope.id.slice(executionId.length) };
+  const earlierKey =
+    retryOf === undefined || hasOwnKey(definition)
+      ? {}
+      : { idempotencyKey: retryOf + scope.id.slice(executionId.length) };
   return {
     ...runOf(scope, definition, nowMs),
     ...(definition.undo === undefined ? earlierKey : { canBeUndone: true }),

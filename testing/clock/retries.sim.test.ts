@@ -181,5 +181,6 @@ describe('the retry of a workflow', () => {
     const first = await order.submit(null);
     expect(await callsOf(first)).toEqual(['charge 1', 'ship 1', 'refund 1']);
     await expect(first.retry()).rejects.toThrow('step refund may have had an effect');
+    expect(await callsOf(first.retry({ repeat: ['refund'] }))).toEqual(['ship 1', 'refund 2']);
   });
 });

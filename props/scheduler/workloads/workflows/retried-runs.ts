@@ -81,7 +81,7 @@ const SAGA_UNDONE = Object.freeze({ ...SAGA_HALF_UNDONE, ...SAGA_REST_UNDONE });
 export const RETRY_CASES: Readonly<Record<string, RetryCase>> = Object.freeze({
   'retried-chain': {
     ...repaired(chain, ranSteps('a', 'b', 'clean-up'), { state: 'SUCCEEDED', ran: ranSteps('b', 'c', 'clean-up') }),
-    repeat: ['b', 'clean-up'],
+    repeat: ['clean-up'],
   },
   'repeated-clean-up': {
     steps: chain(BROKEN),

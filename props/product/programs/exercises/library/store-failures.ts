@@ -139,7 +139,11 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
   const keyed = [{ dedupeWhileOpen: true }, { dedupeForMs: 1 }, { debounceMs: 1 }, { orderKey: 'resent' }].map(
     (options) => () => scheduler.task(task.name, options).submit(null, { key: `k${keys++}` }),
   );
-  for (const call of [() => itemAt(runs, 0).retry(), () => scheduler.schedules.run('resent-schedule'), ...keyed])
+  for (const call of [
+    () => itemAt(runs, 0).retry({ input: keys++ }),
+    () => scheduler.schedules.run('resent-schedule'),
+    ...keyed,
+  ])
     runs.push(...(await losingEachResponse<Run<unknown>>(call)));
   await allSucceed(runs);
   await resentSignals(scheduler);
