@@ -14,7 +14,7 @@ const EPOCH_MS = 1_767_225_600_000;
 /** More than a store commits on average. */
 const REVISIONS_PER_MS = 10;
 /** Tokens are 128 times as large, and must stay safe integers even if the clock is far ahead. */
-const FIRST_REVISION_MAX = 2 ** 45;
+const FIRST_REVISION_MAX = 35_000_000_000_000;
 
 /**
  * The write that makes the store skip, if it should. It must come first in its transaction.
