@@ -94,7 +94,8 @@ export class Tasks {
         ...(versions && { rollout: { versions, rollBack: { window: 4, failures: 2 } } }),
       });
     }
-    if (release === 'plain') return scheduler.handle(name, waitForNextRelease, options);
+    // Only a durable function may have a schema whose output varies.
+    if (release === 'plain') return scheduler.handle(name, waitForNextRelease, task.options);
     return scheduler.durable(
       name,
       (input: Input, run) => new Interpreter(input, run, release, this.named).result(),
