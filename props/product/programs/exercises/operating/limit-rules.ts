@@ -42,7 +42,7 @@ async function limitKeys(scheduler: Scheduler): Promise<void> {
   };
   const runs = await Promise.all(Object.entries(cases).map(([name, options]) => second.task.submit(name, options)));
   await sleep(2 * REACTION_MS);
-  expect('the runs that pass a busy limit', second.seen.inputs.map(String).sort(), ['own key', 'own namespace']);
+  expect('the runs that pass a busy limit', second.seen.inputs.map(String).sort(), ['own namespace']);
   first.gate.open();
   await allSucceed(runs);
 }
