@@ -1,4 +1,5 @@
-// What the runs did to the outside world.
+// Checks what the runs did to the outside world. Each piece of work has one *effect*, which it reports with its path,
+// its idempotency key and its fencing token. Each exported function yields a message for each violation.
 import { taskOf } from '../application/application.js';
 import { expectedOf } from '../application/expected.js';
 import type { Effect } from '../application/observations.js';
@@ -82,6 +83,8 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
     }
     // The statements of a durable function are numbered. A step that lost a race has no compensation.
     const compensations = own.filter(({ path }) => isUndo(path));
+    // Take the statement number from each path: `j3/2!` and `j3/2.1!` both give 2. The numbers must not increase. A
+    // workflow's steps have names, which give NaN, so their order is not checked.
     const undone = [...new Set(compensations.map(({ path }) => parseInt(parsePath(path).steps.join('/'))))];
     if (undone.some((statement, index) => index > 0 && statement > itemAt(undone, index - 1)))
       yield `${run} compensated its statements in the order ${undone.join(', ')}`;
@@ -106,7 +109,8 @@ export function* workIsNotRepeated(history: History, excuses: Excuses): Iterable
       if (excuses('repeat during a fault', !history.isCalm(previous.atMs, atMs))) continue;
       if (previous.outcome === 'returned') yield `${path} ran again after it had returned`;
       if (token < previous.token) yield `the fencing token of ${path} fell from ${previous.token} to ${token}`;
-      // A prefetched attempt that is handed back has used its number.
+      // After an attempt that threw, the next has the next number. With prefetching it may skip numbers, because an
+      // attempt that a worker hands back has used one.
       const maySkip = history.application.prefetch > 0 && kind !== 'durable';
       if (previous.outcome === 'threw' && (maySkip ? attempt <= previous.attempt : attempt !== previous.attempt + 1))
         yield `attempt ${attempt} of ${path} followed attempt ${previous.attempt}`;

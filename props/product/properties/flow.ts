@@ -1,4 +1,5 @@
-// When work starts. A paused worker may act late, so upper bounds on time apply only in calm periods.
+// Checks when work starts: limits, order, delays, schedules, cancellations and pauses. Each exported function yields a
+// message for each violation. A paused worker may act late, so upper bounds on time apply only in calm periods.
 import { POSTPONE_MS, taskOf, type Statement } from '../application/application.js';
 import { type Attempt, type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
@@ -12,8 +13,9 @@ const ROUNDING_MS = 5;
 const REACTION_MS = 1_000;
 
 /**
- * The attempts that certainly held their slot from start to end: those in calm periods, and the last ones of successful
- * runs.
+ * The attempts that certainly held their slot from start to end. An attempt that has lost its lease can keep running
+ * while the scheduler gives its slot to another, and that overlap is no violation. An attempt kept its lease if its
+ * period was calm, or if it was the last one of a successful run (the one with the highest fencing token).
  */
 function slotHolders(history: History, excuses: Excuses): Attempt[] {
   return history.attempts.filter(({ path, token, outcome, atMs, endMs }) => {
@@ -24,6 +26,7 @@ function slotHolders(history: History, excuses: Excuses): Attempt[] {
   });
 }
 
+/** A detached run, which a step has submitted, does not inherit the namespace of its job. */
 function namespaceOf(history: History, path: string): string {
   return parsePath(path).isDetached ? '' : (history.jobOf(path).options.namespace ?? '');
 }
@@ -48,6 +51,7 @@ export function* limitsHold(history: History, excuses: Excuses): Iterable<string
     const { starts, perMs = 0 } = history.taskOf(id).options.limit ?? {};
     const own = history.attempts.filter(({ path }) => parsePath(path).job === id);
     if (starts === undefined) continue;
+    // With 2 starts per 1,000 ms, attempts 0 and 1 may start immediately, 2 and 3 after 1,000 ms, and so on.
     const earliestMs = (index: number): number => history.submittedMs(id) + Math.floor(index / starts) * perMs;
     if (own.some(({ atMs }, index) => atMs + ROUNDING_MS < earliestMs(index)))
       yield `the runs of ${id} started faster than ${starts} in ${perMs} ms`;
@@ -113,6 +117,7 @@ export function* delaysHold(history: History, excuses: Excuses): Iterable<string
   }
   for (const attempts of groupBy(history.attempts, ({ key }) => key).values()) {
     for (const [index, { path, task, atMs }] of attempts.slice(1).entries()) {
+      // `index` counts from the second attempt, so `attempts[index]` is the one before this one.
       const previous = itemAt(attempts, index);
       if (excuses('backoff during a fault', !history.isCalm(previous.atMs, atMs) || history.isRetried(path))) continue;
       const waitedMs = atMs - previous.endMs;
@@ -123,6 +128,7 @@ export function* delaysHold(history: History, excuses: Excuses): Iterable<string
   }
 }
 
+/** The least time that must pass between the end of this attempt and the start of the next. */
 function backoffMsAfter(history: History, { outcome, attempt }: Attempt, task: string): number {
   if (outcome === 'postponed') return POSTPONE_MS;
   const { initialMs = 0, maxMs = 0 } = taskOf(history.application, { task }).options.retry ?? {};
@@ -153,6 +159,7 @@ export function* cancellationStopsStarts(history: History, excuses: Excuses): It
     const state = itemAt(history.succeeded('result', path), 0).value.state;
     if (isCancelled && kind !== 'durable' && !['CANCELLED', 'MISSING'].includes(state))
       yield `${path} was cancelled, but is ${state}`;
+    // A forced cancellation ends the run without cancelling its children, so they may go on.
     const sparesChildren = story.kind === 'cancel' && story.force;
     const late = history
       .attemptsOf(path)
@@ -163,6 +170,7 @@ export function* cancellationStopsStarts(history: History, excuses: Excuses): It
           !parsePath(one.path).isDetached &&
           (one.run === path || !sparesChildren),
       );
+    // A run that is cancelled before its delay has passed cannot have been assigned, so no fault excuses a start.
     const isBeforeDue = atMs < history.submittedMs(path) + (options.delayMs ?? 0);
     // One attempt may already have been assigned.
     if (late.filter((one) => one.path === path).length > 1) yield `${path} was retried after its cancellation`;

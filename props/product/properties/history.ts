@@ -32,7 +32,10 @@ export type Attempt = Stamped<'work-started'> & {
 /** Yields a message for each violation. It passes every item that it may skip to `excuses`. */
 export type Check = (history: History, excuses: Excuses) => Iterable<string>;
 
-/** Everything that was reported in one simulated run. */
+/**
+ * Everything that was reported in one simulated run. Times are milliseconds of the simulation. A `path` names a run or
+ * a piece of work: `j3` is the run of job `j3`, and `j3/2` is its statement 2.
+ */
 export class History {
   readonly application: Application;
   readonly jobs: readonly Job[];
@@ -42,9 +45,11 @@ export class History {
   readonly #calls: readonly Call[];
 
   constructor(
+    /** The observations by type, each list in time order. */
     private readonly seen: ReadonlyMap<string, readonly object[]>,
     private readonly end: EndOfRun,
   ) {
+    // The scenario passes the application to every node as its parameters, and each job as a message of the workload.
     const { nodes, workload } = end.setup;
     this.application = JSON.parse(itemAt(nodes, 0).params as string) as Application;
     this.jobs = workload
@@ -65,6 +70,7 @@ export class History {
     return (this.seen.get(type) ?? []) as Stamped<Type>[];
   }
 
+  /** The user's calls with this name. `failure` is empty for those that succeeded. */
   calls(name: CallName, path?: string): Call[] {
     return this.#calls.filter((call) => call.call === name && (path === undefined || call.path === path));
   }
@@ -135,7 +141,8 @@ export class History {
   /** Whether a restore may have taken the run back to an earlier state. */
   isRewound(path: string): boolean {
     if (!this.hasPhase('backup') || this.submittedMs(path) > this.phaseMs('restored')) return false;
-    // A run is safe only if the user saw its result before the backup.
+    // A run is safe only if the user saw its result before the backup. That does not cover a *detached* run, which a
+    // step submitted and nobody awaits. The audit reads every result again, so its reads do not count.
     const lastResult = this.succeeded('result', rootOf(path)).findLast(
       ({ startMs }) => startMs < this.phaseMs('audit'),
     );
@@ -169,6 +176,8 @@ export class History {
     }
     // In an embedded application, a delay counts for the whole fault phase, and a crash only around its time.
     const hasDelays = faultKinds.some((kind) => ['pause', 'slow-disk', 'stalled-disk'].includes(kind));
+    // In an embedded application, a delay counts for the whole fault phase and 1 s more, because a late one can outlast
+    // the phase. A crash counts only until 500 ms after the restart, while the scheduler recovers.
     return (hasDelays && fromMs < FAULT_MS + 1_000) || this.hasCrash(fromMs - 500, toMs);
   }
 
@@ -195,6 +204,7 @@ export class History {
     );
   }
 
+  /** The last time before `beforeMs` at which the node is known to have been up, because it finished some work. */
   #lastReportMs(node: string, beforeMs: number): number {
     return this.all('work-ended').findLast((one) => one.node === node && one.atMs < beforeMs)?.atMs ?? 0;
   }

@@ -1,4 +1,6 @@
-// What clients are told about their runs.
+// Checks what clients are told about their runs: results, duplicates, signals and events. Each exported function yields
+// a message for each violation. `excuses(name, condition)` returns the condition, and counts the item as skipped if it
+// holds.
 import { hasFewAttempts, reusesKeys } from '../application/application.js';
 import { expectedOf } from '../application/expected.js';
 import { NOT_KEPT } from '../application/values.js';
@@ -16,13 +18,15 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
   for (const result of history.succeeded('result')) {
     const { runId, state, detail } = result.value;
     const job = history.jobOf(result.path);
-    // The work succeeds only in the run that the last repair has started.
+    // Broken work succeeds only after `repairs` repairs, each followed by a retry. With 2, only the run that the second
+    // retry returned is repaired.
     const isRepaired = history.succeeded('retry', job.id)[job.program.repairs - 1]?.value === runId;
     // A duplicate gets the result of the submission that created or last replaced the run.
     const paths =
       job.story.kind === 'duplicates'
         ? Array.from({ length: job.story.count }, (_, index) => copyOf(job.id, index))
         : [result.path];
+    // An expected result of undefined means that the run must fail.
     const expected = paths.map((path) => expectedOf(history.application, job, path, isRepaired).result);
     const isRight =
       state === 'SUCCEEDED' ? expected.includes(detail) : state === 'FAILED' && expected.includes(undefined);
@@ -40,10 +44,12 @@ function isExplained(history: History, { path, atMs, value: { state, detail } }:
       story.kind === 'cancel' ||
       (story.kind === 'schedule' && (story.options.overlap === 'replace' || story.options.overlap === 'cancel-running'))
     );
+  // What remains is a run that failed because it lost the few attempts that its task allows.
   if (state !== 'FAILED' || !hasFewAttempts(history.taskOf(path))) return false;
   const fromMs = history.submittedMs(path);
   if (history.hasFault(fromMs, atMs) || history.isRewound(path)) return true;
-  // A shutdown may abort an attempt that has started, but must not fail one that has not.
+  // No fault occurred, but the operator may have restarted a host. That may abort an attempt that has started. In a
+  // cluster or with prefetching, it can also lose an attempt that was assigned and had not started yet.
   const isAborted = history.attemptsOf(path).some(({ outcome }) => outcome !== 'returned');
   return (
     !history.isCalm(fromMs, atMs) &&
@@ -72,14 +78,18 @@ export function* keysDeduplicate(history: History, excuses: Excuses): Iterable<s
       .succeeded('submit')
       .filter(isOwn)
       .flatMap(({ value }) => value);
+    // A submission with an unknown outcome may have created a run or replaced an input without the user knowing.
     const isCertain = !excuses(
       'unknown outcome',
       history.calls('submit').some((call) => isOwn(call) && call.failure === 'unknown'),
     );
+    // Each submission has its own path (`j3~0`, `j3~1`, …), so the paths that started show which inputs were handled.
     const started = new Set(history.attempts.filter(isOwn).map(({ path }) => rootOf(path)));
     const runCount = new Set(accepted.map(({ runId }) => runId)).size;
     const task = history.taskOf(id);
     if (isCertain && started.size > runCount) yield `${started.size} inputs of ${id} were handled in ${runCount} runs`;
+    // Unless the task's keys expire or are debounced, every submission after the first must be a duplicate and never
+    // run.
     const hasMissedDuplicate = accepted.slice(1).some(({ path, isDuplicate }) => !isDuplicate || started.has(path));
     if (!reusesKeys(task) && (runCount > 1 || hasMissedDuplicate)) yield `a duplicate of ${id} was not recognised`;
     const lastPath = accepted.at(-1)?.path ?? '';
@@ -102,6 +112,7 @@ export function* replaysSeeTheSameValues(history: History, excuses: Excuses): It
     );
     if (values.size > 1) yield `${path} saw ${[...values].join(', and then ')}`;
   }
+  // In the release `plain`, the task is still a plain handler. It must not get a run whose steps have started.
   for (const { path, atMs } of history.all('plain-handler-called'))
     if (
       !excuses('plain handler after a restore', history.isRewound(path)) &&
@@ -180,6 +191,7 @@ export function* eventsAreTrue(history: History, excuses: Excuses): Iterable<str
   for (const [runId, [first]] of groupBy(history.succeeded('result'), ({ value }) => value.runId)) {
     const { path, atMs } = first;
     const { state, detail } = first.value;
+    // Workflows and sharded runs consist of several runs, and are not checked here.
     const hasSteps = history.taskOf(path).kind === 'workflow' || history.jobOf(path).story.kind === 'shards';
     if (hasSteps || excuses('event of a lost run', state === 'MISSING' || history.isRewound(path))) continue;
     const events = history
@@ -187,6 +199,7 @@ export function* eventsAreTrue(history: History, excuses: Excuses): Iterable<str
       .filter((one) => one.runId === runId && ['completed', 'failed'].includes(one.event));
     const expected = { SUCCEEDED: 'completed', FAILED: 'failed' }[state] ?? '';
     const emitted = events.map(({ event }) => event).join();
+    // The event can come after the result, so the period extends 500 ms beyond it.
     const mayBeMissed = excuses('event during a fault', !history.isCalm(history.submittedMs(path), atMs + 500));
     if (emitted !== expected && (emitted !== '' || !mayBeMissed))
       yield `${runId} is ${state}, but its events are [${emitted}]`;

@@ -1,4 +1,6 @@
-// Whether lists, searches, statistics and logs agree with what happened.
+// Checks that lists, searches, statistics and logs agree with what happened. Each exported function yields a message
+// for each violation. Most of the data comes from the *audit*, in which the user reads the history after all jobs have
+// ended.
 import type { StepList } from '../../../service/http/api/durable-routes.js';
 import type { Series, TaskStatsList } from '../../../service/http/api/history-routes.js';
 import type { Search } from '../programs/host/calls.js';
@@ -47,8 +49,11 @@ function matchesFilter(
   const state = history.succeeded('result').find(({ value }) => value.runId === runId && value.state !== 'MISSING')
     ?.value.state;
   if (search.state !== undefined) return state === undefined ? undefined : state === search.state;
+  // The filter applies to the last attempt's error, and the list shows only the run's `reason`. So a run whose reason
+  // does not match may still be found, unless it succeeded.
   if (search.error !== undefined)
     return reason.includes(search.error.toLowerCase()) || (state === 'SUCCEEDED' ? false : undefined);
+  // The remaining filters are `key` and `attributes`. The only attribute that jobs have is `plan`.
   const submission = history.succeeded('submit').find(({ value }) => value.some((run) => run.runId === runId));
   if (submission === undefined) return undefined;
   const { key, attributes } = history.jobOf(submission.path).options;
@@ -57,6 +62,7 @@ function matchesFilter(
 
 /** The full list has every run once, or reports a gap. Each search is sorted, and finds exactly the runs that match. */
 export function* listsAreTrue(history: History, excuses: Excuses): Iterable<string> {
+  // The audit first lists all runs, and then tries the searches.
   const [first, ...searches] = auditedLists(history);
   const all = required(first, "the audit's list of all runs");
 
@@ -66,6 +72,7 @@ export function* listsAreTrue(history: History, excuses: Excuses): Iterable<stri
     if (!excuses('list with a gap', all.hasGap || history.hasLogged('archive-not-loaded')) && !listed.has(value.runId))
       yield `${value.runId} is not listed, and no gap is reported`;
   for (const { search, runs, hasGap } of searches) {
+    // The run that ended last comes first. `endedMs` is 0 for a run that has not ended.
     if (runs.some(({ endedMs }, index) => endedMs > (runs[index - 1]?.endedMs || Infinity)))
       yield `the search ${JSON.stringify(search)} is not sorted`;
     for (const run of all.runs.filter(({ endedMs }) => endedMs > 0)) {
@@ -107,17 +114,21 @@ export function* statisticsAreTrue(history: History, excuses: Excuses): Iterable
   }
 }
 
-/** A run is created by a call that can have had an effect, and its delay counts from that call. */
+/**
+ * Checks each run's record. The run must not be older than the first submission that succeeded or had an unknown
+ * outcome, because the other submissions promised to have had no effect. A run from the outbox must not wait twice:
+ * with a delay of 5 s and 2 s spent in the outbox, at most 3 s may remain.
+ */
 export function* creationsAreTrue(history: History): Iterable<string> {
   for (const { id, options } of history.jobs) {
     const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
     for (const { executionId, createdMs, task } of bodiesOf<RunRecord>(history, id, 'record')) {
-      // A receipt has no creation time.
+      // `createdMs` is 0 if the scheduler has kept only a receipt of the run, and not its whole record.
       if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < itemAt(calls, 0).startMs)
         yield `${id} was created by a call that promised to have had no effect`;
       const reads = history.all('rows-read').filter(({ runIds }) => runIds.includes(executionId));
       if (reads.length === 0 || task.schedule.kind !== 'delay' || options.delayMs === undefined) continue;
-      // The time that the row has spent in the outbox must have been taken off its delay.
+      // The row has waited at least from the end of the last submission to the start of the relay's first read.
       const waitedMs = Math.min(...reads.map(({ atMs, tookMs }) => atMs - tookMs)) - lastOf(calls).atMs;
       if (task.schedule.delayMs > Math.ceil(options.delayMs - waitedMs))
         yield `${id} waited ${Math.round(waitedMs)} ms in the outbox, and then ${task.schedule.delayMs} ms of its ${options.delayMs} ms`;
@@ -159,25 +170,28 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
   if (cluster === undefined && history.hasPhase('archive-deleted')) return true;
   // The SQLite archive of a sole member has no copy.
   if (members.length === 1 && archive === 'sqlite') {
+    // The deletion is complete when the operator's next `configure` call has returned.
     const emptied = history.succeeded('configure').find((call) => call.atMs > history.phaseMs('archive-deleted'));
     if (atMs < (emptied?.atMs ?? 0)) return true;
   }
 
-  // Only the members that sent an attempt or stored its snooze can vouch for its late lines. The worker reports their
-  // loss.
+  // Members refuse lines from an attempt that they do not know. Some attempts, such as one that snoozed, are known only
+  // in the members' memory, so a member's crash or restart can make it refuse their late lines.
   if (
     history.hasLogged('logs-refused') &&
     (history.hasCrash(atMs, Infinity, members) || history.calls('configure').some(({ path }) => members.includes(path)))
   )
     return true;
+  // Otherwise, lines are lost only with the memory of a process. Without an archive they stay there, so any later crash
+  // counts. With one, a fault must also have held them up, during the attempt or in the 3 s allowed for sending them.
   const hasExited = history.all('process-exited').some((exit) => exit.node === node && exit.atMs >= atMs);
   if (history.hasLogged('archive-not-loaded')) return hasExited || history.hasCrash(atMs, Infinity);
   return history.hasFault(atMs, endMs + 3_000) && (hasExited || history.hasCrash(atMs, Infinity, [node, ...members]));
 }
 
 /**
- * A member accepts the log of every attempt that the run's record names. It names all except those that snoozed or
- * belong to a durable function.
+ * A member must accept log lines from every attempt in the run's record. The record omits attempts that snoozed, and
+ * the steps of durable functions, so this checks only runs of plain handlers that were never postponed.
  */
 export function* recordedAttemptsMayLog(history: History, excuses: Excuses): Iterable<string> {
   if (excuses('refusal after a restore', history.hasPhase('backup'))) return;
@@ -196,6 +210,8 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
   for (const { path, value } of history.succeeded('logs')) {
     const { options, ranges, omitted, hasGap } = value;
     if (!history.isOfJob(path) || history.jobOf(path).story.kind === 'duplicates') continue;
+    // `ranges` summarises the log. Each range is `count` consecutive lines of the attempt `id`, starting at line
+    // `from`.
     const own = history.attempts.filter(({ run }) => run === path);
     const read = groupBy(ranges, ({ id }) => id);
     for (const [id, parts] of read) {
@@ -203,12 +219,14 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
       if (writer === undefined) yield `the log of ${path} has lines of another run`;
       if (parts.some(({ from, count }, index) => from + count > (parts[index + 1]?.from ?? Infinity)))
         yield `the log of ${path} repeats or reorders lines`;
+      // The only attempt that the audit filters by is the first.
       if (writer?.path === path && (options.attempt ?? writer.attempt) !== writer.attempt)
         yield `the log of the first attempt of ${path} has lines of attempt ${writer.attempt}`;
     }
     if (ranges.reduce((sum, { count }) => sum + count, 0) > (options.tail ?? Infinity))
       yield `the tail of the log of ${path} is too long`;
-    // A stored line has about 50 characters of overhead.
+    // The rest checks that an unfiltered log is complete. A log that exceeds the limit may omit lines if it says so. A
+    // stored line has about 50 characters of overhead.
     const isTooLong = own.reduce((sum, { lines, lineLength }) => sum + lines * (lineLength + 50), 0) > LOG_LENGTH;
     if (
       (options.tail ?? options.attempt) !== undefined ||
@@ -237,7 +255,8 @@ export function* storeShrinks(history: History, excuses: Excuses): Iterable<stri
     const maxBytes = history.application.outlivesHistory ? IDLE_STORE_BYTES : 0.7 * capacity.limit;
     if (capacity.used > maxBytes)
       yield `no run is open, but the store uses ${capacity.used} of ${capacity.limit} bytes`;
-    // Only a database that is not on the member's own disk can be in a long backoff.
+    // After a failed write to PostgreSQL, the archive backs off, so a fault in the 20 s before the audit can leave it
+    // stalled. A SQLite archive is on the member's own disk, and has no long backoff.
     const mayBackOff =
       history.application.archive === 'postgres' &&
       (history.hasArchiveOutage || !history.isCalm(history.phaseMs('audit') - 20_000, Infinity));

@@ -17,6 +17,7 @@ export interface SequentialResult {
 interface Frame {
   /** For each process, how many of its completed operations are in the order. */
   readonly positions: readonly number[];
+  /** The model state of each partition that the order has touched. */
   readonly states: ReadonlyMap<string | null, unknown>;
   /** The operations with an unknown outcome that are in the order. */
   readonly openTaken: ReadonlySet<Operation>;
@@ -28,6 +29,7 @@ interface Frame {
 }
 
 const CONFIGURATIONS_MAX = 1_000_000;
+/** How often the search calls `goesOn`, which lets the caller stop it. */
 const ASK_EVERY_STEPS = 4096;
 
 /**
@@ -58,7 +60,9 @@ class SequentialSearch<State> {
   /** The operations with an unknown outcome. Each must follow the first `after` completed operations of its process. */
   private readonly open: readonly { readonly operation: Operation; readonly process: number; readonly after: number }[];
   private readonly completedCount: number;
+  /** The keys of the frames visited so far. Orders with the same operations and states have the same future. */
   private readonly seen = new Set<string>();
+  /** A number for each operation, for use in those keys. */
   private readonly numbers = new Map<Operation, number>();
   private readonly stack: Frame[] = [];
   /** The longest valid order so far, and the frame at its end. */
@@ -135,6 +139,7 @@ class SequentialSearch<State> {
     };
   }
 
+  /** Appends the operation to the order by pushing a frame, unless an equal frame has been visited. */
   private enter(frame: Frame, operation: Operation, key: string | null, after: State): void {
     const positions = [...frame.positions];
     const openTaken = isOpen(operation) ? new Set([...frame.openTaken, operation]) : frame.openTaken;
@@ -148,6 +153,7 @@ class SequentialSearch<State> {
     this.seen.add(name);
     this.stack.push(entered);
     if (positions.reduce((sum, position) => sum + position, 0) === this.completedCount) this.verdict = 'legal';
+    // The first frame stands for the empty order.
     const orderLength = this.stack.length - 1;
     if (this.verdict !== 'legal' && orderLength <= this.best.length) return;
     this.best = this.stack.flatMap(({ by }) => (by === undefined ? [] : [by]));
@@ -166,6 +172,7 @@ class SequentialSearch<State> {
     const open = this.open
       .filter(({ operation, process, after }) => !openTaken.has(operation) && (positions[process] ?? 0) >= after)
       .map(({ operation }) => operation);
+    // Reads come first, so that a valid one saves trying the others.
     return { positions, states, openTaken, candidates: [...reads, ...others, ...open], next: 0, by };
   }
 

@@ -1,3 +1,6 @@
+// Each session yields *constraints* of the form "write a precedes write b", and a cycle of them is a violation. For
+// example, a process writes 1, writes 2 and reads 1. Monotonic writes puts 1 before 2, and read-your-writes puts 2
+// before 1. A constraint names each write by its value.
 import type { Plain } from '../../../runtime/schema/data.js';
 import { HistoryError, type Operation, type ProcessName } from '../histories/index.js';
 import { describeOperation, plainKey } from '../linearizability/index.js';
@@ -124,6 +127,7 @@ function nameOfRead(value: Plain, initial: Plain): string {
   return name === nameOf(initial) ? INITIAL : name;
 }
 
+/** Looks for a cycle of constraints, and blames the latest operation that contributed to it. */
 function findContradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
   const from = new Map<string, Constraint[]>();
   for (const constraint of ordering) {
@@ -148,7 +152,10 @@ function findContradiction(key: string | null, ordering: readonly Constraint[]):
   return undefined;
 }
 
-/** Removes the markers (see `isMark`) from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. */
+/**
+ * Removes the markers from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. A *marker* is a helper
+ * node that stands for all earlier writes or reads of a session, so that one constraint can cover them all.
+ */
 function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   const start = cycle.findIndex(({ before }) => !isMark(before));
   const constraints: Constraint[] = [];
@@ -167,6 +174,8 @@ function findCycle(
   done: Set<string>,
 ): readonly Constraint[] | undefined {
   const path: Constraint[] = [];
+  // `depthOf` has the nodes on `path`, each with the index at which the path leaves it. Reaching one of them closes a
+  // cycle. `nextOf` has the index of the next constraint to follow from each node.
   const depthOf = new Map<string, number>([[start, 0]]);
   const nextOf = new Map<string, number>();
   let at = start;

@@ -75,6 +75,7 @@ class WatchChecker {
 
   take({ events, isFragment = false, progressRevision }: WatchResponse, response: number): void {
     const [first] = events;
+    // A response may continue the revision of the previous one only if that one was marked as a fragment.
     if (first !== undefined && first.revision === this.latestRevision && !this.isInFragment) {
       this.note('atomic', response, `revision ${first.revision} was split across several responses`);
     }

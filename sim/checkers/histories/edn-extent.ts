@@ -4,7 +4,10 @@ const SPACE = 32;
 const COMMA = 44;
 const SEMICOLON = 59;
 export const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
-/** Awaited after `^` (metadata) or `#_` (discard). In `^:foo [1 2]`, the form does not end with `:foo`. */
+/**
+ * Marks that the next form is metadata (`^`) or is discarded (`#_`), so the real form is still to come. For example,
+ * the form `^:foo [1 2]` does not end with `:foo`.
+ */
 const BEFORE_A_FORM = '^';
 
 /**
@@ -13,6 +16,7 @@ const BEFORE_A_FORM = '^';
  * @returns undefined if the input ends first or the brackets do not match.
  */
 export function endOfForm(text: string, from: number): number | undefined {
+  // A stack of what must still come: the closer of each open bracket, or BEFORE_A_FORM.
   const awaited: string[] = [];
   let at = from;
   for (;;) {
@@ -35,6 +39,7 @@ export function endOfForm(text: string, from: number): number | undefined {
       if (awaited.pop() !== character) return undefined;
       at++;
     } else at = endOfAtom(text, at);
+    // A form has just ended. It is the outermost one if nothing more is awaited.
     if (awaited.at(-1) === BEFORE_A_FORM) awaited.pop();
     else if (awaited.length === 0) return Math.min(at, text.length);
   }

@@ -1,3 +1,6 @@
+// EDN is the Clojure notation in which Jepsen writes histories. A *form* is one value, such as `:ok` or `{:f :read}`.
+// The `depth` parameters count the nesting, so that a deeply nested input gives a syntax error and not a stack
+// overflow.
 import type { Plain } from '../../../runtime/schema/data.js';
 import { CLOSERS, endOfForm, endOfSpace, endOfUnreadable, endOfWord } from './edn-extent.js';
 import { keyText, NEAREST_PLAIN, type EdnMeaning } from './edn-meaning.js';
@@ -181,6 +184,7 @@ export class EdnReader {
     return this.meaning.symbol(`##${this.word()}`);
   }
 
+  /** Parses `^metadata form`, and returns only the form. */
   private withoutMetadata(depth: number): Plain {
     this.position++;
     this.read(depth + 1);
@@ -207,6 +211,7 @@ export class EdnReader {
     return text;
   }
 
+  /** Consumes the backslash escape at the current position, and returns its character. */
   private escaped(): string {
     const kind = this.text[this.position + 1] ?? '';
     const unicode = unicodeEscapeOf(this.text.slice(this.position + 1, this.position + 1 + UNICODE_ESCAPE_LENGTH));
@@ -220,6 +225,7 @@ export class EdnReader {
 
   /** Parses a character literal: `\a`, `\newline`, `\u0061` or the octal `\o141`. */
   private character(): string {
+    // The first character counts even if it would end a word, as in `\(`. At the end of the input, it is a space (32).
     const first = String.fromCodePoint(this.text.codePointAt(this.position + 1) ?? 32);
     this.position += 1 + first.length;
     const name = first + (/\w/.test(first) ? this.word() : '');

@@ -50,6 +50,7 @@ function* eventsOf(text: string, options: ReadOptions): Generator<HistoryEvent> 
     throw new HistoryError(options.file, fields.line, `unexpected input after the closing ${closer}`);
 }
 
+/** Consumes one event's map, and notes where the values of `FIELDS` are. It skips the values without parsing them. */
 function placesOf(reader: EdnReader, line: number, { file }: ReadOptions): Places {
   if (reader.peek() !== '{') {
     throw new HistoryError(file, line, `${EXPECTED}, not ${JSON.stringify(reader.read()).slice(0, 80)}`);
@@ -67,7 +68,10 @@ function placesOf(reader: EdnReader, line: number, { file }: ReadOptions): Place
   return places;
 }
 
-/** Two readers of one file. `fields` keeps the colon of a keyword, and `values` keeps different values distinct. */
+/**
+ * Two readers of one file. `fields` walks through it, and reads the keyword `:ok` as the string `":ok"`. `values` reads
+ * only `:key` and `:value`, in a way that keeps different EDN values distinct. `line` is the line of the event.
+ */
 interface Readers {
   readonly fields: EdnReader;
   readonly values: EdnReader;

@@ -65,6 +65,7 @@ function readParts(
   function* events(): Generator<HistoryEvent> {
     let isFirst = true;
     for (const part of parts) {
+      // Jepsen's `nemesis` process injects faults and is no client, so its events are skipped.
       const fields = parsePart(part, file, texts);
       if (isFirst && 'history' in fields) header = headerOf(fields, part.line, file);
       else if (fields['process'] !== 'nemesis') {
@@ -74,6 +75,7 @@ function readParts(
       isFirst = false;
     }
   }
+  // `header` is set only once `pairOutcomes` has run the generator.
   const paired = pairOutcomes(events(), file, options.goesOn);
   return { ...paired, ...header };
 }
@@ -121,9 +123,11 @@ function eventOf(fields: Fields, line: number, { file, nil, isIndependent = fals
   const event = { process, f, line, type: type as HistoryEvent['type'], timeMs: timeOf(fields, line, file) };
   // A `fail` or `info` event has no result, so its `value` field is ignored.
   if (type === 'fail' || type === 'info') return { ...event, key: keyOf(fields['key'], line, file), value: null };
+  // With `nil: 'unknown'`, a null result means that the result was not recorded.
   const isNilUnknown = type === 'ok' && nil === 'unknown';
   const value = valueOf(fields['value'], isNilUnknown, line, file);
   if (!isIndependent) return { ...event, key: keyOf(fields['key'], line, file), value };
+  // In Jepsen's independent workloads, `value` is a pair `[key, value]`.
   const [key, inner] = splitPair(value ?? null, file, line);
   return { ...event, key, value: valueOf(inner, isNilUnknown, line, file) };
 }

@@ -17,6 +17,7 @@ const TOO_MANY = `the history has more than ${OPERATIONS_MAX} operations; split 
 
 interface Invocation {
   readonly event: HistoryEvent;
+  /** The event's number in the history. It serves as the logical time for `calledAt` and `returnedAt`. */
   readonly position: number;
 }
 

@@ -51,6 +51,7 @@ export function counterexampleOf<State>(
   const { model } = history;
   const stateText = (number: number): string => describeState(model, history.stateOf(number));
   const blamed = history.operationOf(culprit);
+  // `path[i]` is the state before `prefix[i]`, and `path[i + 1]` is the state after it.
   const path = [history.initialState];
   let reached = history.initialState;
   for (const operation of prefix) {

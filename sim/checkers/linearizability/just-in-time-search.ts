@@ -73,6 +73,8 @@ export class JustInTimeSearch<State> implements Search {
    * in this way are dropped.
    */
   private *passReturn(returning: number, inFlight: readonly number[]): Generator<undefined, void> {
+    // `kept` has the orders that include `returning`, and `waiting` those that must be extended further. `seen` has the
+    // key of every order that has been in `waiting`, so that none is extended twice.
     const kept = new Map<string, Candidate>();
     const seen = new Set<string>();
     const waiting: Candidate[] = [];
@@ -129,12 +131,13 @@ export class JustInTimeSearch<State> implements Search {
   private extend(candidate: Candidate, operation: number): Candidate | undefined {
     const { history } = this;
     if (candidate.early.includes(operation)) return undefined;
-    // Interchangeable open operations are tried only in invocation order.
+    // Interchangeable open operations, such as two timed-out `write(1)` calls, are tried only in invocation order.
     const twin = history.twinBefore[operation] ?? NONE;
     if (twin !== NONE && !candidate.early.includes(twin)) return undefined;
     const state = history.next(candidate.state, operation);
     if (state === IMPOSSIBLE || (state === candidate.state && history.isOpen(operation))) return undefined;
-    // An open operation is pointless if the next one leads to the same state without it.
+    // An open operation is pointless if the next one leads to the same state without it, as with a timed-out `write(1)`
+    // followed by `write(2)`.
     const followsOpen = candidate.last !== NONE && history.isOpen(candidate.last) && candidate.before !== undefined;
     if (followsOpen && history.next(candidate.before.state, operation) === state) return undefined;
     return { state, early: inserted(candidate.early, operation), last: operation, before: candidate };
@@ -155,6 +158,7 @@ export class JustInTimeSearch<State> implements Search {
     this.end = { culprit: returning, prefix: orderOf(best), state: best.state, states: [...states] };
   }
 
+  /** Greedily appends the completed operations in flight, until the model accepts no more. */
   private prolonged(candidate: Candidate, inFlight: readonly number[]): Candidate {
     for (const operation of inFlight) {
       const further = this.history.isOpen(operation) ? undefined : this.extend(candidate, operation);

@@ -12,7 +12,11 @@ const ALL_BITS_SET = -1;
  * and backtracking puts them back.
  *
  * Two optimisations prune the search. A read that matches the current state is linearized immediately, without trying
- * alternatives. Operations with an unknown outcome are tried last, and only if they change the state.
+ * alternatives. Operations with an unknown outcome (*open* ones) are tried last, and only if they change the state.
+ *
+ * Operations and states are integers. Completed operations have the numbers below `completedCount`, and open ones
+ * follow. The event `n` is the invocation of operation n, and `~n`, which is negative, is its completion. An *entry* is
+ * an index into `events`. For example, with the events `0 1 ~0 2 ~1 ~2`, the first operation can be 0 or 1, but not 2.
  */
 export class WglSearch<State> implements Search {
   status: SearchStatus = 'searching';
@@ -34,6 +38,11 @@ export class WglSearch<State> implements Search {
   /** A hash for each operation. A set's hash is the XOR of its members', so adding or removing one is cheap. */
   private readonly hashes: Int32Array;
   private readonly cache = new ConfigurationCache();
+  /**
+   * The model state and the set of linearized operations, which together are the key for `cache`. The set is two bit
+   * sets: `words` for completed operations and `openWords` for open ones. The cache stores only the *window*
+   * `words[low..high)` and `openWords[0..openHigh)`, because the words before it are all ones and those after it zero.
+   */
   private readonly configuration: Configuration;
   private completedLeft: number;
   /** The position in `events` of the next candidate to try. */
@@ -135,6 +144,10 @@ export class WglSearch<State> implements Search {
     };
   }
 
+  /**
+   * Tries the candidate at `entry`. The candidates are the completed operations, then the open ones, then it
+   * backtracks.
+   */
   private tryEntry(): void {
     this.steps++;
     if (this.isNew && this.takeRead()) return;
@@ -162,6 +175,7 @@ export class WglSearch<State> implements Search {
     this.take(operation, after);
   }
 
+  /** Linearizes the operation, and undoes that if another order has already reached the same configuration. */
   private take(operation: number, after: number): void {
     this.lift(operation, after);
     if (!this.cache.add(this.configuration)) return this.goBack();
@@ -244,7 +258,10 @@ export class WglSearch<State> implements Search {
     configuration.high = Math.max(configuration.high, (operation >> 5) + 1, low);
   }
 
-  /** Undoes the last operation, and moves on to the next candidate. A read has no alternatives, so it goes further. */
+  /**
+   * Undoes the last operation, and moves on to the next candidate. If that operation is a read, which has no
+   * alternatives, it also undoes the one before.
+   */
   private goBack(): void {
     this.isNew = false;
     for (;;) {

@@ -97,7 +97,11 @@ export function checkTransactions(
   };
 }
 
-/** Infers the dependencies from the reads. Anomalies that are not cycles go into `findings`. */
+/**
+ * Returns the *evidence*, which can add the dependencies between transactions to a graph and explain each of them.
+ * Anomalies that are not cycles go into `findings`. The order of the calls matters: `findListOrders` and `findVersions`
+ * mark the writes that were read, and the later calls use those marks.
+ */
 function findEvidence(
   history: TransactionHistory,
   findings: Findings,
@@ -109,7 +113,8 @@ function findEvidence(
   if (history.workload === 'list-append') {
     const orders = findListOrders(history, writes, findings, budget);
     const strays = new Set<unknown>(orders.flatMap((order) => order.strays.map(({ list }) => list)));
-    // Reads that agree on the order of a list saw the same version if they have the same length.
+    // Reads that agree on the order of a list saw the same version if they have the same length. A *stray* read is not
+    // a prefix of the longest read, so its version is unknown.
     const versionOf: VersionOf = ({ value }) => (Array.isArray(value) && !strays.has(value) ? value.length : undefined);
     findLostUpdates(history, versionOf, findings);
     checkInternalConsistency(history, writes, findings);

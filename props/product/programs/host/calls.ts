@@ -1,4 +1,6 @@
-// What the user's process can ask a host to do. Each method is a thin wrapper around the library, and returns JSON.
+// The calls that the simulated user can send to a host. `main.ts` receives them and invokes the method with that name.
+// Most methods are thin wrappers around the library. They return JSON, which the user reports for the properties to
+// check.
 import { request, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import {
@@ -41,6 +43,7 @@ export class Calls {
     private readonly scheduler: Scheduler,
     /** Undefined on a member of a cluster, which has no handlers. */
     private readonly registered: Tasks | undefined,
+    /** The scheduler itself, or in some seeds the light remote client. */
     private readonly client: Pick<Client, 'task' | 'run'>,
   ) {}
 
@@ -48,13 +51,15 @@ export class Calls {
     return required(this.registered, "this host's tasks");
   }
 
+  /** Submits one run of the job for each path. */
   async submit(job: Job, paths: readonly string[]): Promise<Accepted[]> {
     const { delayMs, ...undelayed } = job.options;
     const task = job.story.kind === 'shards' ? this.#taskOf(job).sharded(job.story.count) : this.#taskOf(job);
     const inputs = paths.map((path) => inputOf(job.program, path));
     const submit = async (options: SubmitOptions): Promise<readonly Run<unknown>[]> =>
       inputs.length > 1 ? task.submitMany(inputs, options) : [await task.submit(itemAt(inputs, 0), options)];
-    // `job.via` chooses among equivalent ways to submit.
+    // `job.via` chooses the way to submit. `date` passes the delay as `at`. `commit` and `rollback` submit through the
+    // outbox, in a database transaction that ends in that way.
     const usesDate = job.via === 'date' && delayMs !== undefined;
     const options = usesDate ? { ...undelayed, at: new Date(Date.now() + delayMs) } : job.options;
     const runs = await (job.via === 'commit' || job.via === 'rollback'
@@ -63,6 +68,7 @@ export class Calls {
     return runs.map(({ id, isDuplicate }, index) => ({ path: itemAt(paths, index), runId: id, isDuplicate }));
   }
 
+  /** Waits for the run to end. The state is `MISSING` if the scheduler does not know the run. */
   async result(runId: string): Promise<{ runId: string; state: string; detail: string }> {
     try {
       return { runId, state: 'SUCCEEDED', detail: describe(await this.client.run(runId).result()) };
@@ -84,7 +90,7 @@ export class Calls {
     return { state, heldBack, progress: describe(progress?.value) };
   }
 
-  /** Like every method here, it is unavailable until the scheduler has started. */
+  /** Succeeds once the scheduler has started. Until then, `main.ts` refuses every call of this class. */
   ping(): void {}
 
   async state(runId: string): Promise<string> {
@@ -104,6 +110,9 @@ export class Calls {
     return (await this.client.run(runId).retry({ input: inputOf(program, path) })).id;
   }
 
+  /**
+   * Sends the job's signal number `index`, to the run's id or to its key. The signal's own key makes a repeat harmless.
+   */
   async signal(runId: string, job: Job, index: number): Promise<{ id: string; name: string }> {
     const { name, payload: spec } = itemAt(job.signals, index);
     const { key, namespace } = job.options;
@@ -119,6 +128,7 @@ export class Calls {
     return { id: item };
   }
 
+  /** Creates a schedule that ticks once a second, `ticks` times. It ends 1 ms before the next tick would be due. */
   async schedule(job: Job, startMs: number): Promise<void> {
     if (job.story.kind !== 'schedule') return;
     const { ticks, options } = job.story;
@@ -156,7 +166,10 @@ export class Calls {
     await runExercise(name, this.scheduler);
   }
 
-  /** Runs a task with an input of this many characters. `days` parses the padded input as the number 1. */
+  /**
+   * Checks that the store has room for an input of this many characters. The task `days` returns its input as a number,
+   * so it returns 1 for a `1` that is padded with spaces.
+   */
   async fill(size: number): Promise<void> {
     compare('the result of new work', await (await this.tasks.days.submit('1'.padEnd(size))).result(), 1);
   }
@@ -176,7 +189,11 @@ export class Calls {
     return { search, runs, hasGap };
   }
 
-  /** Reads a run's log. `perform` writes lines as `ID NUMBER я`, so consecutive ones can be returned as a range. */
+  /**
+   * Reads a run's log, and summarises it. Each attempt writes lines of the form `ID NUMBER я…`, where ID identifies the
+   * attempt. Its lines 0, 1 and 2 become the range `{ id, from: 0, count: 3 }`, whose `length` counts their characters.
+   * `omitted` counts the lines that the log says it has dropped.
+   */
   async logs(
     runId: string,
     options: LogOptions,
@@ -193,6 +210,7 @@ export class Calls {
       const [, id, number] = /^(\w{8}) (\d+) я/.exec(text) ?? [];
       const last = ranges.at(-1);
       if (id !== undefined) {
+        // Attempts write even lines with `log.info`, and odd ones with `log.warn`.
         compare(`the stream of a line of ${runId}`, stream, Number(number) % 2 === 0 ? 'info' : 'warn');
         if (last?.id === id && last.from + last.count === Number(number)) last.count++;
         else ranges.push({ id, from: Number(number), count: 1, length: 0 });
@@ -224,6 +242,7 @@ export class Calls {
         : bytes.toString(status === 200 ? 'base64' : 'utf8');
       return { status, body, lacksHistory: headers['orrery-history'] === 'missing' };
     } catch (error) {
+      // The user treats this like any other call with an unknown outcome.
       throw new SchedulerUnavailable(String(error), true);
     }
   }
@@ -264,6 +283,9 @@ export class Calls {
     return inTransaction(async (client) => (await client.query<Effect>('SELECT * FROM effects')).rows);
   }
 
+  /**
+   * The registered task, or with `via: 'definition'` a handle from `defineTask`, as a producer without handlers uses.
+   */
   #taskOf({ program, via }: Job): Task<Input, unknown> {
     const task = taskOf(application, program);
     if (via !== 'definition' || task.kind === 'workflow') return this.tasks.named(task.name);

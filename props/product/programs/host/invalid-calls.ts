@@ -106,6 +106,9 @@ const SETTINGS = [
   ),
 ];
 
+/**
+ * Makes each mistake with the scheduler's API. `task` must be the task `days`, whose schema rejects the input `many`.
+ */
 export async function misuseScheduler(scheduler: Scheduler, task: Task<unknown, unknown>): Promise<void> {
   const filters = [{ state: 'DONE' }, { name: '' }, { attributes: { a: 1 } }, { since: 5 }, { onGap: 1 }];
   const unknown = scheduler.run('days=unknown');

@@ -36,6 +36,7 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
   'invalid-calls': (scheduler, { days }) => misuseScheduler(scheduler, days),
 
   async 'absent-input'(_scheduler, { days }) {
+    // The schema of `days` turns a missing input into 30, and anything else into `Number(input)`.
     const runs = await days.submitMany([undefined, null, '7']);
     compare('the parsed inputs', await Promise.all(runs.map((run) => run.result())), [30, 0, 7]);
   },
@@ -62,6 +63,7 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
   },
 
   async schedules({ schedules }, { days }, id) {
+    // This ticks only on 29 February, so never during a seed. The backfill below finds 2004 and 2008.
     await days.schedule(id, { cron: ['0 3 29 2 *'], timeZone: 'Asia/Tokyo', overlap: 'allow', except: ['12-25'] }, 4);
     compare('the result of a manual run', await (await schedules.run(id)).result(), 4);
     compare(
@@ -85,8 +87,10 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
 
   /** A row that the cluster rejects holds up no other row, and is submitted once the cause is gone. */
   async 'rejected-rows'(scheduler, { days }) {
+    // Neither a pool nor a function that returns no proper rows can stand for a transaction.
     await expectErrors('TaskRejected', [() => days.submit(1, { transaction: pool() })]);
     await expectErrors('TypeError', [() => days.submit(1, { transaction: () => [null, 'text'] })]);
+    // Two rows cannot be submitted: one has invalid JSON, and one is in a namespace whose quota allows no open run.
     await scheduler.setQuota('full', { open: 0 });
     const [held, others] = await inTransaction(async (client) => {
       const transaction = throughDriver(client);

@@ -19,14 +19,18 @@ import { copyOf, isUndo, rootOf } from '../../application/path.js';
 
 export interface Input {
   readonly path: string;
-  /** If true, the time of the tick completes the path. */
+  /**
+   * All ticks of a schedule have the same input. If this is true, the tick's time is added to the path to tell them
+   * apart.
+   */
   readonly isScheduled?: boolean;
   /** The `Program` as JSON, because it is nested more deeply than an input may be. */
   readonly program: string;
+  /** A value that follows from the program and the path, so that the handler can check that it arrived intact. */
   readonly value: unknown;
   /** The results of the statements before `continueAsNew`. */
   readonly earlier?: readonly string[];
-  /** Added by a schema. */
+  /** Random values that the task's schema has added. They must not change when a durable function is replayed. */
   readonly generated?: unknown;
 }
 
@@ -62,6 +66,7 @@ export function readInput(input: Input, dueAt: Date | undefined): Owner {
 export function handle(input: Input, context: HandlerContext): Promise<unknown> {
   const owner = readInput(input, context.dueAt);
   const path = context.shard === undefined ? owner.path : `${owner.path}/${context.shard.index}`;
+  // A checkpoint is the progress that an earlier attempt reported. It is always this Set, which plain JSON would lose.
   if (context.checkpoint !== undefined) compare(`the checkpoint of ${path}`, context.checkpoint, new Set([path]));
   return perform(owner, path, itemAt(owner.program.work, 0), context as Context);
 }
@@ -91,15 +96,17 @@ export async function perform(
     hasUndo,
     behaviour: work.behaviour,
   });
+  // This lets the simulator inject a fault during a compensation.
   if (isUndo(path)) report({ type: 'undo-started' });
+  // `Calls.logs` parses these lines. The `я` tests characters of more than one byte.
   for (let line = 0; line < lines; line++)
     log[line % 2 === 0 ? 'info' : 'warn']('%s', `${id} ${line} я`.padEnd(lineLength, '.'));
   try {
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
     if (ms === LONG_WORK_MS) context.progress(new Set([path]));
     if (work.behaviour === 'broken' && !isRepaired(owner, path)) throw new PermanentFailure('broken');
-    // Work misbehaves only in its first attempt. With `maxAttempts: 1` that is any attempt, whatever its number.
-    // An attempt that never reached a worker has a number, but does not count against `maxAttempts`.
+    // Some behaviours apply only to the first attempt that runs. An attempt that never reached a worker uses up a
+    // number, but does not count against `maxAttempts`. So with `maxAttempts: 1`, the only attempt can have any number.
     const isFirst = attempt === 1 || taskOf(application, owner.program).options.retry?.maxAttempts === 1;
     await misbehave(path, work, isFirst, context);
     if (application.hasDatabase) await writeEffect({ path, key, token });

@@ -40,6 +40,7 @@ export function findUnplaced(
     const sum = sums.get(operation);
     let unplaced: Operation | undefined;
     if (sum !== undefined) {
+      // The operation is a read. When it completes, it must be placed, after any waiting reads of a lower sum.
       if (isCall) waiting.set(operation, sum);
       else if (waiting.has(operation)) unplaced = placeReadsUpTo(sum);
     } else if (isCall) tracker.call(operation);

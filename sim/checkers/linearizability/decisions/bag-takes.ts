@@ -91,6 +91,7 @@ function findLost(entries: readonly ValueHistory[], operations: readonly Operati
   const lost = entries.flatMap(({ value, enqueued, taken }) => {
     const there = enqueued.filter(({ returnedAt }) => returnedAt < lastDrain.calledAt);
     const gone = taken.filter(({ calledAt }) => calledAt < lastDrain.returnedAt);
+    // With 3 enqueues of a value and 1 dequeue, 2 copies are lost.
     return there.slice(gone.length).map((enqueue) => ({ value, enqueue }));
   });
   // Each dequeue with an unknown result may have removed one of the missing values.

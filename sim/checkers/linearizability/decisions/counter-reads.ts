@@ -57,6 +57,7 @@ function findOutOfBounds(
       const before = atCall.get(operation) ?? sums;
       // The adds that completed before the read started are certain. Any other add invoked by now is concurrent.
       const known = initial + before.raisedByReturn + before.loweredByReturn;
+      // The extremes are that only the concurrent negative adds took effect, or only the concurrent positive ones.
       const least = known + sums.loweredByCall - before.loweredByReturn;
       const most = known + sums.raisedByCall - before.raisedByReturn;
       const value = valueOf(operation);

@@ -29,6 +29,9 @@ const NEVER = -1;
  * only grows, so sorting the reads by size gives their order. Each read must contain all elements of the previous one.
  * The order must also agree with real time. If a read saw an element, it must come after the invocation of that `add`.
  * If it missed an element, it must come before the completion of that `add`.
+ *
+ * For example, reads of {1} and {2} fail the first check (`checkChain`). A read of {1} that starts after a read of
+ * {1, 2} has completed fails the second (`placeInTime`). A read's *place* is its index in the sorted reads.
  */
 export function decideSet(operations: readonly Operation[], initial: readonly Plain[]): Decision {
   return new SetReads(operations, initial).decide();
@@ -39,7 +42,7 @@ class SetReads {
   /** Maps a value's key to its index in `elements`. */
   private readonly numbers = new Map<string | number, number>();
   private readonly reads: SetRead[] = [];
-  /** Indexed by element: the last read that returned it. */
+  /** Indexed by element: the last read that returned it. This reveals a read that returns an element twice. */
   private readonly lastRead: Operation[] = [];
 
   constructor(
@@ -91,10 +94,15 @@ class SetReads {
     return undefined;
   }
 
-  /** Checks that each read contains the next smaller one. Fills `firstSeen` with the first read of each element. */
+  /**
+   * Checks that each read contains the next smaller one. Fills `firstSeen` with the place of the first read of each
+   * element, which `placeInTime` needs.
+   */
   private checkChain(firstSeen: Int32Array): Refutation | undefined {
     const lastSeen = new Int32Array(this.elements.length).fill(NEVER);
     for (const [place, { read, seen }] of this.reads.entries()) {
+      // Count this read's elements that an earlier read had. The previous read has all such elements, so this read
+      // contains it exactly if the count equals its size.
       let known = 0;
       for (const element of seen) {
         lastSeen[element] = place;
@@ -117,7 +125,8 @@ class SetReads {
   /** Places each read as early as possible: after all smaller reads, and after the invocation of each add it saw. */
   private placeInTime(firstSeen: Int32Array): Refutation | undefined {
     const { latestCall, nextReturn } = this.bounds(firstSeen);
-    // Each of these is the last invocation that a read must follow: for reads of this size, and for larger ones.
+    // Reads of one size may take effect in any order, so they constrain only larger reads. `boundOfSize` is the
+    // last-invoked operation that reads of the current size must follow. `boundOfLarger` also covers those reads.
     let boundOfSize: Operation | undefined;
     let boundOfLarger: Operation | undefined;
     for (const [place, { read, seen }] of this.reads.entries()) {
@@ -149,6 +158,8 @@ class SetReads {
     this.elements.forEach((element, number) => {
       const place = firstSeen[number] ?? NEVER;
       if (place !== NEVER) latestCall[place] = later(latestCall[place], this.firstCallOf(element));
+      // Every read before `place` lacks the element. Note that at the last of them, and let the loop below pass it
+      // back.
       const lastWithout = place === NEVER ? this.reads.length - 1 : place - 1;
       if (lastWithout >= 0) nextReturn[lastWithout] = sooner(nextReturn[lastWithout], element);
     });

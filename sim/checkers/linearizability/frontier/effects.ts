@@ -37,12 +37,14 @@ export class Effects<State> {
     return this.assumed[operation]!.effect;
   }
 
-  /** Whether `of(operation)` needs testing. The model's `isRead` is trusted. */
+  /**
+   * Whether `of(operation)` is a guess that could be wrong. `update` cannot be, and the model's `isRead` is trusted.
+   */
   isAssumed(operation: number): boolean {
     return this.history.isRead[operation] !== 1 && this.of(operation) !== 'update';
   }
 
-  /** The state after the operation, or IMPOSSIBLE. */
+  /** Returns the state after the operation, or IMPOSSIBLE. Weakens the guess if the transition contradicts it. */
   apply(state: number, operation: number): number {
     this.steps++;
     const after = this.history.next(state, operation);

@@ -27,8 +27,9 @@ export class FrontierSearch<State> implements Search {
   private effectsRevision = 0;
   private guided: GuidedSearch<State>;
   private relaxed: RelaxedSearch<State>;
-  /** The value of `steps` when the guided search last reached a new level, and when a violation was proved. */
+  /** The value of `steps` when the guided search last reached a new level. */
   private progressedAt = 0;
+  /** The value of `steps` when the relaxed search got stuck, which proves a violation. */
   private provedAt = Infinity;
 
   constructor(private readonly history: CompiledHistory<State>) {

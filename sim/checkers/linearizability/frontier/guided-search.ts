@@ -3,7 +3,7 @@ import { STATES_SHOWN_MAX, type DeadEnd, type SearchStatus } from '../search.js'
 import type { Moves } from './moves.js';
 import { dominates, keyOf, orderOf, type Position } from './position.js';
 
-/** A position, and how far the search has got with its moves. */
+/** A position (a valid partial order), and how far the search has got with its *moves*, the ways to extend it. */
 interface Visit {
   readonly position: Position;
   /** How unlikely the order is. It grows with each unusual choice, and while the visit works through its own choices. */
@@ -12,7 +12,7 @@ interface Visit {
   choice: number;
   /** How many pending choices to try next time. It doubles each time. */
   batch: number;
-  /** Whether a better position has made this one pointless. */
+  /** Whether another position can be extended in every way that this one can, which makes this one pointless. */
   isDominated: boolean;
 }
 
@@ -27,9 +27,15 @@ interface LevelVisits {
   readonly known: Map<string, readonly Visit[]>;
 }
 
-/** What each choice adds to the cost of a visit. */
+/**
+ * What adds to the cost of a visit. The values are heuristics: they affect the speed of the search, not its verdict.
+ * - `detour`: the move takes an operation other than the one that completes next.
+ * - `pending`, `batch`: the visit goes on to the pending operations, and to each further batch of them.
+ * - `similar`: the level already has a position with the same state and the same early writes.
+ * - `checking`: the visit has no moves left, and only has to test the guessed effects.
+ */
 const COST = Object.freeze({ detour: 1, pending: 2, batch: 1, similar: 6, checking: 8 });
-/** How far a visit's cost may be below that of its level's first visit and still be told apart. */
+/** A level's `base` is this far below the cost of its first visit. Any visits that are cheaper still share index 0. */
 const CHEAPER_MAX = 32;
 const BATCH_MAX = 64;
 const TRIES_PER_LEVEL = 16;
@@ -48,7 +54,9 @@ export class GuidedSearch<State> {
   private readonly furthestStates = new Set<number>();
   private readonly levels: (LevelVisits | undefined)[] = [];
   private visits = 0;
+  /** The number of queued visits in all levels. At 0, every order has been ruled out. */
   private waiting = 0;
+  /** The level that the current sweep has reached, and how many visits it has tried there. */
   private level = 0;
   private tries = 0;
   private sweeps = 0;
@@ -77,7 +85,7 @@ export class GuidedSearch<State> {
     else if (this.visits > VISITS_MAX) this.status = 'exhausted';
   }
 
-  /** Replays the furthest order, which lets `Effects` notice if the order relies on a wrong assumption. */
+  /** Returns the furthest order. It also replays it, so that `Effects` notices if the order relies on a wrong guess. */
   replay(): readonly number[] {
     const order = orderOf(this.furthest);
     let state = this.moves.history.initialState;
@@ -101,7 +109,9 @@ export class GuidedSearch<State> {
       hasAdvanced ||= isNew && next.level > position.level;
     };
     const choices = moves.choicesAt(position);
-    // A visit has three stages: the completed operations, the pending ones in batches, and a last check of the effects.
+    // A visit has three stages: the completed operations, the pending ones in batches, and `checkPending`. That last
+    // stage finds no position. It tests the guesses about what each operation does, on which an `illegal` verdict
+    // relies.
     if (visit.choice >= choices.length) {
       moves.checkPending(position.state);
       return false;

@@ -11,20 +11,29 @@ const REMEMBERED_MAX = 1_000_000;
 const COMPARISONS_PER_STEP = 8;
 
 /**
- * Lists the ways to continue an order. As in Lowe's just-in-time search, an operation is linearized only when a
- * completion needs it.
+ * Lists the ways to extend a *position*, which is a valid partial order of the operations. A position's `level` counts
+ * the completions that it has passed, and `returning` is the operation that completes next. As in Lowe's just-in-time
+ * search, an operation joins the order only when a completion needs it. The sets `reads` and `early` hold the reads and
+ * the other operations that have joined before their own completion. `used` holds the pending ones that have joined.
  *
- * That search still tries every subset of the concurrent writes, because any of them may have come first and been
- * overwritten. Here that choice is made late instead. An overwrite and the operations that depend on it can be
- * *hidden*: inserted just before the last overwrite of the order, where no later operation can notice them. So no order
- * needs two overwrites at one level. For example, `write(1)` and `write(2)` are in flight, and a read returns 2. The
- * order takes only `write(2)`. When `write(1)` completes, it either goes last or is hidden before `write(2)`.
+ * The moves depend on each operation's *effect*. A `read` keeps the state, an `overwrite` leads to the same state from
+ * everywhere, and an `update` may do anything. Two mechanisms build on that:
  *
- * An instance is valid for one revision of `effects`.
+ * **Hiding** avoids trying every subset of the concurrent writes. Suppose that `write(1)` and `write(2)` are in flight,
+ * and a read returns 2. The order takes only `write(2)`. When `write(1)` completes, it either goes last or is *hidden*:
+ * inserted just before the order's last overwrite, `write(2)`, where no later operation can notice it. Reads of 1 can
+ * be hidden with it. The `horizon` is the level of that last overwrite, and only operations invoked by then can be
+ * hidden.
+ *
+ * **Testing the guesses.** `Effects` guesses each effect from the transitions that it has seen, and `isAssumed` is true
+ * while a guess could still be wrong. A wrong guess could rule out a valid order. So this class also calls
+ * `effects.apply` where it does not need the result, to let `Effects` notice a contradiction. A *probe* is a position
+ * that exists only for such tests. After a contradiction, the search starts again with a new `Moves`.
  */
 export class Moves<State> {
-  /** For each state, the first pending update that changes it, or Infinity. */
+  /** Caches the results of `checkPending`, by state. */
   private readonly firstUpdates = new Map<number, number>();
+  /** Caches the results of `isUseful`, by state and level. */
   private readonly useful = new Map<number, boolean>();
 
   constructor(
@@ -59,14 +68,15 @@ export class Moves<State> {
     this.effects.steps += Math.floor(count / COMPARISONS_PER_STEP);
   }
 
-  /** Continues with each completed operation that is in flight. */
+  /** Extends the order with each operation that is in flight at its level and has a known outcome. */
   byCompleted(from: Position, reach: Reach): void {
     const { timeline } = this;
     const { inFlight, returning } = timeline.at(from.level);
     const done = from.early | from.reads;
     const isHiding = from.stateBeforeHiding !== NONE;
     if (this.includesReturning(from) && !from.isProbe) {
-      // The completion needs nothing more. Stop hiding, or else go on to the next level.
+      // The order already has the operation that completes next. If that was hidden, return to the state at the end of
+      // the order. Otherwise go on to the next level.
       const others = ~timeline.bitOf(returning);
       const next = isHiding
         ? { state: from.stateBeforeHiding, stateBeforeHiding: NONE }
@@ -81,41 +91,55 @@ export class Moves<State> {
       if (after === IMPOSSIBLE) continue;
       const taken = { ...from, early: from.early | bit, isProbe: this.startsProbe(from) };
       reach(this.extended(taken, operation, after, false), operation !== returning);
+      // An overwrite has a second possible place: hidden before the last overwrite.
       if (canHide && this.startsHiding(from, operation)) reach(this.extended(taken, operation, after, true), true);
     }
   }
 
+  /** The pending operations that have been invoked by this level, in groups of interchangeable *twins*. */
   choicesAt({ level }: Position): readonly Twins[] {
     return this.pending.choicesBelow(this.timeline.at(level).pendingEnd);
   }
 
-  /** Continues with one of these pending operations. Returns false if they are reads, or are all in the order already. */
+  /**
+   * Extends the order with one of these twins. Returns false if there was nothing to try, because they are reads or
+   * none of them is left.
+   */
   byPending(from: Position, { first, members }: Twins, reach: Reach): boolean {
     const { timeline, history } = this;
     if (this.effects.of(first) === 'read') return false;
     const unused = members & ~from.used;
-    if (unused === 0n || from.usedCount >= timeline.at(from.level).pendingEnd - history.completedCount) return false;
+    // Pending operations are numbered from `completedCount` on. The count needs its own check, because the relaxed
+    // search drops bits from `used` when it merges positions.
+    const invokedCount = timeline.at(from.level).pendingEnd - history.completedCount;
+    if (unused === 0n || from.usedCount >= invokedCount) return false;
     const after = this.stateAfter(from, first);
     const isUpdate = this.effects.of(first) === 'update';
+    // A pending operation may never take effect, so an update that changes nothing can be left out.
     if (after === IMPOSSIBLE || (isUpdate && after === from.state)) return true;
     const invoked = unused & timeline.pendingAt(from.level);
     const hideable = unused & timeline.pendingAt(from.horizon);
     const take = (among: bigint, startsHiding: boolean): void => {
       if (among === 0n) return;
-      // The lowest bit stands for the twin that was invoked first.
+      // Take the twin that was invoked first, which is the lowest set bit. For `0b1100` that is `0b100`, which stands
+      // for operation `completedCount + 2`.
       const bit = among & -among;
       const operation = history.completedCount + bit.toString(2).length - 1;
       const taken = { ...from, used: from.used | bit, usedCount: from.usedCount + 1, isProbe: this.startsProbe(from) };
       reach(this.extended(taken, operation, after, startsHiding), true);
     };
     if (from.stateBeforeHiding !== NONE) take(hideable, false);
-    // An update leaves the horizon where it is, so the twins from before the horizon are kept for hiding.
+    // For an update, prefer a twin that was invoked after the horizon. That saves the earlier twins, which are the only
+    // ones that can be hidden later. An overwrite moves the horizon past all of them, so any twin will do.
     else take(isUpdate && invoked !== hideable ? invoked ^ hideable : invoked, false);
     if (this.startsHiding(from, first)) take(hideable, true);
     return true;
   }
 
-  /** Applies each pending operation to the state, as `Effects` requires. Returns the state's entry in `firstUpdates`. */
+  /**
+   * Tests the guessed effects of the pending operations in this state. Returns the first pending update that changes
+   * the state, or Infinity if none does.
+   */
   checkPending(state: number): number {
     const known = this.firstUpdates.get(state);
     if (known !== undefined) return known;
@@ -130,7 +154,10 @@ export class Moves<State> {
     return firstUpdate;
   }
 
-  /** The state after the operation, or IMPOSSIBLE if it is impossible or pointless. `settled` takes the reads. */
+  /**
+   * The state after the operation, or IMPOSSIBLE if the model rejects it or the search need not try it. Reads need no
+   * try, because `settled` adds them. Nor does a second overwrite at one level, because the first can be hidden later.
+   */
   private stateAfter({ level, state, mayOverwrite }: Position, operation: number): number {
     const effect = this.effects.of(operation);
     if (effect === 'read' || (effect === 'overwrite' && !mayOverwrite)) return IMPOSSIBLE;
@@ -139,7 +166,10 @@ export class Moves<State> {
     return this.isUseful(level, after) ? after : IMPOSSIBLE;
   }
 
-  /** Whether an overwrite that leads to this state can help the operation that completes next. */
+  /**
+   * Whether it is worth taking an overwrite before its completion. It is if the next completion is a read that matches
+   * the new `state`, or if an update in flight can build on that state.
+   */
   private isUseful(level: number, state: number): boolean {
     const key = state * this.history.completedCount + level;
     const known = this.useful.get(key);
@@ -149,6 +179,7 @@ export class Moves<State> {
     for (const operation of inFlight) {
       const effect = this.effects.of(operation);
       const helps = effect === 'update' || (effect === 'read' && operation === returning);
+      // An operation that cannot help is still applied if its effect is a guess, to test that guess.
       if (!helps && !this.effects.isAssumed(operation)) continue;
       if (this.effects.apply(state, operation) !== IMPOSSIBLE && helps) isUseful = true;
     }
@@ -157,6 +188,7 @@ export class Moves<State> {
     return isUseful;
   }
 
+  /** Whether the operation was invoked before the last overwrite was placed, so that it can be hidden. */
   private isBeforeHorizon({ horizon }: Position, completed: number): boolean {
     return horizon !== NONE && completed < this.timeline.at(horizon).completedEnd;
   }
@@ -165,11 +197,18 @@ export class Moves<State> {
     return ((early | reads) & this.timeline.bitOf(this.returningAt(level))) !== 0n;
   }
 
-  /** The order could already pass the next completion, so a further operation only serves to test `Effects`. */
+  /**
+   * Whether an extension of this position is a probe. It is if the order already has the operation that completes next:
+   * no completion needs the extension, so it only leads to another state in which to test the guesses.
+   */
   private startsProbe(from: Position): boolean {
     return from.stateBeforeHiding === NONE && this.includesReturning(from);
   }
 
+  /**
+   * Whether hiding can start with this operation. A hidden sequence starts with an overwrite, so that it does not
+   * depend on the state before it. It helps only if the operation that completes next can be hidden too.
+   */
   private startsHiding(from: Position, operation: number): boolean {
     return (
       !this.startsProbe(from) &&
@@ -178,6 +217,9 @@ export class Moves<State> {
     );
   }
 
+  /**
+   * Records the operation as hidden, as the new last overwrite, or as an ordinary step. `state` is the state after it.
+   */
   private extended(from: Position, operation: number, state: number, startsHiding: boolean): Position {
     const choice = (placed: Choice['placed']): Choice => ({ operation, placed, before: from.chosen });
     if (startsHiding) {
@@ -195,17 +237,22 @@ export class Moves<State> {
     return this.settled({ ...from, state, chosen: choice(from.stateBeforeHiding === NONE ? 'last' : 'hidden') });
   }
 
-  /** Adds the reads that match the state, and passes the completions of operations that the order includes. */
+  /**
+   * Makes the moves that need no choice. It adds every read in flight that matches the state, and goes on to the next
+   * level for as long as the order already has the operation that completes next.
+   */
   private settled(position: Position): Position {
     const { timeline, effects } = this;
     const { state } = position;
     const isHiding = position.stateBeforeHiding !== NONE;
     let { level, reads, early, chosen, mayOverwrite } = position;
+    // The state is the same throughout, so the operations below `checkedEnd` need no second check at a later level.
     for (let checkedEnd = 0; level < this.history.completedCount; level++) {
       const { inFlight, returning, completedEnd } = timeline.at(level);
       for (const operation of inFlight) {
         const isRead = effects.of(operation) === 'read';
         if (operation < checkedEnd || !(isRead || effects.isAssumed(operation))) continue;
+        // A guessed overwrite is applied only to test the guess.
         if (effects.apply(state, operation) === IMPOSSIBLE || !isRead) continue;
         const bit = timeline.bitOf(operation);
         if ((reads & bit) !== 0n || (isHiding && !this.isBeforeHorizon(position, operation))) continue;
@@ -215,8 +262,8 @@ export class Moves<State> {
       checkedEnd = completedEnd;
       const bit = timeline.bitOf(returning);
       if (isHiding || ((reads | early) & bit) === 0n) break;
-      // An operation that only seems to be a read may change a state that the search would otherwise reach after the
-      // operation's completion. Stopping here lets probes reach those states now.
+      // Stop at an operation that is only guessed to be a read. It might change a state that the other operations in
+      // flight lead to, so probes must test it in those states before the search passes its completion.
       if (effects.of(returning) === 'read' && effects.isAssumed(returning)) break;
       reads &= ~bit;
       early &= ~bit;

@@ -68,7 +68,10 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
   };
 }
 
-/** A pending append that no read shows is needless: if it took effect, its list was never read again. */
+/**
+ * Returns a test for the pending appends that a search can skip: those whose value no read shows. If such an append
+ * took effect, its list was never read again, so an order without it is valid too.
+ */
 function unseenAppends(
   operations: readonly Operation[],
   stepsOf: (operation: Operation) => readonly Step[],

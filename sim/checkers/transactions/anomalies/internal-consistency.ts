@@ -14,7 +14,8 @@ interface InvalidRead {
 
 /**
  * Checks the internal consistency of each transaction. A read must reflect the transaction's earlier reads and writes,
- * and none of its later writes. For lists, call `findListOrders` first.
+ * and none of its later writes. For example, `w(x, 1), r(x) = 2` is an `internal` anomaly, and `r(x) = 1, w(x, 1)` is a
+ * `future-read`. For lists, call `findListOrders` first, because it sets each append's `place` in its list.
  */
 export function checkInternalConsistency(
   history: TransactionHistory,
@@ -50,6 +51,7 @@ function checkLists({ steps }: Transaction, ownWriteOf: (step: Step) => Write | 
     if (isWrite) {
       const { read, appended }: KnownList = before ?? { read: undefined, appended: [] };
       const place = ownWriteOf(step)?.place ?? NOT_IN_ORDER;
+      // If this append's index in the list is below the length of an earlier read, that read already contained it.
       const wasAlreadyRead = read !== undefined && place !== NOT_IN_ORDER && place < asList(read.value).length;
       if (wasAlreadyRead) return futureRead(read, step);
       appended.push(value ?? null);

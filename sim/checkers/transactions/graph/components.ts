@@ -12,7 +12,10 @@ export interface Walk {
 /** Returned instead of a search state when an edge may not be followed. */
 export const NOWHERE = -1;
 
-/** A *search state* is a vertex and a flag in one number. Only a walk with `isNonadjacent` ever sets the flag. */
+/**
+ * A *search state* is a vertex and a flag in one number, so vertex 5 has the states 10 and 11. The flag says that an
+ * anti-dependency (an rw edge) led to the vertex. Only a walk with `isNonadjacent` sets it, to forbid a second one.
+ */
 export function stateOf(vertex: number, isAfterAntiDependency = false): number {
   return 2 * vertex + (isAfterAntiDependency ? 1 : 0);
 }

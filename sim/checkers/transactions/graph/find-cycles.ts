@@ -1,3 +1,14 @@
+// Finds the cycles in the dependency graph, and names them after Adya's anomalies:
+// - G0: only ww edges.
+// - G1c: ww and wr edges, with at least one wr.
+// - G-single: exactly one rw edge (an anti-dependency).
+// - G-nonadjacent: several rw edges, no two of them in a row.
+// - G2-item: two rw edges in a row.
+// The suffix `-process` or `-realtime` (an `Order`) means that the cycle also needs an edge from that order.
+//
+// A `Walk` says which edges a search may follow. To forbid two rw edges in a row, searches run on *states*: a vertex,
+// and whether an rw edge led to it. So arrays of components are indexed by `stateOf(vertex)`, and hold NOWHERE for a
+// state that is in no cycle. A `pass` edge is no dependency: it only continues one through a helper vertex.
 import { ORDERS, type CycleAnomaly, type Order } from '../anomalies/anomalies.js';
 import type { Budget } from '../budget.js';
 import { componentsOf, follow, NOWHERE, cyclicSubgraphOf, stateOf, type Walk } from './components.js';
@@ -13,7 +24,10 @@ const ANTI_DEPENDENCIES = kindSet(KIND.rw, KIND.rwByProcess, KIND.rwByTime);
 const DATA_KINDS = kindSet(KIND.pass, KIND.ww, KIND.wr, KIND.rw);
 const ANY_WALK: Walk = { kinds: kindSet(...Object.values(KIND)), isNonadjacent: false };
 
-/** The edges that each anomaly allows and needs. For example, G1c has ww and wr edges, and at least one wr. */
+/**
+ * For each anomaly: the edges that its cycle may have, and the kinds of which it needs at least one (with `isOnce`,
+ * exactly one). The most severe anomaly comes first.
+ */
 const SHAPES: Readonly<Record<CycleAnomaly, Wanted>> = {
   G0: { walk: { kinds: kindSet(KIND.pass, KIND.ww), isNonadjacent: false }, needed: kindSet(), isOnce: false },
   G1c: {
@@ -84,12 +98,14 @@ class CycleFinder {
   /**
    * Searches for cycles of one anomaly. Overlapping cycles usually have the same cause, so at most one is reported per
    * strongly connected component.
-   * @param widest The components of the graph with all dependency kinds (ww, wr and rw). Each of them is a *group*.
+   * @param widest The components of the graph with all dependency kinds (ww, wr and rw). Each of them is a *group*. The
+   * anomaly's own walk allows fewer edges, so it can split a group into several `components`.
    */
   private find(anomaly: CycleAnomaly, order: Order, widest: Int32Array): void {
     const walk = walkOf(anomaly, order);
     const components = componentsOf(this.graph, walk, this.budget);
     const covered = this.coveredBy(anomaly, components);
+    // For each group, the transactions from which to search.
     const members = new Map<number, number[]>();
     // Start with the latest transactions, which are the most likely to have stale reads.
     for (let vertex = this.graph.transactionCount - 1; vertex >= 0; vertex--) {

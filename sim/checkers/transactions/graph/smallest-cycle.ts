@@ -20,6 +20,7 @@ export interface Wanted {
   readonly isOnce: boolean;
 }
 
+/** When each transaction was invoked and when it completed, indexed by vertex. */
 export interface Times {
   readonly called: Float64Array;
   readonly returned: Float64Array;
@@ -28,7 +29,11 @@ export interface Times {
 /** After visiting this many edges, settle for the smallest cycle found so far. This takes at most a second. */
 const STEPS_MAX = 10_000_000;
 
-/** A *place* is a search state (see `stateOf`), and whether the path to it already has an edge of `Wanted.needed`. */
+/**
+ * The search visits *places*. A place packs a vertex and two flags about the path to it into one number: whether the
+ * last edge was an anti-dependency, and whether some edge had a kind in `Wanted.needed`. The vertex and the first flag
+ * form a *state*. For example, vertex 5 has the states 10 and 11, and the places 20 to 23.
+ */
 const placeOf = (state: number, hasNeeded: boolean): number => 2 * state + (hasNeeded ? 1 : 0);
 const stateAt = (place: number): number => place >> 1;
 const vertexAt = (place: number): number => vertexOf(stateAt(place));
@@ -44,7 +49,10 @@ const PLACES_PER_VERTEX = 4;
  * cycle.
  */
 export class SmallestCycleSearch {
-  /** Indexed by place: the number of the last search that reached it, and the place and edge that led there. */
+  /**
+   * Indexed by place: the number of the last search that reached it, and the place and edge that led there. Numbering
+   * the searches saves clearing the arrays for each one.
+   */
   private readonly reached: Int32Array;
   private readonly previous: Int32Array;
   private readonly edgeTo: Int32Array;
@@ -90,6 +98,11 @@ export class SmallestCycleSearch {
     }
   }
 
+  /**
+   * Follows the edges from `place`, staying in the component of `origin`. `length` counts the dependencies on the path,
+   * including the new edge. New places go to `next`. A `pass` edge only continues a dependency through a helper vertex,
+   * so it does not count, and its target goes to `places`.
+   */
   private expand(
     place: number,
     origin: number,
@@ -106,6 +119,7 @@ export class SmallestCycleSearch {
     this.budget.spend(end - start);
     for (let edge = start; edge < end; edge++) {
       const kind = kinds[edge] as Kind;
+      // `close` adds the one real-time edge that a shortest cycle can have.
       if (kind === KIND.realtime) continue;
       const isNeeded = hasKind(wanted.needed, kind);
       if (isNeeded && wanted.isOnce && hasNeededAt(place)) continue;

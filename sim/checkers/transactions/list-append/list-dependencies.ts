@@ -9,7 +9,12 @@ import type { TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
 import { NOT_IN_ORDER, type WritesByValue } from '../history/writes.js';
 
-/** Infers the dependencies between transactions in the list-append workload. */
+/**
+ * Infers the dependencies between transactions in the list-append workload. Suppose that A, B and C appended 1, 2 and
+ * 3, the longest read is [1 2], and R read [1]. The edges are A → B and B → C (ww), A → R (wr), and R → B (rw).
+ *
+ * `addTo` adds the edges to the graph, which stores no reasons. `explain` finds the reason for one edge again.
+ */
 export class ListDependencies implements Evidence {
   constructor(
     private readonly history: TransactionHistory,
@@ -37,6 +42,7 @@ export class ListDependencies implements Evidence {
         const { transaction } = read;
         const { writer, next } = neighboursOf(order, read, nextOfOthers);
         if (writer !== undefined && writer !== transaction) graph.add(writer, transaction, KIND.wr);
+        // A read that missed nothing in `installed` precedes all unread appends, except those of its own `writer`.
         if (next === undefined) fan.link(transaction, KIND.rw, 0, unreadWriters.length, writer);
         else if (next.transaction !== transaction) graph.add(transaction, next.transaction, KIND.rw);
       }
@@ -133,6 +139,7 @@ function neighboursOf(
   { list }: ListRead,
   nextOfOthers: Int32Array | undefined,
 ): { readonly writer: number | undefined; readonly next: Installed | undefined } {
+  // The read saw `installed[0]` to `installed[seen - 1]`. Callers that need only `writer` omit `nextOfOthers`.
   const seen = installedWithin[list.length] ?? 0;
   const next = seen === 0 ? 0 : (nextOfOthers?.[seen - 1] ?? seen);
   return { writer: installed[seen - 1]?.transaction, next: installed[next] };

@@ -26,13 +26,17 @@ export interface ListOrder {
   readonly strays: readonly ListRead[];
   /** The elements of the longest read, except those appended by aborted transactions. */
   readonly installed: readonly Installed[];
-  /** `installedWithin[n]` is how many of the first n elements of the longest read are in `installed`. */
+  /**
+   * `installedWithin[n]` is how many of the first n elements of the longest read are in `installed`. If the longest
+   * read is [1 2 3] and the append of 2 aborted, it is [0, 1, 1, 2].
+   */
   readonly installedWithin: Int32Array;
 }
 
 /**
- * Infers the version order of each list. Also records invalid reads in `findings` and marks the writes that were
- * observed.
+ * Infers the order of the appends to each list. A list only grows, so every read must be a prefix of the longest one:
+ * reads of [1] and [1 2 3] agree, and a read of [1 3] is a *stray*. Invalid reads are recorded in `findings`. It also
+ * sets `isSeen` and `place` on the writes, from which later stages learn which transactions committed.
  * @throws OutOfTime
  */
 export function findListOrders(
@@ -53,8 +57,12 @@ export function findListOrders(
   });
 }
 
+/** Stands in for the longest read if no read of the list returned an element. */
 const NOT_READ: ListRead = { transaction: -1, list: [] };
 
+/**
+ * Checks the reads of one list. In a finding, T1 and T2 are the transactions passed to `findings.add`, in that order.
+ */
 class ListReader {
   private readonly name: string;
 
@@ -91,6 +99,7 @@ class ListReader {
     return { key: this.key, longest, reads, strays, installed, installedWithin };
   }
 
+  /** Returns the append of each element, or undefined if there is none, and marks those appends as seen. */
   private writersIn(list: readonly Plain[]): readonly (Write | undefined)[] {
     return list.map((element) => {
       const write = this.writes.get(plainKey(element));
@@ -132,9 +141,11 @@ class ListReader {
         `T1 read ${this.name} = ${formatValue(list)} and T2 read ${formatValue(longest.list)}: ` +
         `after ${formatValue(list.slice(0, place))}, T1 saw ${formatValue(list[place])} but T2 saw ${formatValue(longest.list[place])}`,
     );
+    // A stray can have invalid elements that the longest read lacks, so check it as its own longest read.
     this.checkPrefixes([read], list, writers);
   }
 
+  /** Reports a read that saw only some of another transaction's appends. `write` appended the read's last element. */
   private checkIntermediateRead(read: ListRead, write: Write | undefined): void {
     if (write === undefined || write.isLast || write.transaction === read.transaction || this.isAborted(write)) return;
     const [last] = read.list.slice(-1);
@@ -146,6 +157,7 @@ class ListReader {
     );
   }
 
+  /** Reports an append that was not aborted, but follows an aborted one in the list. */
   private checkDirtyUpdate({ list }: ListRead, writers: readonly (Write | undefined)[]): void {
     const aborted = writers.findIndex((write) => write !== undefined && this.isAborted(write));
     if (aborted < 0) return;

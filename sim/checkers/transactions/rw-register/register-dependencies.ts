@@ -26,7 +26,18 @@ const FOR_SURE: Links = { ofReaders: KIND.rw, ofWriter: KIND.ww };
 const BY_PROCESS: Links = { ofReaders: KIND.rwByProcess, ofWriter: KIND.rwByProcess };
 const BY_TIME: Links = { ofReaders: KIND.rwByTime, ofWriter: KIND.rwByTime };
 
-/** Infers the dependencies between transactions in the rw-register workload. */
+/**
+ * Infers the dependencies between transactions in the rw-register workload. A *version* is a value of a register, with
+ * its `writer`, its `readers`, and its `updaters`: the readers that then overwrote it. Versions are keyed by writer.
+ *
+ * Unlike a list, a register does not show the order of its writes. Version A is known to precede version B only if:
+ * - the writer of B read A first, or A is the initial value;
+ * - a transaction that saw A completed before one that saw B started (by time); or
+ * - one process saw A and then B (by process).
+ *
+ * The writer and the readers of A then precede the writer of B. `addTo` adds these edges to the graph, which stores no
+ * reasons. `explain` finds the reason for one edge again.
+ */
 export class RegisterDependencies implements Evidence {
   private readonly byProcess: Links;
   private readonly byTime: Links;
@@ -45,10 +56,12 @@ export class RegisterDependencies implements Evidence {
     for (const versions of this.registers) {
       for (const { readers } of versions.values()) budget.spend(1 + readers.size);
       const times = new VersionTimes(this.history.transactions, versions, this.isCommitted);
+      // `spans` sorts the versions so that those after a given one in real time are a tail, from `firstAfter(span)` on.
+      // A fan links a transaction to such a tail with few edges.
       const writersByTime = times.spans.map(({ version }) => version.writer);
       const all = new Fan(graph, writersByTime);
       for (const version of versions.values()) addReads(graph, version);
-      // There are three more reasons why a version precedes another: it is the initial one, real time, and process order.
+      // `addReads` has covered the updaters. The other reasons follow: the initial value, time and process.
       const first = versions.get(NO_WRITER);
       if (first !== undefined) linkLater(graph, versions, first, all, 0, FOR_SURE);
       for (const span of times.spans) {
